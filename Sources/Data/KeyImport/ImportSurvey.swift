@@ -23,6 +23,8 @@ package struct ImportSurvey: Hashable, Sendable {
     package private(set) var hasModules = false
     /// Estimated memory of the keys of each slot, in bytes.
     package var byteCounts = [Double](repeating: 0, count: HashSlot.count)
+    /// The part of ``byteCounts`` that is known to belong to keys without an expiry time.
+    package var persistentByteCounts = [Double](repeating: 0, count: HashSlot.count)
     /// The slot of the last key, and whether no key had a lower slot than the one before it.
     private var lastSlot = 0
     private var isInSlotOrder = true
@@ -30,20 +32,26 @@ package struct ImportSurvey: Hashable, Sendable {
     package init(sources: [String]) { self.sources = sources }
 
     /// Counts a key that this cluster would store.
-    package mutating func count(_ name: [UInt8], in database: Database? = nil, valueByteCount: Int)
-    {
+    package mutating func count(
+        _ name: [UInt8], in database: Database? = nil, valueByteCount: Int,
+        isPersistent: Bool = false
+    ) {
         let slot = keySlot(name, in: database).index
         isInSlotOrder = isInSlotOrder && slot >= lastSlot
         lastSlot = slot
-        byteCounts[slot] +=
-            Double(name.count + ImportedKey.storeOverhead) + Double(max(0, valueByteCount))
+        let size = Double(name.count + ImportedKey.storeOverhead) + Double(max(0, valueByteCount))
+        byteCounts[slot] += size
+        if isPersistent { persistentByteCounts[slot] += size }
     }
 
     /// Counts a key of a file, and checks its value as the store would.
     package mutating func count(_ key: ImportedKey, at unixMilliseconds: Int64) {
         guard key.expiry == 0 || key.expiry >= unixMilliseconds else { return }
         let size = key.payload?.withUnsafeBytes { try? ValuePayload.storedByteCount(of: $0) }
-        if let size { return count(key.name, in: key.database, valueByteCount: size) }
+        if let size {
+            return count(
+                key.name, in: key.database, valueByteCount: size, isPersistent: key.expiry == 0)
+        }
         if blockers.isEmpty { blockers.append(.malformedValue) }
     }
 
@@ -136,6 +144,7 @@ package struct ImportSurvey: Hashable, Sendable {
         isOfCluster = isOfCluster || other.isOfCluster
         hasModules = hasModules || other.hasModules
         byteCounts = zip(byteCounts, other.byteCounts).map(+)
+        persistentByteCounts = zip(persistentByteCounts, other.persistentByteCounts).map(+)
     }
 
     /// Adds the blockers that follow from the order and from this cluster.
@@ -151,13 +160,14 @@ package struct ImportSurvey: Hashable, Sendable {
         }
         for target in targets {
             let shortage = target.shortage(
-                in: slots[target.address] ?? [], of: byteCounts, isUpload: order.upload != nil,
+                in: slots[target.address] ?? [], of: self, isUpload: order.upload != nil,
                 hasDatabases: routes.databaseCount != nil, terms)
             guard let shortage else { continue }
             switch shortage.outcome {
             case .mayRefuse: shortages.append(shortage)
             case .evictsImported where terms.allowsEviction: shortages.append(shortage)
-            case .refuses, .evictsImported, .evictsOthers: blockers.append(.noMemory(shortage))
+            case .refuses, .refusesPersistent, .evictsImported, .evictsOthers:
+                blockers.append(.noMemory(shortage))
             }
         }
     }

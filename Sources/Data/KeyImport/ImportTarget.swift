@@ -28,15 +28,16 @@ package struct ImportTarget: Hashable, Sendable {
     ///
     /// - Parameters:
     ///   - slots: Those of this primary.
-    ///   - byteCounts: For each slot, the memory of the keys that come.
+    ///   - survey: Has the memory of the keys that come.
     ///   - isUpload: Its client has estimated these, and may be a quarter too low.
     ///   - hasDatabases: Whether the keyspace is `databases`, which has one shard for ever.
     func shortage(
-        in slots: [HashSlot], of byteCounts: [Double], isUpload: Bool, hasDatabases: Bool,
+        in slots: [HashSlot], of survey: ImportSurvey, isUpload: Bool, hasDatabases: Bool,
         _ terms: ImportTerms
     ) -> MemoryShortage? {
         let limit = terms.change["maxmemory"].flatMap { Int($0) } ?? limit
         let policy = terms.change["maxmemory-policy"] ?? policy
+        let byteCounts = survey.byteCounts
         let need = Int(min(slots.reduce(0) { $0 + byteCounts[$1.index] }, 1e18))
         guard limit > 0, need > 0 || limit != self.limit || policy != self.policy else {
             return nil
@@ -58,7 +59,10 @@ package struct ImportTarget: Hashable, Sendable {
             outcome = .evictsOthers
         } else {
             guard need > free + overwritten else { return nil }
-            outcome = .evictsImported
+            // A `volatile` policy can make room only as long as keys with an expiry time are left.
+            let persistent = slots.reduce(0) { $0 + survey.persistentByteCounts[$1.index] }
+            let isStuck = policy.hasPrefix("volatile") && persistent > Double(free + overwritten)
+            outcome = isStuck ? .refusesPersistent : .evictsImported
         }
         return MemoryShortage(
             address: address, outcome: outcome, need: need, used: usedByteCount, limit: limit,
@@ -98,6 +102,8 @@ package struct ImportTerms: Sendable {
 package struct MemoryShortage: Hashable, Sendable {
     package enum Outcome: Hashable, Sendable {
         case refuses
+        /// The cache evicts only keys with an expiry time, and the other keys do not fit.
+        case refusesPersistent
         /// The keys fit only if they overwrite enough of those that are there.
         case mayRefuse
         /// The cache has no keys but those of the import.
@@ -122,6 +128,8 @@ extension MemoryShortage: CustomStringConvertible {
         let consequence =
             switch outcome {
             case .refuses: "it would refuse keys, and the writes of clients"
+            case .refusesPersistent:
+                "the keys without an expiry time do not fit, and \(policy) does not evict them"
             case .mayRefuse: "unless keys of the same name make room, it refuses writes"
             case .evictsImported where policy.hasPrefix("volatile"):
                 "with \(policy) it would evict some of these keys, or refuse some without expiry"

@@ -95,6 +95,8 @@ package struct RestoreOrder: Hashable, Sendable {
     package var slots = SlotSet.all
     /// Whether each shard is cut where its own data ends, so that the shards differ in age.
     package var isPerShard = false
+    /// Whether the backup lacks the slots that had no owner when it was made.
+    package var isOfPartialBackup = false
     package var onConflict = Conflict.refuse
     /// Whether an empty cache takes the keys although it is known that they do not all fit.
     package var allowsEviction = false

@@ -75,6 +75,23 @@ public struct ImportOrder: Hashable, Sendable {
 ///
 /// Its job never removes a key. If keys may have been lost, it writes all of them again.
 public struct ImportUpload: Hashable, Sendable {
+    /// The backup that the files belong to, as the client describes it.
+    public struct Origin: Hashable, Sendable {
+        /// The cluster whose keys the backup has.
+        public let cluster: ClusterID
+        /// When the backup was finished, in Unix milliseconds.
+        public let time: Int64
+        /// The slots of which the files have all keys.
+        public let completeSlots: SlotSet
+
+        /// Checks nothing.
+        public init(cluster: ClusterID, time: Int64, completeSlots: SlotSet) {
+            self.cluster = cluster
+            self.time = time
+            self.completeSlots = completeSlots
+        }
+    }
+
     /// Chosen by the client. Equal uploads must have the same bytes.
     public let name: String
     /// Of all files together.
@@ -85,6 +102,8 @@ public struct ImportUpload: Hashable, Sendable {
     public let slots: SlotSet
     /// Whether a key that the cluster has already stays as it is. Otherwise it is overwritten.
     public let keepsExisting: Bool
+    /// Nil if the client has not said where the files come from.
+    public let origin: Origin?
 
     /// Bytes in a name.
     public static let nameByteLimit = 128
@@ -94,13 +113,14 @@ public struct ImportUpload: Hashable, Sendable {
     /// Checks nothing. The job fails if the files do not match the counts.
     public init(
         name: String, byteCount: Int, keyCount: Int, slots: SlotSet = .all,
-        keepsExisting: Bool = false
+        keepsExisting: Bool = false, origin: Origin? = nil
     ) {
         self.name = name
         self.byteCount = byteCount
         self.keyCount = keyCount
         self.slots = slots
         self.keepsExisting = keepsExisting
+        self.origin = origin
     }
 }
 

@@ -14,6 +14,8 @@ package struct ImportRequest: Sendable {
     let usesTLS: Bool
     /// For an upload: the memory that the keys of each slot need, in bytes; nil if it is not known.
     package var slotByteCounts: SlotWeights?
+    /// The part of ``slotByteCounts`` that keys without an expiry time need; nil for all of it.
+    package var slotPersistentByteCounts: SlotWeights?
     /// A cache that has no other keys may evict some of those that come.
     package var allowsEviction = false
     /// For a dry run: the change that the client will make before it starts the import.
@@ -129,7 +131,11 @@ extension ClusterService {
         var survey = await imports.survey(order, request.credentials, routes)
         if let upload = order.upload {
             let needs = request.slotByteCounts ?? upload.spread
-            for slot in upload.slots.slots { survey.byteCounts[slot.index] = Double(needs[slot]) }
+            let persistent = request.slotPersistentByteCounts ?? needs
+            for slot in upload.slots.slots {
+                survey.byteCounts[slot.index] = Double(needs[slot])
+                survey.persistentByteCounts[slot.index] = Double(persistent[slot])
+            }
         }
         survey.check(order, routes, terms)
         return survey

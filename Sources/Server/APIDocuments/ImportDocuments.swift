@@ -79,6 +79,10 @@ public struct UploadDocument: Codable, Hashable, Sendable {
     /// For each of the 16,384 slots, the memory that its keys need. Left out: equal shares of
     /// `byte_count`.
     public var slot_byte_counts: [UInt64]?
+    /// The part of `slot_byte_counts` that keys without an expiry time need. Left out: all of it.
+    public var slot_persistent_byte_counts: [UInt64]?
+    /// The backup that the files belong to. Left out: the upload ends no finding `slots_emptied`.
+    public var origin: UploadOriginDocument?
     /// A key that the cluster has already stays as it is. Left out: it is overwritten.
     public var keep_existing: Bool?
 
@@ -95,6 +99,23 @@ public struct UploadDocument: Codable, Hashable, Sendable {
         self.key_count = key_count
         self.slots = slots
         self.slot_byte_counts = slot_byte_counts
+    }
+}
+
+/// The backup that the files of an upload belong to.
+public struct UploadOriginDocument: Codable, Hashable, Sendable {
+    /// The cluster whose keys the backup has.
+    public var cluster_id: String
+    /// When the backup was finished, in RFC 3339.
+    public var finished_at: String
+    /// The slots of which the files have all keys. It is empty if the client has filtered the keys.
+    public var complete_slots: [SlotRangeInput]
+
+    /// The field `upload.origin` of `POST /v1/imports`.
+    public init(cluster_id: String, finished_at: String, complete_slots: [SlotRangeInput]) {
+        self.cluster_id = cluster_id
+        self.finished_at = finished_at
+        self.complete_slots = complete_slots
     }
 }
 

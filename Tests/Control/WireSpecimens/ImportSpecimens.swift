@@ -17,8 +17,11 @@ extension Draw {
 
     mutating func importOrder() -> ImportOrder {
         let port = UInt16.random(in: .min ... .max, using: &generator)
+        let origin = ImportUpload.Origin(
+            cluster: clusterID(), time: Int64(int(0...1 << 41)), completeSlots: slots())
         let upload = ImportUpload(
-            name: text(), byteCount: int(1...1 << 40), keyCount: int(0...1 << 30), slots: slots())
+            name: text(), byteCount: int(1...1 << 40), keyCount: int(0...1 << 30), slots: slots(),
+            keepsExisting: bool(), origin: bool() ? origin : nil)
         let files: ImportOrder.Source = bool() ? .file(text()) : .upload(upload)
         return ImportOrder(
             from: bool() ? .server(host: text(), port: port) : files, by: node(),

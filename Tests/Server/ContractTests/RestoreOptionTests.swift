@@ -84,12 +84,13 @@ import WireCodec
         let loss = StubCluster.created
         for (number, start, end, time, count) in [
             (1, 0, 9, loss + 1, 1), (2, 0, 0, loss - 1, 1), (3, 9, 9, loss - 1, 1),
-            (4, 1, 8, loss - 1, 0),
+            (4, 0, 9, loss - 1, 1), (5, 1, 8, loss - 1, 0),
         ] {
             var view = cluster.published.view
             let id = JobID(high: 0x7100 + UInt64(number), low: 1 << 63)
             var order = RestoreOrder(ArchiveReading(id, of: view.state.id, at: time))
             order.slots = SlotSet([StubCluster.range(start, end)])
+            order.isOfPartialBackup = number == 4
             let kind = Job.Kind.archive(ArchiveOrder(.restore(order)))
             cluster.apply(.createJob(Job(id: id, kind: kind, createdAt: loss, createdBy: "test")))
             cluster.apply(.steerArchiveJob(id, .verified(order.slots, ArchiveCounts())))
@@ -103,6 +104,37 @@ import WireCodec
             view = cluster.published.view
             let rules = FindingRules(view, ClusterSummary(view), wallTime: loss)
             #expect(rules.findings(.slotsEmptied).count == count, "after restore \(number)")
+        }
+    }
+
+    @Test func `an upload restores emptied slots only from an earlier backup of this cluster`()
+        throws
+    {
+        let cluster = StubCluster()
+        Exchanges.emptySlots(cluster)
+        let loss = StubCluster.created
+        let own = cluster.published.view.state.id
+        let foreign = try #require(ClusterID(hex: String(repeating: "c", count: 40)))
+        let others = SlotSet([StubCluster.range(10, 16_383)])
+        let uploads: [(origin: ImportUpload.Origin?, findingCount: Int)] = [
+            (nil, 1),
+            (.init(cluster: foreign, time: loss - 1, completeSlots: .all), 1),
+            (.init(cluster: own, time: loss + 1, completeSlots: .all), 1),
+            (.init(cluster: own, time: loss - 1, completeSlots: others), 1),
+            (.init(cluster: own, time: loss - 1, completeSlots: .all), 0),
+        ]
+        for (number, (origin, count)) in uploads.enumerated() {
+            let id = JobID(high: 0x7100 + UInt64(number), low: 1 << 63)
+            let upload = ImportUpload(name: "monday", byteCount: 10, keyCount: 1, origin: origin)
+            let order = ImportOrder(
+                from: .upload(upload), by: StubCluster.nodeIDs[0], boot: 3, merges: true)
+            cluster.apply(
+                .createJob(Job(id: id, kind: .keyImport(order), createdAt: loss, createdBy: "test"))
+            )
+            cluster.apply(.endJob(id, .succeeded, at: loss))
+            let view = cluster.published.view
+            let rules = FindingRules(view, ClusterSummary(view), wallTime: loss)
+            #expect(rules.findings(.slotsEmptied).count == count, "after upload \(number)")
         }
     }
 

@@ -113,6 +113,24 @@ import Testing
         }
     }
 
+    @Test(arguments: [(1_000, nil), (1_001, "no_memory"), (nil, "no_memory")] as [(Int?, String?)])
+    func `a volatile cache needs room for the keys without an expiry time`(
+        persistent: Int?, code: String?
+    ) async throws {
+        try await withFormedCluster { api in
+            api.uploads.info.withLock { $0 = "maxmemory:1000\nmaxmemory_policy:volatile-lru" }
+            let field = persistent.map {
+                #","slot_persistent_byte_counts":\#(Array(repeating: $0, count: HashSlot.count))"#
+            }
+            let body =
+                #"{"allow_eviction":true,"upload":{"name":"a","byte_count":5000,"key_count":9,"#
+                + #""slots":[9000]\#(field ?? "")}}"#
+            try await expect(
+                .post("/v1/imports", body), blockedBy: code,
+                warnings: code == nil ? ["would evict"] : [], at: api)
+        }
+    }
+
     @Test func `a dry run plans under the settings that it is given`() async throws {
         try await withFormedCluster { api in
             let body =

@@ -52,6 +52,13 @@ private final class MemoryBackup: SavedBackup {
 struct BackupUploadTests {
     private let backup = MemoryBackup()
 
+    @Test func `a filtered upload claims no complete slots`() throws {
+        let whole = try BackupUpload(verifying: backup, slots: .all)
+        #expect(whole.document.origin?.complete_slots.isEmpty == false)
+        let some = try BackupUpload(verifying: backup, slots: .all, matching: Array("a*".utf8))
+        #expect(some.document.origin?.complete_slots == [])
+    }
+
     @Test func `an upload goes on at any offset, forward and back`() throws {
         let upload = try BackupUpload(verifying: backup, slots: .all)
         let all = backup.contents.reduce([], +)

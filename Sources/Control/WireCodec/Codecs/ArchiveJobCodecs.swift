@@ -59,6 +59,7 @@ extension RestoreOrder: WireCodable {
         if slots != .all { filters |= 4 }
         if isPerShard { filters |= 8 }
         if allowsEviction { filters |= 16 }
+        if isOfPartialBackup { filters |= 32 }
         writer.uint8(filters)
         if let pattern { writer.counted(pattern) }
         if let database { writer.value(database.slot) }
@@ -73,7 +74,7 @@ extension RestoreOrder: WireCodable {
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(try reader.value(as: ArchiveReading.self))
         let filters = try reader.uint8("filters")
-        guard filters <= 31 else { throw reader.error("filters", .unknownKind(UInt64(filters))) }
+        guard filters <= 63 else { throw reader.error("filters", .unknownKind(UInt64(filters))) }
         if filters & 1 != 0 {
             pattern = try reader.counted("pattern", limit: KeyJobOrder.patternByteLimit)
         }
@@ -84,6 +85,7 @@ extension RestoreOrder: WireCodable {
         }
         isPerShard = filters & 8 != 0
         allowsEviction = filters & 16 != 0
+        isOfPartialBackup = filters & 32 != 0
         onConflict = try reader.choice("on conflict")
         takesUsers = try reader.bool("takes users")
         takesFunctions = try reader.bool("takes functions")

@@ -1,9 +1,10 @@
 import EmberCluster
 
 // An import stands in a record, so a later version can add fields at its end:
-//   source  uint8 kind, its host or name, uint16 port; an upload: varint bytes, varint keys, slots;
-//           an upload that keeps existing keys has a kind of its own;
+//   source  uint8 kind, its host or name, uint16 port;
+//           an upload: varint bytes, varint keys, slots, keeps existing keys, optional origin;
 //           sentinels: uses TLS, list of host and uint16 port
+//   origin  cluster, signed varint time, slots
 //   import  source, node, varint boot, merges, uint8 (1: is partial, 2: uses TLS)
 //   step    uint8 kind; 0: phase; 1: status, signed varint time; 2: node, varint boot
 //   access  job id, optional user, optional password, optional history, list of sources;
@@ -23,12 +24,14 @@ extension ImportOrder.Source: WireCodable {
             writer.text(name)
             writer.uint16(0)
         case .upload(let upload):
-            writer.uint8(upload.keepsExisting ? 4 : 2)
+            writer.uint8(5)
             writer.text(upload.name)
             writer.uint16(0)
             writer.varint(UInt64(upload.byteCount))
             writer.varint(UInt64(upload.keyCount))
             writer.value(upload.slots)
+            writer.bool(upload.keepsExisting)
+            writer.optional(upload.origin)
         case .sentinels(let sentinels):
             writer.uint8(3)
             writer.text(sentinels.name)
@@ -45,13 +48,14 @@ extension ImportOrder.Source: WireCodable {
         switch (kind, port) {
         case (0, _): self = .server(host: name, port: port)
         case (1, 0): self = .file(name)
-        case (2, 0), (4, 0):
+        case (5, 0):
             let limit = ImportUpload.countLimit
             self = .upload(
                 ImportUpload(
                     name: name, byteCount: try reader.number("upload bytes", limit: limit),
                     keyCount: try reader.number("upload keys", limit: limit),
-                    slots: try reader.value(), keepsExisting: kind == 4))
+                    slots: try reader.value(), keepsExisting: try reader.bool("keeps existing"),
+                    origin: try reader.optional("upload origin")))
         case (3, 0):
             let usesTLS = try reader.bool("sentinel TLS")
             let addresses: [ImportSentinels.Address] = try reader.list(
@@ -59,6 +63,20 @@ extension ImportOrder.Source: WireCodable {
             self = .sentinels(ImportSentinels(name: name, addresses: addresses, usesTLS: usesTLS))
         default: throw reader.error("import source", .unknownKind(UInt64(kind)))
         }
+    }
+}
+
+extension ImportUpload.Origin: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(cluster)
+        writer.signedVarint(time)
+        writer.value(completeSlots)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            cluster: try reader.value(), time: try reader.signedVarint("backup time"),
+            completeSlots: try reader.value())
     }
 }
 

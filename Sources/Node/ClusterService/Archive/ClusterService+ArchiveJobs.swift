@@ -51,6 +51,7 @@ extension ClusterService {
             var order = request.order(earlier.reading)
             order.database = try await mapping(of: request, order.reading, in: state).database
             order.keptToken = earlier.keptToken
+            order.isOfPartialBackup = earlier.isOfPartialBackup
             // The first request may have taken parts by default, when the cluster was empty.
             let policy = request.policy
             order.parts = policy.added + earlier.parts.filter { !policy.skipped.contains($0) }
@@ -61,6 +62,8 @@ extension ClusterService {
         let isForeign = order.reading.cluster != state.id
         let isEmpty = isForeign ? try await keyCount(in: .all, state) == 0 : false
         order.database = mapping.database
+        order.isOfPartialBackup =
+            try await catalog(of: request.cluster)?.backup(order.reading.backup)?.isPartial == true
         order.parts = request.policy.parts(by: mapping, isForeign: isForeign, isEmpty: isEmpty)
         if order.takesUsers {
             let saved = try await savedState(of: order.reading).state

@@ -12,15 +12,6 @@ extension Job {
     /// Nil unless the job is a restore.
     fileprivate var restoredSlots: SlotSet? { restoreOrder?.slots ?? importOrder?.upload?.slots }
 
-    /// Whether this job is a restore without a pattern, of a moment before the time.
-    ///
-    /// The cluster does not learn the source and the moment of an upload, so it trusts the client.
-    fileprivate func bringsAllKeys(of cluster: ClusterID, before time: Int64) -> Bool {
-        guard let order = restoreOrder else { return importOrder?.upload?.hasPattern == false }
-        return order.pattern == nil && !order.isPerShard && order.reading.cluster == cluster
-            && order.reading.time < time
-    }
-
     /// Whether this job restores all keys that the other one was to restore.
     ///
     /// The source must be the same. Otherwise an operator who forgets to name the old cluster would
@@ -38,11 +29,6 @@ extension Job {
             && (order.pattern == nil || order.pattern == earlier.pattern)
             && (order.database == nil || order.database == earlier.database)
     }
-}
-
-extension ImportUpload {
-    /// emberctl appends each filter to the name of its backup.
-    fileprivate var hasPattern: Bool { name.firstRange(of: "-match-") != nil }
 }
 
 extension ClusterState {
@@ -66,13 +52,23 @@ extension ClusterState {
     /// - Parameter time: In Unix milliseconds.
     func slotsRestored(afterLossAt time: Int64) -> SlotSet {
         jobs.filter { $0.status == .succeeded && $0.createdAt >= time }
-            .filter { $0.bringsAllKeys(of: id, before: time) }
-            .filter {
-                // A backup that was made while the slots had no owner lacks their keys.
-                $0.restoreOrder?.reading.cuts.isEmpty != true
-                    || jobRecords.archiveJobs[$0.id]?.counts.createdCount != 0
-            }
-            .reduce(SlotSet()) { $0.union($1.restoredSlots ?? SlotSet()) }
+            .reduce(SlotSet()) { $0.union(completeSlots(of: $1, before: time)) }
+    }
+
+    /// The slots of which the job brings back all keys that this cluster had before the time.
+    private func completeSlots(of job: Job, before time: Int64) -> SlotSet {
+        if let upload = job.importOrder?.upload, let origin = upload.origin {
+            guard origin.cluster == id, origin.time < time else { return SlotSet() }
+            return origin.completeSlots.intersection(upload.slots)
+        }
+        guard let order = job.restoreOrder, order.reading.cluster == id, order.reading.time < time
+        else { return SlotSet() }
+        // A backup that has waited for the lost shard has read the slots from their new owner.
+        if order.reading.cuts.isEmpty, let end = jobs[order.reading.backup]?.endedAt, end > time {
+            return SlotSet()
+        }
+        let isFiltered = order.pattern != nil || order.database != nil && hasDatabases
+        return isFiltered || order.isPerShard || order.isOfPartialBackup ? SlotSet() : order.slots
     }
 
     /// The shards that have some of these slots.

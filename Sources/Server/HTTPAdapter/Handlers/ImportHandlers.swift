@@ -6,6 +6,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer
+import HostSystem
 import KeyImport
 
 extension ControlHandlers {
@@ -44,6 +45,7 @@ extension ImportRequestDocument {
                 name: order.name, byte_count: order.byteCount, key_count: order.keyCount,
                 slots: order.slots == .all ? nil : order.slots.ranges.map { SlotRangeInput($0) })
             upload?.keep_existing = order.keepsExisting ? true : nil
+            upload?.origin = order.origin.map(UploadOriginDocument.init)
         }
     }
 
@@ -56,7 +58,10 @@ extension ImportRequestDocument {
             var request = ImportRequest(
                 from: origin, credentials, merges: merge ?? false,
                 isPartial: partial ?? false, usesTLS: tls ?? false)
-            request.slotByteCounts = try upload?.slotByteCounts
+            request.slotByteCounts = try SlotWeights(
+                upload?.slot_byte_counts, at: "/upload/slot_byte_counts")
+            request.slotPersistentByteCounts = try SlotWeights(
+                upload?.slot_persistent_byte_counts, at: "/upload/slot_persistent_byte_counts")
             request.allowsEviction = allow_eviction ?? false
             request.settings = try settings?.change
             return request
@@ -156,21 +161,43 @@ extension UploadDocument {
                 byteCount: try byte_count.limited(to: 1...limit, at: "/upload/byte_count"),
                 keyCount: try key_count.limited(to: 0...limit, at: "/upload/key_count"),
                 slots: slots.map { SlotSet($0.map(\.range)) } ?? .all,
-                keepsExisting: keep_existing ?? false)
+                keepsExisting: keep_existing ?? false, origin: try origin?.checked)
         }
     }
+}
 
-    fileprivate var slotByteCounts: SlotWeights? {
+extension UploadOriginDocument {
+    fileprivate init(_ origin: ImportUpload.Origin) {
+        self.init(
+            cluster_id: "\(origin.cluster)", finished_at: RFC3339.string(milliseconds: origin.time),
+            complete_slots: origin.completeSlots.ranges.map { SlotRangeInput($0) })
+    }
+
+    fileprivate var checked: ImportUpload.Origin {
         get throws(Problem) {
-            guard let slot_byte_counts else { return nil }
-            guard slot_byte_counts.count == HashSlot.count else {
-                throw Problem(
-                    fault: "must have a number for each slot", at: "/upload/slot_byte_counts")
+            guard let cluster = ClusterID(hex: cluster_id) else {
+                throw Problem(fault: "must be the id of a cluster", at: "/upload/origin/cluster_id")
             }
-            var weights = SlotWeights()
-            for slot in SlotSet.all.slots { weights[slot] = slot_byte_counts[slot.index] }
-            return weights
+            guard let time = RFC3339.milliseconds(finished_at) else {
+                throw Problem(
+                    fault: "must be a time as in 2026-10-02T09:14:05Z",
+                    at: "/upload/origin/finished_at")
+            }
+            return ImportUpload.Origin(
+                cluster: cluster, time: time, completeSlots: SlotSet(complete_slots.map(\.range)))
         }
+    }
+}
+
+extension SlotWeights {
+    /// Nil if the request has left the numbers out.
+    fileprivate init?(_ numbers: [UInt64]?, at location: String) throws(Problem) {
+        guard let numbers else { return nil }
+        guard numbers.count == HashSlot.count else {
+            throw Problem(fault: "must have a number for each slot", at: location)
+        }
+        self.init()
+        for slot in SlotSet.all.slots { self[slot] = numbers[slot.index] }
     }
 }
 

@@ -8,7 +8,7 @@ import WireCodec
 
 /// The verified files of a backup, as the one run of bytes that an import takes.
 final class BackupUpload {
-    let document: UploadDocument
+    private(set) var document: UploadDocument
     /// The backup, for people.
     let summary: String
     let tally: KeyTally
@@ -44,6 +44,7 @@ final class BackupUpload {
         var converted = MappedFile(by: mapping, matching: pattern)
         var values = ValueCheck()
         var memory = [UInt64](repeating: 0, count: HashSlot.count)
+        var persistentMemory = memory
         var isDamaged = false
         var sizes: [String: Int] = [:]
         let now = NodeClock.wallMilliseconds()
@@ -66,6 +67,7 @@ final class BackupUpload {
             }
             if let byteCount = values.storedByteCount(of: key) {
                 memory[slot.index] += UInt64(byteCount)
+                if key.expiry == 0 { persistentMemory[slot.index] += UInt64(byteCount) }
             } else {
                 isDamaged = true
             }
@@ -93,6 +95,10 @@ final class BackupUpload {
             byte_count: byteCount, key_count: keyCount,
             slots: targets == .all ? nil : targets.ranges.map { SlotRangeInput($0) },
             slot_byte_counts: memory)
+        document.slot_persistent_byte_counts = persistentMemory
+        document.origin = UploadOriginDocument(
+            cluster_id: manifest.cluster_id, finished_at: manifest.finished_at,
+            complete_slots: pattern == nil ? uploaded.ranges.map { SlotRangeInput($0) } : [])
     }
 
     /// Uploads with different bytes need different names. Every role can read the name, so it has
