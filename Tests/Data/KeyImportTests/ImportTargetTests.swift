@@ -14,10 +14,10 @@ import Testing
         let target = ImportTarget(
             ImportAddress(host: "h", port: 1), keyCount: used == 0 ? 0 : 1,
             info: "maxmemory:1000\r\nused_memory:\(used)\r\nmaxmemory_policy:\(policy)")
-        var byteCounts = [Double](repeating: 0, count: HashSlot.count)
-        byteCounts[Self.slot.index] = 800
+        var survey = ImportSurvey(sources: [])
+        survey.byteCounts[Self.slot.index] = 800
         return target.shortage(
-            in: [Self.slot], of: byteCounts, isUpload: isUpload, hasDatabases: hasDatabases, terms)
+            in: [Self.slot], of: survey, isUpload: isUpload, hasDatabases: hasDatabases, terms)
     }
 
     @Test func `without eviction, only keys of the same slot can make room`() {
