@@ -46,6 +46,10 @@ public struct ClusterState: Hashable, Sendable {
     public package(set) var failoverEstimates: OrderedTable<FailoverEstimate> = OrderedTable()
     /// Shards whose primary does not do its work.
     public package(set) var outages: OrderedTable<Outage> = OrderedTable()
+    /// Members that are alive but cannot do their job.
+    public package(set) var impairments: OrderedTable<Impairment> = OrderedTable()
+    /// Members whose wall clock is wrong.
+    public package(set) var clockSkews: OrderedTable<ClockSkew> = OrderedTable()
     /// Slots that are changing hands, by the index of their entries.
     public package(set) var pausedSlots: OrderedTable<SlotPause> = OrderedTable()
     /// What the kinds of ``jobs`` keep about them.

@@ -1,0 +1,61 @@
+/// A member that is alive but cannot do its job (DESIGN D34). The leader decides this from the
+/// reports of the nodes and records it in the log, so that all nodes give the same answer.
+public struct Impairment: Identifiable, Hashable, Sendable {
+    /// What is wrong with the member. The raw values are in the log.
+    public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
+        /// Its disk has no room for keys.
+        case diskFull = 0
+        /// An fsync has not returned in time.
+        case fsyncOverdue = 1
+        /// It spends much of its time waiting for slow writes to its disk.
+        case diskSlow = 2
+        /// Its process does not get the processor when it needs it.
+        case cpuStarved = 3
+        /// It loses packets to or from its peers.
+        case packetLoss = 4
+        /// It is a replica that is not in sync, and does not catch up.
+        case outOfSync = 5
+
+        /// The rest of a clause that begins with the node.
+        package var predicate: String {
+            switch self {
+            case .diskFull: "has a full disk"
+            case .fsyncOverdue: "has an overdue fsync"
+            case .diskSlow: "has a slow disk"
+            case .cpuStarved: "is starved of CPU"
+            case .packetLoss: "loses packets"
+            case .outOfSync: "cannot stay in sync"
+            }
+        }
+    }
+
+    /// The member. If it has several impairments, the log has the first of ``Cause``.
+    public let id: NodeID
+    /// A new report may replace it.
+    public let cause: Cause
+    /// Wall-clock milliseconds since 1970, as the leader read them.
+    public let noticedAt: Int64
+    /// Whether the other nodes are not clearly better off, so that moving its work would not help.
+    public var isWidespread = false
+
+    /// Checks nothing.
+    public init(of node: NodeID, _ cause: Cause, noticedAt: Int64) {
+        id = node
+        self.cause = cause
+        self.noticedAt = noticedAt
+    }
+}
+
+/// A member whose wall clock differs from that of most members.
+public struct ClockSkew: Identifiable, Hashable, Sendable {
+    /// The member.
+    public let id: NodeID
+    /// How far its clock is ahead; negative if it is behind.
+    public let milliseconds: Int64
+
+    /// Checks nothing.
+    public init(of node: NodeID, milliseconds: Int64) {
+        id = node
+        self.milliseconds = milliseconds
+    }
+}
