@@ -382,8 +382,7 @@ struct FailoverController: Sendable {
                 isSyncOrdered: view.isSyncOrdered,
                 isRequested: attempt.cause == .requested, hasHandedOver: fence == .released,
                 fork: view.fork, nodes: view.nodes,
-                underMaintenance: Set(
-                    view.state.map { Array($0.nodesUnderMaintenance.keys) } ?? []),
+                ranks: view.state?.successorRanks(in: shard) ?? [:],
                 leastOffset: view.leastOffset,
                 lastHeard: view.streamEnd ?? view.lastHeard, streamEnd: view.streamEnd,
                 catchUp: view.state.flatMap {

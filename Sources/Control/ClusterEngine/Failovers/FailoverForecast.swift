@@ -38,7 +38,7 @@ package struct FailoverForecast: Hashable, Sendable {
             FailoverPlan.Situation(
                 shard: shard, mode: mode, named: named, answers: answers, hasReturned: false,
                 isLate: false, isRequested: mode == .unsafe, nodes: state.nodes,
-                underMaintenance: Set(state.nodesUnderMaintenance.keys)))
+                ranks: state.successorRanks(in: shard)))
         successor = plan.successor?.process.id
         candidates = plan.candidates.map { candidate in
             let isDoubtful = candidate.verdict == .fit && !isInSync(candidate.node)

@@ -5,9 +5,9 @@ import WireCodec
 ///
 /// A successor must be in the in-sync set that the log lists, or meet the ``CatchUpRule``, and have
 /// whole data of the last primary's history. Of these the one with the most data wins; among equals
-/// one under no maintenance, then the one that its operator prefers, then one in the zone of the
-/// last primary. After a restart of everything there may be none. Then all nodes of the set are
-/// waited for, and the one with the most data wins.
+/// the one with the best `SuccessorRank`, then one in the zone of the last primary. After a restart
+/// of everything there may be none. Then all nodes of the set are waited for, and the one with the
+/// most data wins.
 ///
 /// A member that has come back with the data of its disk may lack what others have. It is chosen at
 /// once only if it certainly lacks nothing. Otherwise all nodes of the set are waited for: in
@@ -44,8 +44,8 @@ struct FailoverPlan: Equatable, Sendable {
         var fork: StreamPosition?
         /// With their promotion rules and zones.
         var nodes = OrderedTable<ClusterNode>()
-        /// Members that a client may stop at any moment.
-        var underMaintenance: Set<NodeID> = []
+        /// A member that is missing here is ranked by its promotion rule alone.
+        var ranks: [NodeID: SuccessorRank] = [:]
         /// Replicas with less data than this were too far behind when the primary was last heard.
         var leastOffset: UInt64 = 0
         /// The end of the primary's data when it was last heard.
@@ -151,9 +151,9 @@ private struct Judged {
     /// follows, also before it has reached the fork.
     private let reachedHistory: Revision
     private let isFormerPrimary: Bool
-    /// By its maintenance and the operator's rule, then whether it stands in the last primary's
-    /// zone, where there is room for a primary. The lowest comes first.
-    private let preference: (maintenance: Int, rule: Int, zone: Int)
+    private let preference: SuccessorRank
+    /// There is room for a primary in the zone of the last one.
+    private let isInPrimaryZone: Bool
 
     init(_ node: NodeID, _ situation: FailoverPlan.Situation) {
         self.node = node
@@ -162,10 +162,8 @@ private struct Judged {
         isFormerPrimary = node == situation.shard.primary
         let own = situation.nodes[node]
         let former = situation.nodes[situation.shard.primary]
-        preference = (
-            situation.underMaintenance.contains(node) ? 1 : 0, (own?.promotion ?? .neutral).rank,
-            own?.zone == former?.zone ? 0 : 1
-        )
+        preference = situation.ranks[node] ?? SuccessorRank(promotion: own?.promotion ?? .neutral)
+        isInPrimaryZone = own?.zone == former?.zone
         verdict = Self.verdict(on: node, answer, situation)
     }
 
@@ -214,7 +212,8 @@ private struct Judged {
         if rank != other.rank { return rank > other.rank }
         // Nothing changes for clients when the old primary goes on.
         if isFormerPrimary || other.isFormerPrimary { return isFormerPrimary }
-        return preference == other.preference ? node < other.node : preference < other.preference
+        if preference != other.preference { return preference < other.preference }
+        return isInPrimaryZone == other.isInPrimaryZone ? node < other.node : isInPrimaryZone
     }
 }
 

@@ -214,17 +214,15 @@ private struct Assessment {
 
     private func isFull(_ node: NodeID) -> Bool { readings.memory[node]?.isFull == true }
 
-    /// The successor that will run for longest. In a rolling restart, that is one which has had its
-    /// turn.
+    /// Among successors of the same rank, the one that will run for longest. In a rolling restart,
+    /// that is one which has had its turn.
     private func best(of candidates: [NodeID]) -> NodeID? {
-        let zones = state.automation.spec?.preferredZones ?? []
-        func rank(_ node: ClusterNode) -> (Int, Int, Int, Revision, NodeID) {
-            (
-                due.contains(node.id) || node.isLeaving ? 1 : 0, node.promotion.rank,
-                zones.contains(node.zone) ? 0 : 1, .max - (lastGrants[node.id] ?? 0), node.id
-            )
+        func order(_ node: NodeID) -> (rank: SuccessorRank, grantAge: Revision, id: NodeID) {
+            var rank = SuccessorRank(of: node, in: state)
+            if due.contains(node) { rank.isLeaving = true }
+            return (rank, .max - (lastGrants[node] ?? 0), node)
         }
-        return candidates.compactMap { state.nodes[$0] }.min { rank($0) < rank($1) }?.id
+        return candidates.min { order($0) < order($1) }
     }
 
     // MARK: Voters

@@ -1,0 +1,49 @@
+/// How well a member suits as the next primary of its shard, apart from its data. Lower is better.
+///
+/// Failovers, handovers, maintenances and the planner share this ranking. The criteria stand in the
+/// order of their weight.
+package struct SuccessorRank: Comparable, Sendable {
+    /// A client may stop it at any moment.
+    package var isUnderMaintenance = false
+    /// It would serve clients badly (DESIGN D34).
+    package var isImpaired = false
+    /// Keys would expire at the wrong time.
+    package var hasWrongClock = false
+    /// It would soon have to hand the shard over again.
+    package var isLeaving = false
+    /// What the operator wants for this node.
+    package var promotion = PromotionRule.neutral
+    /// The spec wants the primaries in other zones.
+    package var isOutsidePreferredZones = false
+
+    /// The rank of a member of which only the operator's rule is known.
+    package init(promotion: PromotionRule) { self.promotion = promotion }
+
+    /// A node that is no member counts as leaving.
+    package init(of id: NodeID, in state: ClusterState) {
+        let node = state.nodes[id]
+        let zones = state.automation.spec?.preferredZones ?? []
+        isUnderMaintenance = state.nodesUnderMaintenance[id] != nil
+        isImpaired = state.impairments[id] != nil
+        hasWrongClock = state.clockSkews[id] != nil
+        isLeaving = node?.isLeaving ?? true
+        promotion = node?.promotion ?? .neutral
+        isOutsidePreferredZones = !zones.isEmpty && !zones.contains(node?.zone ?? "")
+    }
+
+    package static func < (left: SuccessorRank, right: SuccessorRank) -> Bool {
+        if left.isUnderMaintenance != right.isUnderMaintenance { return right.isUnderMaintenance }
+        if left.isImpaired != right.isImpaired { return right.isImpaired }
+        if left.hasWrongClock != right.hasWrongClock { return right.hasWrongClock }
+        if left.isLeaving != right.isLeaving { return right.isLeaving }
+        if left.promotion != right.promotion { return left.promotion.rank < right.promotion.rank }
+        return !left.isOutsidePreferredZones && right.isOutsidePreferredZones
+    }
+}
+
+extension ClusterState {
+    /// The rank of each replica of the shard.
+    package func successorRanks(in shard: Shard) -> [NodeID: SuccessorRank] {
+        shard.replicas.reduce(into: [:]) { $0[$1] = SuccessorRank(of: $1, in: self) }
+    }
+}
