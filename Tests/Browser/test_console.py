@@ -211,9 +211,9 @@ def test_settings(page, cluster):
     page.open("/settings", "None is set")
     change("max_lag_ms", "Change", "max_lag_ms from 10000 to 20000", value="20000")
     page.see("20000")
-    change("replica_migration", "Change", "from true to false", value="false")
-    assert (config()["max_lag_ms"], config()["replica_migration"]) == (20000, False)
-    cluster.call("PATCH", "/v1/cluster/config", {"replica_migration": True})
+    change("automatic_failover", "Change", "from true to false", value="false")
+    assert (config()["max_lag_ms"], config()["automatic_failover"]) == (20000, False)
+    cluster.call("PATCH", "/v1/cluster/config", {"automatic_failover": True})
 
     page.click("Set a parameter")
     page.type("dialog [name=parameter]", "port")

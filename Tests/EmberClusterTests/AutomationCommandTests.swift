@@ -51,17 +51,17 @@ import Testing
 
     @Test func `settings have limits`() {
         var journal = Journal(members: 1)
-        var both = SettingsChange(\.replicaMigrationBarrier, 2)
+        var both = SettingsChange(\.failsOver, false)
         both.set(\.lagMax, to: .seconds(60))
         journal.expectChange(.configure(both))
         for change in [
-            SettingsChange(\.replicaMigrationBarrier, 0), SettingsChange(\.lagMax, .zero),
+            SettingsChange(\.databaseCount, 0), SettingsChange(\.lagMax, .zero),
         ] {
             guard case .refused(.invalidArgument) = journal.apply(.configure(change)) else {
                 return #expect(Bool(false), "\(change) was taken")
             }
         }
-        #expect(journal.state.settings.replicaMigrationBarrier == 2)
+        #expect(journal.state.settings.lagMax == .seconds(60))
     }
 
     @Test func `each setting has its own tag, name and field`() {

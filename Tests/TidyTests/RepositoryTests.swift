@@ -128,7 +128,7 @@ import Testing
     }
 
     @Test func `few files name a setting of the cluster`() {
-        let name = "replicaMigrationBarrier"
+        let name = "withoutReplicas"
         #expect(repository.files.contains { $0.sourceTarget != nil && !$0.code(has: name).isEmpty })
         expectNone(CountRules.filesOfSetting(name, in: repository.files))
     }

@@ -77,8 +77,6 @@ package enum EngineEvent: Equatable, Sendable {
     case levelUnknown(FeatureLevel)
     /// The autopilot hands leadership on, because the leader is not to vote any more.
     case handingOver(to: NodeID)
-    /// A replica goes to a shard that has lost its own.
-    case replicaMigrates(NodeID, to: ShardID)
     case leaveFinished
     case applied(ClusterCommand, ApplyOutcome, index: LogIndex)
     /// The same for an entry that is no news: it was in the log before this process began.

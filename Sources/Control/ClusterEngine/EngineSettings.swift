@@ -94,11 +94,6 @@ package struct EngineSettings: Sendable {
     /// old one. The time begins anew with each leader.
     package var levelDelay: Duration = .seconds(86_400)
 
-    /// How long a shard must have been without a replica before it gets one from another shard.
-    /// Default 15 s: a replica that restarts is back by then. Lower: a restart costs a copy of all
-    /// keys. Higher: the shard is longer without a successor.
-    package var orphanDelay: Duration = .seconds(15)
-
     /// After all nodes of a shard have stopped: how long those that are back wait for the others of
     /// their in-sync set, which may have more data. In `sync` they wait until an operator decides.
     /// Default 10 s. Lower: the last writes of a machine that boots slowly are lost. Higher: a

@@ -2,7 +2,7 @@
 
 // The form of a state.
 //
-// Format 5 := format u8, feature level, sections. A section is a tag u8 and a record. Sections 1 to
+// Format 6 := format u8, feature level, sections. A section is a tag u8 and a record. Sections 1 to
 // 9 are always there, in this order; lists in them are lists of records, so each record can get
 // more fields at its end:
 //   1 topology    id, varint revision, nodes, shards, slot runs (range, shard id), runs of former

@@ -7,7 +7,7 @@ package import EmberCluster
 
 extension ClusterState: WireCodable {
     /// The first byte of a snapshot. Those of a lower format are of ``FeatureLevel/unnamed``.
-    package static let format: UInt8 = 5
+    package static let format: UInt8 = 6
 
     package func encode(into writer: inout WireWriter) { encodeSections(into: &writer) }
 

@@ -29,11 +29,6 @@ public struct ClusterSettings: Hashable, Sendable {
     public var withoutReplicas = WithoutReplicas.refuse
     /// Whether the leader replaces a primary that is gone without being asked.
     public var failsOver = true
-    /// Whether a shard that has lost its replicas gets one from a shard that can spare it.
-    public var migratesReplicas = true
-    /// Replicas that a shard keeps when it gives one away.
-    /// Default 1. Higher: fewer shards can help another one.
-    public var replicaMigrationBarrier = 1
     /// In ``Durability/async``: a replica whose data was older when its primary was last heard does
     /// not take over by itself. Default 10 s. Higher: more writes can be lost. Lower: a slow
     /// replica leaves its shard without a successor.
@@ -97,14 +92,6 @@ extension ClusterSetting {
             8, "lease_ms", .milliseconds(\.leaseLength, ClusterSettings.leaseLengthRange),
             role: .operator,
             redis: "cluster-node-timeout", isRestored: false),
-        ClusterSetting(
-            4, "replica_migration", .flag(\.migratesReplicas), role: .operator,
-            redis: "cluster-allow-replica-migration"),
-        // With 0, two shards would pass the only replica to and fro.
-        ClusterSetting(
-            5, "replica_migration_barrier", .number(\.replicaMigrationBarrier, 1...255),
-            role: .operator,
-            redis: "cluster-migration-barrier"),
         // The archive is the remedy for an operator's mistakes, so only an admin changes it, and
         // never by omission. Its settings belong to the location of a cluster, not to its data.
         ClusterSetting(

@@ -68,7 +68,7 @@ struct EventLog {
             if !learners.isEmpty { fields["learners"] = members(learners) }
             if !leaving.isEmpty { fields["leaving"] = members(leaving) }
             log.info("raft members changed", metadata: fields)
-        case .joined, .removed, .joinTakenBack, .hostsMixed, .replicaMigrates, .notFormed:
+        case .joined, .removed, .joinTakenBack, .hostsMixed, .notFormed:
             writeMembership(event)
         case .leaseGained, .leaseEnded, .leaderMissing, .storageFull, .diskHangs, .diskWritesAgain,
             .threadStuck, .threadsRun, .secondLeaderFound, .otherLeaderWasFirst:
@@ -98,10 +98,6 @@ struct EventLog {
                 of them; start them with --announce-host
                 """,
                 metadata: ["node": "\(node)", "address": "\(address)"])
-        case .replicaMigrates(let node, let shard):
-            log.notice(
-                "a replica moves to a shard that has none",
-                metadata: member(node, ["shard": "\(shard)"]))
         default: break
         }
     }

@@ -76,17 +76,16 @@ import WireSpecimens
         var change = SettingsChange(parameters: ["a": "b"])
         change.set(\.leaseLength, to: .milliseconds(200))
         change.set(\.lagMax, to: .milliseconds(1_000))
-        change.set(\.replicaMigrationBarrier, to: 3)
         change.set(\.failsOver, to: false)
         change.set(\.durability, to: .sync)
         let parameters: [UInt8] = [1, 1, 97, 1, 1, 98]
         let entries: [[UInt8]] = [
-            [1, 1], [3, 0], [5, 3], [6, 232, 7], [7], parameters, [8, 200, 1],
+            [1, 1], [3, 0], [6, 232, 7], [7], parameters, [8, 200, 1],
         ]
-        #expect(change.wireBytes == [6] + entries.joined())
+        #expect(change.wireBytes == [5] + entries.joined())
         var settings = change.changed(ClusterSettings())
         settings.revision = 9
-        let fields: [[UInt8]] = [[1, 0, 9, 0, 1, 3, 232, 7], parameters, [200, 1, 0]]
+        let fields: [[UInt8]] = [[1, 0, 9, 0, 232, 7], parameters, [200, 1, 0]]
         #expect(settings.wireBytes == Array(fields.joined()))
     }
 

@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (#"{"replica_migration_barrier":0}"#, "/replica_migration_barrier"),
+        (#"{"databases":0}"#, "/databases"),
         (#"{"lease_ms":199}"#, "/lease_ms"),
         (#"{"max_lag_ms":999}"#, "/max_lag_ms"), (#"{"durability":"maybe"}"#, "/durability"),
     ])

@@ -44,8 +44,6 @@ import Testing
     private static let provenElsewhere = [
         "appendfsync": "PersistenceTests", "busy-reply-threshold": "SlowScriptTests",
         "availability-zone": "TopologyReplyTests",
-        "cluster-allow-replica-migration": "ReplicaTests",
-        "cluster-migration-barrier": "ReplicaTests",
         "cluster-require-full-coverage": "ServedSlotTests", "port": "TLSTests",
         "requirepass": "AuthenticationTests", "sanitize-dump-payload": "RDBEncodingTests",
         "timeout": "AdminCommandTests", "tls-auth-clients": "TLSTests",

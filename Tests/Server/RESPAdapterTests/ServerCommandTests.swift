@@ -51,11 +51,9 @@ import Testing
             try await client.expectInline("CONFIG GET nosuch", is: "*0\r\n")
             try await client.expect("CONFIG", "SET", "save", "", is: "+OK\r\n")
             try await client.expect(
-                "CONFIG", "GET", "cluster-allow-replica-migration", shows: "\r\nyes\r\n")
+                "CONFIG", "GET", "cluster-allow-replica-migration", shows: "\r\nno\r\n")
             try await client.expect(
-                "CONFIG", "GET", "cluster-migration-barrier", shows: "\r\n1\r\n")
-            try await client.expect(
-                "CONFIG", "SET", "cluster-migration-barrier", "2", shows: "PATCH /v1/cluster/config"
+                "CONFIG", "SET", "cluster-node-timeout", "2000", shows: "PATCH /v1/cluster/config"
             )
             try await client.expectInline(
                 "CONFIG SET maxclients 100",

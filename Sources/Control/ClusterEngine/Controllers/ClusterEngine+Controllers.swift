@@ -1,6 +1,5 @@
-// The leader's own work: it keeps the right voters, frees slots that nobody serves any more, moves
-// replicas to shards without any, and drives jobs. Each round compares the committed state with
-// what is wanted.
+// The leader's own work: it keeps the right voters, frees slots that nobody serves any more, and
+// drives jobs. Each round compares the committed state with what is wanted.
 
 @_spi(Mutants) import EmberCluster
 import RaftConsensus
@@ -20,7 +19,7 @@ extension ClusterEngine {
         watchLevels(at: now)
         attendArrivals(at: now)
         if followRumors(at: now) || separateAddresses(at: now) || releaseQuarantine(at: now)
-            || reportOutages(at: now) || assignNewcomers(at: now) || migrateReplica(at: now)
+            || reportOutages(at: now) || assignNewcomers(at: now)
             || expireFormerLeases(at: now)
         {
             return

@@ -9,7 +9,6 @@ struct LeaderControllers: Sendable {
     var arrivals = ArrivalReminders()
     var failovers: FailoverController
     var outages = OutageWatch()
-    var replicas: ReplicaMigration
     var upgrade = UpgradeController()
     /// Since when a migration has nothing left to move and is not ended yet.
     var migrationsDoneSince: Instant?
@@ -17,7 +16,6 @@ struct LeaderControllers: Sendable {
     init(settings: EngineSettings) {
         jobs = JobController(settings: settings)
         failovers = FailoverController(restartWait: settings.restartWait)
-        replicas = ReplicaMigration(settings: settings)
     }
 
     /// This node has become the leader. Elections do not make its surveys more frequent.

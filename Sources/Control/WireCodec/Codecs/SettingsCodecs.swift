@@ -1,6 +1,6 @@
 import EmberCluster
 
-// ClusterSettings  settings 1 and 2, varint revision, settings 3 to 6, Parameters, lease length,
+// ClusterSettings  settings 1 and 2, varint revision, settings 3 and 6, Parameters, lease length,
 //                  optional FormerLease, the settings after 8 up to the last that is not its
 //                  default. Without a lease length it ends before that, and without Parameters
 //                  before those

@@ -67,6 +67,8 @@ struct ConfigParameter: Sendable {
         } set: {
             $0.serving.allowsReadsWhenDown = $1
         },
+        // The planner repairs shards, by the spec.
+        .fixed("cluster-allow-replica-migration") { _ in "no" },
         .fixed("cluster-enabled") { $0.keyspaceKind == .slots ? "yes" : "no" },
         .flag("cluster-require-full-coverage") {
             $0.published.requiresFullCoverage

@@ -196,7 +196,6 @@ extension Plan {
     mutating func drawReplicas(_ random: inout SplitMix64) {
         spareCount = 2 + random.below(3)
         replicaCount = spareCount
-        settings.orphanDelay = .seconds(2)
         driftMax = settings.clockDriftPermille * 1_000 / 2
         // Slots change hands with their keys, or not at all.
         clients.topology = 0
