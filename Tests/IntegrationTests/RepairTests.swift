@@ -23,7 +23,8 @@ extension RealProcesses {
                 let lostID = try await lost.id
 
                 try await nodes[0].kill()
-                let remaining = try await [survivor.id, spare.id].sorted()
+                // Two members would have only one voter, so the lost node stays.
+                let remaining = try await [survivor.id, spare.id, lostID].sorted()
                 try await Cluster.wait([survivor, spare], "--in-shape")
                 #expect(try await Cluster.members(seenFrom: survivor) == remaining)
                 let plan = try await spare.get("/v1/cluster/plan?wait=10s").json
@@ -31,7 +32,7 @@ extension RealProcesses {
                 #expect(try await survivor.redis("GET", "kept") == "1")
                 #expect(try await spare.redis("DBSIZE") == "1")
 
-                // One step has added the spare, and one has removed the lost node.
+                // One step has added the spare, and one has released the lost node.
                 let steps = try await survivor.all("operations", of: "/v1/operations")
                     .filter { $0["kind"].string == "membership" }
                 #expect(steps.count == 2, "\(steps)")

@@ -34,6 +34,7 @@
 //   28 maintenances list; missing when there are none
 //   29 archive    archive state; missing before its first entry
 //   30 archive jobs list; missing when there are none
+//   32 planner    planner memory; missing when it is empty
 
 private enum Section {
     static let topology: UInt8 = 1
@@ -58,6 +59,7 @@ private enum Section {
     static let formation: UInt8 = 24
     static let spec: UInt8 = 27
     static let archive: UInt8 = 29
+    static let planner: UInt8 = 32
 }
 
 /// The sections that a snapshot may lack. They are written with their count, by ascending tags.
@@ -130,6 +132,9 @@ extension ClusterState {
             }
         }
         if archive != ArchiveState() { sections.add(Section.archive) { $0.value(archive) } }
+        if automation.memory != PlannerMemory() {
+            sections.add(Section.planner) { $0.value(automation.memory) }
+        }
         jobRecords.addSections(to: &sections)
         for unknown in unknownSections { sections.add(unknown.tag) { $0.raw(unknown.bytes) } }
         return sections
@@ -296,6 +301,8 @@ extension WireReader {
                 state.formation = try record("formation")
             case Section.archive:
                 state.archive = try record("archive")
+            case Section.planner:
+                state.automation.memory = try record("planner memory")
             case Section.spec:
                 try record("spec") { (reader) throws(WireError) in
                     state.automation.specRevision = try reader.counter("spec revision")

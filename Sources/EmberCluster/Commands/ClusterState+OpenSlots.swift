@@ -52,6 +52,7 @@ extension ClusterState {
             allows(closing.outcome, for: open)
         else { return .refused(.notReady("slot \(closing.slot) has changed")) }
         openSlots[open.slot] = nil
+        automation.memory.slotClosedAt = closing.time
         revision = index
         let slot = SlotSet(open.slot)
         let status: Job.Status

@@ -130,6 +130,12 @@ extension ClusterState {
         if let refusal = refusal(of: failover, in: shard) { return .refused(refusal) }
         let successor = failover.successor
         let former = shard.primary
+        // A primary that is stopped on purpose hands over first.
+        if failover.account.cause != .requested, successor.id != former,
+            nodesUnderMaintenance[former] == nil
+        {
+            noteFailure(of: former, at: failover.account.beganAt, index)
+        }
         shards.update(shard.id) { shard in
             if successor.id != former {
                 shard.remove(successor.id)

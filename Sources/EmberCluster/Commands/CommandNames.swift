@@ -42,6 +42,7 @@ extension ClusterCommand {
         case .describeNode: "describe_node"
         case .automate(.pause): "pause"
         case .automate(.resume): "resume"
+        case .automate(.noteFailures): "note_failures"
         case .automate(.skip): "skip_failover"
         case .automate(.acknowledge): "acknowledge_failover"
         case .automate(.specify(let spec)): spec == nil ? "remove_spec" : "put_spec"

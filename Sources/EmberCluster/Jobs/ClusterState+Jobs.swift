@@ -30,11 +30,16 @@ extension ClusterState {
         return .job(job.id)
     }
 
+    /// The most frequent category loses its oldest job. So an operator's script that asks for
+    /// maintenances in a loop cannot push an admin's restore out.
     private mutating func forgetOldJobs() {
-        let ended = jobs.filter(\.status.isEnded)
-        for job in ended.prefix(max(0, ended.count - Self.endedJobLimit)) {
-            jobs[job.id] = nil
-            jobRecords.forget(job.id)
+        while jobs.count(where: \.status.isEnded) > Self.endedJobLimit {
+            let ended = jobs.filter(\.status.isEnded).map { (id: $0.id, category: JobCategory($0)) }
+            let counts = Dictionary(ended.map { ($0.category, 1) }, uniquingKeysWith: +)
+            let most = counts.values.max()
+            guard let oldest = ended.first(where: { counts[$0.category] == most }) else { return }
+            jobs[oldest.id] = nil
+            jobRecords.forget(oldest.id)
         }
     }
 
@@ -68,6 +73,7 @@ extension ClusterState {
         job.endedAt = time
         job.revision = index
         jobs[id] = job
+        remember(job, endedAt: time)
         order.didEnd(in: &self)
         return .changed
     }
@@ -77,5 +83,17 @@ extension ClusterState {
         for job in jobs where !job.status.isEnded {
             job.kind.order.didLoseWrites(job.id, of: shard, in: &self)
         }
+    }
+}
+
+/// The jobs of one kind that the same role may start.
+private struct JobCategory: Hashable {
+    let kind: ObjectIdentifier
+    let role: AccessRole
+
+    init(_ job: Job) {
+        let order = job.kind.order
+        kind = ObjectIdentifier(type(of: order))
+        role = order.requiredRole
     }
 }

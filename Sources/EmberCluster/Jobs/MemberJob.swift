@@ -59,6 +59,7 @@ extension MemberChange: JobOrder {
 
     package func didStart(_ id: JobID, in state: inout ClusterState) {
         guard let job = state.jobs[id] else { preconditionFailure("job \(id) has not started") }
+        if action == .remove { state.noteFailure(of: node, at: job.createdAt, job.revision) }
         let outcome = state.make(self, at: job.revision)
         precondition(outcome == .changed, "\(self) was accepted, and is \(outcome.name)")
         _ =

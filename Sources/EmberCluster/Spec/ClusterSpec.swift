@@ -68,6 +68,9 @@ public struct ClusterSpec: Hashable, Sendable {
     public var primariesMode = Mode.auto
     /// Default: ``Mode/advise``.
     public var loadMode = Mode.advise
+    /// Whether steps may make a node evict keys, or expire them early. The operator accepts that by
+    /// an override when setting this spec.
+    public var acceptsKeyLoss = false
 
     /// As many as a bootstrap can make.
     public static let shardCountRange = 1...BootstrapManifest.nodeLimit
@@ -142,6 +145,7 @@ public struct AutomationState: Hashable, Sendable {
     public package(set) var spec: ClusterSpec?
     /// Index of the entry that changed or removed ``spec`` last; 0: none has.
     public package(set) var specRevision: Revision = 0
+    package var memory = PlannerMemory()
     /// The schedules of backups, and the progress of the archive.
     package var archive = ArchiveState()
 

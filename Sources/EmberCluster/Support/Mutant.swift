@@ -231,6 +231,11 @@ public enum Mutant: String, CaseIterable, Sendable {
 
     // The planner.
     case stepGuardIgnored = "D26-step-guard-ignored"
+    case voterRemoved = "D32-voter-removed"
+    case failedNodeLeadsAgain = "D34-failed-node-leads-again"
+    case impairedReplicaKept = "D34-impaired-replica-kept"
+    case impairedPrimaryKept = "D34-impaired-primary-kept"
+    case widespreadFaultChased = "D34-widespread-fault-chased"
     case massFailureRepaired = "D26-mass-failure-repaired"
     case repairWaitSkipped = "D26-repair-wait-skipped"
     case deadCopyCounted = "D26-dead-copy-counted"

@@ -120,6 +120,9 @@ public enum AutomationChange: Hashable, Sendable {
     case report([Outage])
     /// Replaces the spec; nil removes it.
     case specify(ClusterSpec?)
+    /// These members are down or impaired, and no others. The time is in wall-clock milliseconds
+    /// since 1970.
+    case noteFailures([NodeID], at: Int64)
 }
 
 extension ClusterState {
@@ -134,6 +137,7 @@ extension ClusterState {
             if let refusal = spec?.refusal { return .refused(refusal) }
             if spec != automation.spec { automation.specRevision = index }
             automation.spec = spec
+        case .noteFailures(let nodes, let time): noteFailures(of: nodes, at: time, index)
         case .skip(var skipped):
             guard let shard = shards[skipped.shard] else {
                 return .refused(.unknownShard(skipped.shard))

@@ -69,7 +69,7 @@ public struct ClusterState: Hashable, Sendable {
     /// Parts of a snapshot that only a newer version understands. They are kept as they are.
     package var unknownSections: [UnknownSection] = []
 
-    /// Jobs kept: the newest ended ones beyond this number are forgotten, oldest first. A record is
+    /// Ended jobs kept. Beyond this number the most frequent kind loses its oldest. A record is
     /// some hundred bytes, and each snapshot carries all of them.
     public static let endedJobLimit = 1_000
     /// Jobs under way at a time. One leader drives them all, a few joins at once; and what it may

@@ -65,3 +65,14 @@ extension ClusterState {
         return outage(of: shard)?.kind.writeRefusal
     }
 }
+
+extension WriteRefusal {
+    /// One clause, with the error that clients get.
+    package var reason: String {
+        switch self {
+        case .noReplica: "no replica is in sync (-NOREPLICAS)"
+        case .diskFull: "the disk of the primary is full (-MISCONF)"
+        case .memoryFull: "the keys fill maxmemory of the primary (-OOM)"
+        }
+    }
+}

@@ -96,3 +96,11 @@ extension ShardID {
         self.init(high: ~node.high, middle: node.middle, low: node.low)
     }
 }
+
+extension [ShardID] {
+    /// The first few of them, as the subject of a clause.
+    package var names: String {
+        (count == 1 ? "shard " : "shards ") + prefix(3).map(\.short).joined(separator: ", ")
+            + (count > 3 ? " and \(count - 3) more" : "")
+    }
+}

@@ -39,19 +39,24 @@ extension ClusterService {
 }
 
 extension ClusterService {
-    /// Warns of each target whose disk may be too small. That blocks nothing, because keys take
-    /// less room in a file than in memory, and only the latter is known.
-    func compareDisks(
+    /// Warns of each target that would evict keys, or whose disk may be too small. The disk blocks
+    /// nothing, because keys take less room in a file than in memory, and only the latter is known.
+    func warnOfShortages(
         for migration: MigrationPlan, in view: ClusterView, into plan: inout ChangePlan
     ) async {
         let targets = Set(migration.moves.map(\.target)).compactMap {
             view.state.shards[$0]?.primary
         }
         let memory = await self.memory(of: targets, in: view)
-        guard memory.values.contains(where: { $0.diskRoom != nil }),
+        guard memory.values.contains(where: { $0.diskRoom != nil || $0.isCache }),
             let weights = try? await weighSlots(.memory)
         else { return }
-        let short = Impact(of: .move(migration, weights: weights), in: view, memory: memory).shards
+        let step = Impact.Step.move(migration, weights: weights)
+        for harm in Impact.harms(of: step, in: view, memory: memory)
+        where harm.isKeyLoss && !plan.warnings.contains(.harm(harm.message)) {
+            plan.add(harm)
+        }
+        let short = Impact(of: step, in: view, memory: memory).shards
             .filter { $0.memory?.diskRoom ?? 0 < 0 }.map(\.id)
         guard !short.isEmpty else { return }
         plan.warnings.append(

@@ -43,7 +43,7 @@ extension ClusterService {
         plan.warnings = view.obstacles(of: migration).map { .waits("\($0.reason)") }
         plan.addHarm(of: .move(migration), in: view)
         await compareMemory(for: migration, in: view, into: &plan)
-        if isDryRun { await compareDisks(for: migration, in: view, into: &plan) }
+        if isDryRun { await warnOfShortages(for: migration, in: view, into: &plan) }
         return plan
     }
 

@@ -343,14 +343,6 @@ extension ClusterState {
     }
 }
 
-extension [ShardID] {
-    /// The first few of them, as the subject of a clause.
-    package var names: String {
-        (count == 1 ? "shard " : "shards ") + prefix(3).map(\.short).joined(separator: ", ")
-            + (count > 3 ? " and \(count - 3) more" : "")
-    }
-}
-
 extension BinaryInteger {
     /// This number of keys, for a message.
     var keys: String { self == 1 ? "1 key" : "\(self) keys" }

@@ -17,17 +17,6 @@ package struct RoleVerdict: Hashable, Sendable {
     }
 }
 
-extension WriteRefusal {
-    /// One clause, with the error that clients get.
-    package var reason: String {
-        switch self {
-        case .noReplica: "no replica is in sync (-NOREPLICAS)"
-        case .diskFull: "the disk of the primary is full (-MISCONF)"
-        case .memoryFull: "the keys fill maxmemory of the primary (-OOM)"
-        }
-    }
-}
-
 extension ClusterService {
     /// Whether this node takes writes for some slot.
     package var primaryRole: RoleVerdict {

@@ -63,7 +63,8 @@ public struct SpecModesDocument: Codable, Hashable, Sendable {
 
 /// How the cluster differs from its spec, the steps that follow, and what blocks the rest.
 public struct SpecPlanDocument: Codable, Hashable, Sendable {
-    /// Whether there is no difference in any goal whose mode is not `off`.
+    /// Whether no difference is left that somebody has to act on. Advice about primaries and load
+    /// does not count, nor does a hot slot.
     public var is_in_shape: Bool
     /// By goal, the most important first.
     public var differences: [SpecDifferenceDocument]

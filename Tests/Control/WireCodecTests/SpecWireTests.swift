@@ -57,7 +57,7 @@ import WireSpecimens
         spec.preferredZones = ["b", "a"]
         let fields: [[UInt8]] = [
             [1, 3], [1], [0], [2, 1, 98, 1, 97], [224, 212, 3], [128, 221, 219, 1], [0], [10],
-            [224, 167, 18], [2, 2, 1],
+            [224, 167, 18], [2, 2, 1], [0],
         ]
         #expect(spec.wireBytes == Array(fields.joined()))
         #expect(Job.Kind.plan(PlanOrder(specRevision: 9)).wireBytes == [13, 1, 0, 0, 0, 9])

@@ -16,6 +16,7 @@ extension Draw {
         spec.shapeMode = anyCase()
         spec.primariesMode = anyCase()
         spec.loadMode = anyCase()
+        spec.acceptsKeyLoss = bool()
         return spec
     }
 
@@ -27,6 +28,7 @@ extension Draw {
         marked.isLeaving = bool()
         let commands: [ClusterCommand] = [
             .automate(.specify(spec())), .automate(.specify(nil)),
+            .automate(.noteFailures([node()], at: time())),
             .automate(.pause(pause(of: .autopilot))), .automate(.resume(.autopilot)),
             .describeNode(node(), labelled), .describeNode(node(), marked),
             .updateJob(jobID(), .maintenance(.grant(inSyncMembers(), at: time()))),
@@ -44,6 +46,30 @@ extension Draw {
         state.automation.spec = optional { $0.spec() }
         if bool() { state.automation.pauses[.autopilot] = pause(of: .autopilot) }
         if bool() { state.jobRecords.maintenances = OrderedTable([maintenanceRecord()]) }
+        if bool() { state.automation.memory = plannerMemory() }
+    }
+
+    private mutating func plannerMemory() -> PlannerMemory {
+        let end = PlannerMemory.Ending(of: jobID(), at: time())
+        var failure = FailureRecord(of: node())
+        failure.revision = counter()
+        failure.beganAt = time()
+        failure.endedAt = optional { $0.time() }
+        failure.earlierLength = .milliseconds(int(0...60_000))
+        failure.probation = .seconds(int(300...3_600))
+        failure.symptom = FailureRecord.Symptom(anyCase(), in: shardID(), isOfPrimary: bool())
+        failure.zone = zone()
+        failure.isReplaced = bool()
+        var handovers = PlannerMemory.Handovers(of: shardID())
+        handovers.choice = end
+        handovers.setback = PlannerMemory.Setback(end, error: .overloaded, failureCount: 2)
+        var memory = PlannerMemory()
+        memory.failures = OrderedTable([failure])
+        memory.handovers = OrderedTable([handovers])
+        memory.moves = [PlannerMemory.Move(anyCase(), end, slots: slots(), sources: [shardID()])]
+        memory.migrationSetback = PlannerMemory.Setback(end, error: nil, failureCount: 0)
+        memory.slotClosedAt = optional { $0.time() }
+        return memory
     }
 
     private mutating func maintenance() -> MaintenanceOrder {

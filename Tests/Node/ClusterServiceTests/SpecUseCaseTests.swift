@@ -101,6 +101,36 @@ import Testing
         }
     }
 
+    @Test func `a spec that releases the last replicas says so`() async throws {
+        let plan = try await dryRun(service(spec())) { try $0.putSpec(spec(replicas: 0)) }
+        let shards = [shard(1), shard(2), shard(3)].sorted().names
+        #expect(plan.warnings == [.harm("\(shards) would have no replica in sync")])
+    }
+
+    @Test func `a shrink that loses keys needs an override, which holds for that spec`()
+        async throws
+    {
+        var draft = Self.seven
+        draft.state.clockSkews[node(1)] = ClockSkew(of: node(1), milliseconds: -3_600_000)
+        var description = NodeDescription()
+        description.isLeaving = true
+        for number in [1, 4, 7] { draft.apply(.describeNode(node(number), description)) }
+        let service = service(spec(), in: draft)
+        let shrink: UseCase = { try $0.putSpec(spec(shards: 2)) }
+        #expect(try await dryRun(service, shrink).blockers.count == 1)
+        await #expect(throws: ClusterError.self) {
+            try await service.run(on: ChangeTerms(), shrink)
+        }
+        var accepting = ChangeTerms()
+        accepting.overrides = [.losesKeys]
+        for terms in [accepting, ChangeTerms()] {
+            try await service.run(on: terms, shrink)
+            #expect(service.view.state.automation.spec?.acceptsKeyLoss == true)
+        }
+        try await service.run(on: ChangeTerms()) { try $0.putSpec(spec()) }
+        #expect(service.view.state.automation.spec == spec())
+    }
+
     // MARK: The plan
 
     @Test func `a plan is applied by one job, and only with a spec`() async throws {

@@ -16,6 +16,13 @@ package struct Impact: Sendable {
         case handOver(ShardID, to: NodeID?)
         /// These moves and all that are under way end. The weights are the bytes of the slots.
         case move(MigrationPlan, weights: SlotWeights? = nil)
+        /// Steps of the planner, one after the other.
+        case changeMembers([MemberChange])
+
+        /// The step to compare this one with: what happens anyway.
+        package var baseline: Step? {
+            if case .move = self { .move(MigrationPlan([])) } else { nil }
+        }
     }
 
     /// The state of one shard afterwards.
@@ -48,15 +55,18 @@ package struct Impact: Sendable {
 
     /// - Parameters:
     ///   - step: Nil for the cluster as it is.
+    ///   - chosen: Only these shards are looked at; nil for all.
     ///   - stopped: These nodes stop after the step.
     ///   - memory: What the nodes have reported before the step. Any of them may be missing.
     package init(
-        of step: Step? = nil, stopping stopped: Set<NodeID> = [], in view: ClusterView,
+        of step: Step? = nil, on chosen: Set<ShardID>? = nil, stopping stopped: Set<NodeID> = [],
+        in view: ClusterView,
         memory: [NodeID: NodeMemory] = [:]
     ) {
         let projection = Projection(step: step, stopped: stopped, view: view, memory: memory)
         state = projection.state
-        shards = OrderedTable(state.shards.compactMap(projection.outcome))
+        let concerned = state.shards.filter { chosen?.contains($0.id) ?? true }
+        shards = OrderedTable(concerned.compactMap(projection.outcome))
         (voterCount, liveVoterCount) = projection.voters
     }
 
@@ -84,6 +94,23 @@ package struct Impact: Sendable {
     }
 }
 
+extension ClusterState {
+    /// The number of voters that the members provide for, whether they are up or not.
+    func voterTarget(without excluded: NodeID? = nil) -> Int {
+        VoterPlan.voterCount(
+            nodes: nodes.count { $0.id != excluded },
+            limit: nodes.count { $0.id != excluded && $0.voting != .never })
+    }
+
+    /// Whether the cluster would have fewer voters without this member.
+    ///
+    /// Three members with a dead one still have three voters, and get their tolerance back when the
+    /// dead one returns. Two members have one voter. If that one fails, no node can even rejoin.
+    package func isNeededAsVoter(_ node: NodeID) -> Bool {
+        voterTarget(without: node) < voterTarget()
+    }
+}
+
 /// The arguments of an ``Impact``, and the state after its step.
 private struct Projection {
     let step: Impact.Step?
@@ -103,6 +130,8 @@ private struct Projection {
         switch step {
         case .apply(let command): _ = state.apply(command, at: view.raft.applied.rawValue + 1)
         case .move(let plan, _): state = state.projected(after: plan)
+        case .changeMembers(let changes):
+            for change in changes { _ = state.make(change, at: state.revision + 1) }
         case .handOver, nil: break
         }
         self.state = state
@@ -118,7 +147,7 @@ private struct Projection {
     var voters: (count: Int, live: Int) {
         let willing = state.nodes.filter { $0.voting != .never }.map(\.id)
         if willing.count != view.state.nodes.count(where: { $0.voting != .never }) {
-            let count = VoterPlan.voterCount(nodes: state.nodes.count, limit: willing.count)
+            let count = state.voterTarget()
             return (count, min(count, willing.count(where: isUp)))
         }
         let voters = view.raft.members.filter(\.isVoter).map(\.id.rawValue)
@@ -160,6 +189,9 @@ private struct Projection {
         of primary: NodeID, in shard: Shard, _ copyCount: Int, _ memory: NodeMemory?
     ) -> WriteRefusal? {
         if state.settings.requiresReplicas, copyCount < 2 { return .noReplica }
+        if primary != shard.primary, state.impairments[primary]?.cause == .diskFull {
+            return .diskFull
+        }
         let recorded = primary == shard.primary ? state.outage(of: shard)?.kind.writeRefusal : nil
         guard let memory, recorded != .diskFull else { return recorded }
         return memory.isFull ? .memoryFull : nil

@@ -37,6 +37,12 @@ package struct NodeMemory: Hashable, Sendable {
         ownLimit = limit
     }
 
+    /// Whether the node evicts keys at its limit.
+    package var isCache: Bool { limit.policy != "noeviction" }
+
+    /// The limit in force, and `Int.max` without one.
+    var capacity: Int { limit.byteCount > 0 ? limit.byteCount : .max }
+
     /// The bytes above the limit; 0 if the keys fit.
     package var excess: Int { limit.byteCount > 0 ? max(0, byteCount - limit.byteCount) : 0 }
 

@@ -11,6 +11,8 @@ package struct ClusterPlan: Hashable, Sendable {
         package let subject: String
         /// A clause, such as "shard 1a2b3c4d has 1 of 2 copies".
         package let message: String
+        /// Whether nobody has to act on it, so that the cluster is in shape despite it.
+        package internal(set) var isAdvice = false
     }
 
     package struct Step: Hashable, Sendable {
@@ -53,6 +55,10 @@ package struct ClusterPlan: Hashable, Sendable {
             case hotSlot = "hot_slot"
             /// All shards are nearly full.
             case needsShards = "needs_shards"
+            /// The step would stop writes or lose keys.
+            case harmful
+            /// A node has the same impairment as the node that it has replaced.
+            case faultPersists = "fault_persists"
         }
 
         package let code: Code
@@ -61,6 +67,8 @@ package struct ClusterPlan: Hashable, Sendable {
         package let subject: String
         /// A clause that says what is missing, such as "needs one more node in zone c".
         package let message: String
+        /// Nil unless the code is ``Code/harmful``.
+        package internal(set) var harm: Harm?
     }
 
     /// By goal, the most important first.
@@ -68,9 +76,11 @@ package struct ClusterPlan: Hashable, Sendable {
     /// In the order in which they are taken.
     package internal(set) var steps: [Step] = []
     package internal(set) var obstacles: [Obstacle] = []
+    /// The losses of keys that the steps would cause, and that the spec accepts.
+    package internal(set) var acceptedHarms: [Harm] = []
 
-    /// Whether the cluster matches its spec in all goals that are not off.
-    package var isInShape: Bool { differences.isEmpty }
+    /// Whether the cluster matches its spec in all goals that are not off, apart from advice.
+    package var isInShape: Bool { differences.allSatisfy(\.isAdvice) }
 
     /// The obstacles that do not pass by themselves.
     package var blockers: [Obstacle] { obstacles.filter { $0.code != .waiting } }

@@ -24,13 +24,34 @@ struct Layout {
         let maintenance: Maintenance.Status?
         /// Whether a step of the plan changes its role.
         var isTouched = false
+        /// Whether it is failing, or has failed a short while ago; see ``FailureRecord``.
+        var isOnProbation = false
+        /// Why it is of no use as a replica, although it is not lost; nil if it is of use.
+        var defect: Defect?
 
         var id: NodeID { node.id }
         var domain: Int { site.domain }
         /// Whether it counts as a member of the shard to come.
-        var isStaying: Bool { status != .lost && !node.isLeaving }
+        var isStaying: Bool { status != .lost && !node.isLeaving && defect == nil }
         /// Whether it can be given a role.
-        var isUsable: Bool { status == .up && !node.isLeaving }
+        var isUsable: Bool { status == .up && !node.isLeaving && defect == nil }
+    }
+
+    enum Defect: Equatable {
+        case impaired(Impairment.Cause)
+        /// Its failures add up to the repair wait, with only short returns between them.
+        case flapping
+        /// The keys of its shard have outgrown its memory limit.
+        case tooSmall
+
+        /// The rest of a clause that begins with the node.
+        var predicate: String {
+            switch self {
+            case .impaired(let cause): cause.predicate
+            case .flapping: "keeps failing"
+            case .tooSmall: "has too little memory for the keys of its shard"
+            }
+        }
     }
 
     /// A shard. One without slots has replicas, or is about to get some.
@@ -66,6 +87,8 @@ struct Layout {
     /// No zone, host or domain has this number or a higher one.
     let nameCount: Int
     let downCount: Int
+    /// Lost spares that stay members only for their votes. They are no sign of a new failure.
+    private(set) var keptVoterCount = 0
     /// Whether slots are on their way, by an operation or by a step of the plan.
     var isMoving: Bool
     var handoverCount = 0
@@ -77,7 +100,7 @@ struct Layout {
     /// In milliseconds. Ten minutes are enough for tens of gigabytes.
     private static let copyTimeLimit = 600_000.0
     /// A shard that refuses writes for lack of a replica waits no longer than this.
-    private static let urgentWait = Duration.seconds(5)
+    static let urgentWait = Duration.seconds(5)
 
     /// Running handovers count as done. Running migrations do after ``finishMoves(_:)``.
     init(_ view: ClusterView, _ spec: ClusterSpec, at now: Instant) {
@@ -103,6 +126,7 @@ struct Layout {
         let granted = state.nodesUnderMaintenance
         downCount = state.nodes.count { !view.health(of: $0.id).isPresent && granted[$0.id] == nil }
         isMoving = !moves.isEmpty
+        keptVoterCount = spares.count { $0.status == .lost && view.state.isNeededAsVoter($0.id) }
         for job in state.jobs where job.status == .running {
             follow(job, at: view.wallMilliseconds)
         }
@@ -212,12 +236,15 @@ private struct Census {
         let isWhole = node.id == shard.primary ? hasKeys(shard) : view.isInSync(node.id, in: shard)
         var isCopy = health == .alive && isWhole
         if Mutant.deadCopyCounted.isPlanted { isCopy = isWhole }
+        var isOnProbation =
+            view.state.failures[node.id]?.isOnProbation(at: view.wallMilliseconds) ?? false
+        if Mutant.failedNodeLeadsAgain.isPlanted { isOnProbation = false }
         return Layout.Member(
             node: node, site: sites.site(of: node),
             status: health.isPresent ? .up : isLost ? .lost : .away,
             aliveFor: health == .alive ? age : nil,
             inSync: isCopy ? shard.inSync.first { $0.node == node.id } : nil,
-            maintenance: maintenance)
+            maintenance: maintenance, isOnProbation: isOnProbation)
     }
 
     /// A primary may have come back as another process, without its keys.

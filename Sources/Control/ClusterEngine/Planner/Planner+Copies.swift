@@ -1,7 +1,7 @@
 // The first two goals: each shard has its copies, and these are in different failure domains.
 // Both add a member first, and drop the one that is too many when the new one is in sync.
 
-@_spi(Mutants) import EmberCluster
+import EmberCluster
 
 extension Planner {
     // MARK: Differences
@@ -19,12 +19,12 @@ extension Planner {
                     "\(group.name) has \(count.of("copy", "copies")) in sync\(members), and "
                         + "should have \(copyCount)")
             }
-            for member in group.members where member.node.isLeaving {
-                differ(.copies, "node:\(member.id)", "node \(member.id.short) is leaving")
+            for member in group.members where member.node.isLeaving || member.defect != nil {
+                differ(.copies, "node:\(member.id)", departure(of: member))
             }
         }
         for member in layout.spares + layout.idle.flatMap({ layout.groups[$0].members })
-        where member.status == .lost {
+        where member.status == .lost && (isRemovable(member) || !view.state.isSpare(member.id)) {
             differ(.copies, "node:\(member.id)", "node \(member.id.short) is lost")
         }
         // A cluster on one machine can match its spec. Its shards still have their obstacles.
@@ -39,7 +39,8 @@ extension Planner {
     /// Says which differences may pass without a step, and what the steps wait for.
     mutating func noteWaits(in present: Layout) {
         for group in present.groups where group.isServing || spec.shardCount != nil {
-            for member in group.members where member.status != .lost && member.inSync == nil {
+            for member in group.members
+            where member.status != .lost && member.inSync == nil && member.defect == nil {
                 let subject = "node:\(member.id)"
                 let name = "node \(member.id.short)"
                 if present.overdueCopies.contains(member.id) {
@@ -152,16 +153,19 @@ extension Planner {
             if let donor { dissolve(donor, for: .copies, because: reason) }
         }
         guard let spare = bestSpare(for: group, among: lacking) else { return }
+        // Two slow nodes would replace each other for ever.
+        if gone?.defect != nil, group.copies.count >= copyCount,
+            hasRecentDefect(layout.spares[spare])
+        {
+            return
+        }
         add(spare: spare, to: index, for: .copies, because: reason)
     }
 
     private mutating func relievePrimary(of index: Int) {
         let group = layout.groups[index]
         guard group.primary.node.isLeaving, group.primary.status == .up, !group.isChanging,
-            let successor = group.replicas.filter({ mayLead($0, group) }).min(by: {
-                ($0.inSync == nil ? 1 : 0, $0.node.promotion.rank)
-                    < ($1.inSync == nil ? 1 : 0, $1.node.promotion.rank)
-            })
+            let successor = bestSuccessor(among: group.replicas.filter { mayLead($0, group) })
         else { return }
         handOver(index, to: successor, for: .copies, because: departure(of: group.primary))
     }
@@ -187,27 +191,6 @@ extension Planner {
         }
     }
 
-    /// The replica that the group needs least. Of equals, it is one of the largest failure domain.
-    private func surplus(of group: Layout.Group) -> Layout.Member? {
-        let others = layout.groups.filter { $0.isServing && $0.id != group.id }
-        let crowded = others.filter(canSeparate)
-        let lacking = others.filter { $0.stayingCount < copyCount }
-        func need(_ member: Layout.Member) -> [Int] {
-            let peers = group.members.filter { $0.isUsable && $0.id != member.id }
-            let reasonsToKeep = [
-                !peers.contains { $0.domain == member.domain },
-                !crowded.contains { separates(member, $0) }, member.inSync != nil,
-                !lacking.contains { separates(member, $0) }, member.node.promotion != .mustNot,
-                !peers.contains { $0.site.host == member.site.host },
-                spec.preferredZones.contains(member.node.zone),
-            ]
-            let domainSize = others.count { $0.members.contains { $0.domain == member.domain } }
-            return reasonsToKeep.map { $0 ? 1 : 0 } + [-domainSize]
-        }
-        return group.replicas.filter(\.isUsable).map { (member: $0, need: need($0)) }
-            .min { $0.need.lexicographicallyPrecedes($1.need) }?.member
-    }
-
     private mutating func explainLack(of group: Layout.Group) {
         let lack = copyCount - group.stayingCount
         if group.primary.status == .lost {
@@ -215,10 +198,12 @@ extension Planner {
                 .noPrimary, .copies, group.subject,
                 "\(group.name) has lost its primary, and no replica has taken over")
         } else if lack > 0, group.primary.status == .up {
-            let hasSpares = layout.spares.contains(where: \.isUsable)
-            let room = hasSpares ? " with memory and disk for its keys" : ""
+            let lacksRoom =
+                layout.spares.contains { $0.isUsable && !fits($0, group) }
+                || group.members.contains { $0.defect == .tooSmall }
+            let room = lacksRoom ? " with memory and disk for its keys" : ""
             obstruct(
-                hasSpares ? .noRoom : .needsNodes, .copies, group.subject,
+                lacksRoom ? .noRoom : .needsNodes, .copies, group.subject,
                 "\(group.name) needs \(more(lack))\(room)\(whereabouts(beside: group))")
         } else if group.primary.node.isLeaving, !group.isChanging, lack <= 0 {
             obstruct(
@@ -228,36 +213,8 @@ extension Planner {
     }
 
     private func departure(of member: Layout.Member) -> String {
-        "node \(member.id.short) is \(member.status == .lost ? "lost" : "leaving")"
-    }
-
-    // MARK: Spares
-
-    /// The position of the spare that adds most to the group; nil if none can hold its keys.
-    ///
-    /// - Parameter lacking: These groups want spares too. A failure domain that most of them have
-    ///   already, or that has many spares, is taken first, so that the last group has a choice.
-    func bestSpare(
-        for group: Layout.Group, among lacking: [Int] = [], except excluded: Set<NodeID> = []
-    ) -> Int? {
-        var plenty = [Int](repeating: 0, count: layout.nameCount)
-        for spare in layout.spares where spare.isUsable { plenty[spare.domain] += 1 }
-        for index in lacking where layout.groups[index].stayingCount < copyCount {
-            for member in layout.groups[index].staying { plenty[member.domain] += 1 }
-        }
-        var members = group.staying.map(\.site)
-        if Mutant.spareIgnoresDomain.isPlanted { members = [] }
-        var best: (position: Int, rank: (Int, Int, Int, Int, Int))?
-        for (position, spare) in layout.spares.enumerated()
-        where spare.isUsable && !excluded.contains(spare.id) {
-            let overlap = spare.site.overlap(with: members)
-            let rank = (
-                overlap.domain, spare.node.promotion == .mustNot ? 1 : 0, overlap.rest,
-                spare.isTouched ? 1 : 0, -plenty[spare.domain]
-            )
-            if best.map({ rank < $0.rank }) ?? true, fits(spare, group) { best = (position, rank) }
-        }
-        return best?.position
+        let state = member.defect?.predicate ?? (member.status == .lost ? "is lost" : "is leaving")
+        return "node \(member.id.short) \(state)"
     }
 
     /// "one more node", "3 more nodes".
@@ -299,9 +256,9 @@ extension Planner {
     /// Gives the group a spare in a failure domain that it lacks, and drops a replica for it.
     private mutating func exchange(in index: Int) -> Bool {
         let group = layout.groups[index]
-        guard let spare = bestSpare(for: group), separates(layout.spares[spare], group) else {
-            return false
-        }
+        guard let spare = bestSpare(for: group), separates(layout.spares[spare], group),
+            !hasRecentDefect(layout.spares[spare])
+        else { return false }
         add(spare: spare, to: index, for: .failureDomains, because: crowding(of: group))
         trim(index)
         return true
@@ -314,14 +271,15 @@ extension Planner {
         return layout.groups.firstIndex { group in
             guard group.isServing,
                 group.members.count(where: { domains.contains($0.domain) }) < domains.count,
-                group.replicas.contains(where: { separates($0, crowded) }), isWhole(group),
+                group.replicas.contains(where: { separates($0, crowded) && !hasRecentDefect($0) }),
+                isWhole(group),
                 !isCrowded(group), let spare = bestSpare(for: group)
             else { return false }
-            return separates(layout.spares[spare], group)
+            return separates(layout.spares[spare], group) && !hasRecentDefect(layout.spares[spare])
         }
     }
 
-    private func canSeparate(_ group: Layout.Group) -> Bool { isWhole(group) && isCrowded(group) }
+    func canSeparate(_ group: Layout.Group) -> Bool { isWhole(group) && isCrowded(group) }
 
     private func isWhole(_ group: Layout.Group) -> Bool {
         group.members.count == copyCount && group.members.allSatisfy(\.isUsable)
@@ -343,7 +301,7 @@ extension Planner {
     }
 
     /// Whether the node would give the group another failure domain.
-    private func separates(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
+    func separates(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
         !group.members.contains { $0.isStaying && $0.domain == member.domain }
             && fits(member, group)
     }

@@ -7,9 +7,6 @@
 @_spi(Mutants) package import EmberCluster
 
 extension Planner {
-    /// A slot that has moved for the load stays for so many windows: by default for half an hour.
-    private static let cooldownWindows = 6
-
     mutating func balanceLoad() {
         guard !isBusyWithOtherMoves() else { return }
         let shards = ShardTable(layout)
@@ -30,7 +27,10 @@ extension Planner {
             hot.removeAll { !loads.hasHotSlot($0, beyond: threshold) }
         }
         for index in Set(overloaded + hot).sorted() {
-            differ(.load, shards[index].subject, typical.clause(on: index, shards, spec.measure))
+            // Only the application can do anything about a hot slot.
+            differ(
+                .load, shards[index].subject, typical.clause(on: index, shards, spec.measure),
+                isAdvice: !overloaded.contains(index))
         }
         if !overloaded.isEmpty { spread(load, typical, from: overloaded, shards) }
         for index in hot { reportHotSlot(of: index, typical) }
@@ -43,7 +43,7 @@ extension Planner {
 
     /// The loads of the shards are about to change then. Steps that nobody takes hold nothing up.
     private mutating func isBusyWithOtherMoves() -> Bool {
-        if migrations(endedWithin: .zero).contains(where: \.job.isForLoad) {
+        if view.state.jobs.contains(where: { $0.status == .running && $0.isForLoad }) {
             differ(.load, wholeCluster, "slots are on their way to balance the load")
         }
         let state = view.state
@@ -53,14 +53,9 @@ extension Planner {
             }
     }
 
-    /// The migrations on record that run, or have ended a short while ago.
-    func migrations(endedWithin span: Duration) -> [(job: Job, plan: MigrationPlan)] {
-        view.state.jobs.compactMap { job in
-            guard case .migration(let plan) = job.kind else { return nil }
-            guard let end = job.endedAt else { return (job, plan) }
-            let age = view.wallMilliseconds.subtractingReportingOverflow(end).partialValue.magnitude
-            return age < span.wholeMilliseconds ? (job, plan) : nil
-        }
+    /// The migrations that have ended a short while ago.
+    func moves(endedWithin span: Duration) -> [PlannerMemory.Move] {
+        view.state.automation.memory.moves.filter { $0.end.age(at: view.wallMilliseconds) < span }
     }
 
     // MARK: Moves
@@ -95,9 +90,8 @@ extension Planner {
 
     /// The slots that have moved for the load a short while ago.
     private var coolingSlots: SlotSet {
-        migrations(endedWithin: spec.loadWindow * Self.cooldownWindows)
-            .filter { $0.job.isForLoad && $0.job.status == .succeeded }
-            .reduce(SlotSet()) { $0.union($1.plan.slots) }
+        moves(endedWithin: spec.cooldown).filter { $0.origin == .load }
+            .reduce(SlotSet()) { $0.union($1.slots) }
     }
 
     /// An overloaded shard must lose half of the threshold, and none may become the new peak.

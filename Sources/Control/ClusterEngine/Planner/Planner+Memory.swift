@@ -27,9 +27,7 @@ extension Planner {
             differ(.load, shards[index].subject, "\(shards[index].name) is nearly full")
         }
         // A source frees its keys slowly. Until then its memory would call for the move again.
-        let sources = Set(
-            migrations(endedWithin: spec.loadWindow).filter { $0.job.status == .succeeded }
-                .flatMap { $0.plan.moves.map(\.source) })
+        let sources = Set(self.moves(endedWithin: spec.loadWindow).flatMap(\.sources))
         let givers = full.filter { !sources.contains(shards[$0].id) }
         guard let bytes = readings.slotBytes, !givers.isEmpty else {
             obstruct(.waiting, .load, wholeCluster, "the memory of the shards is being measured")

@@ -25,12 +25,20 @@ extension Planner {
             let group = layout.groups[index]
             guard !isPreferred(group.primary), isMovable(group) else { continue }
             let reason = "the primary of \(group.name) is in no preferred zone"
-            differ(.primaries, group.subject, reason)
             var counts = [Int](repeating: 0, count: layout.nameCount)
             for other in layout.serving { counts[layout.groups[other].primary.site.zone] += 1 }
-            let successor = successors(in: group).filter(isPreferred)
-                .min { counts[$0.site.zone] < counts[$1.site.zone] }
-            if let successor {
+            let preferred = successors(in: group).filter(isPreferred)
+            let sound = preferred.filter { isSound($0, group) }
+            if sound.isEmpty, let replica = preferred.first {
+                let cause = replica.isOnProbation ? "has failed recently" : "is not fit to lead"
+                let message = "\(reason), because node \(replica.id.short) \(cause)"
+                differ(.primaries, group.subject, message, isAdvice: true)
+                continue
+            }
+            differ(.primaries, group.subject, reason)
+            let fewest = sound.map { counts[$0.site.zone] }.min()
+            let best = bestSuccessor(among: sound.filter { counts[$0.site.zone] == fewest })
+            if let successor = best {
                 handOver(index, to: successor, for: .primaries, because: reason)
             } else {
                 let zones = spec.preferredZones.joined(separator: " or ")
@@ -43,8 +51,9 @@ extension Planner {
 
     private mutating func spread(over scope: PrimarySpread.Scope) {
         var spread = PrimarySpread(over: scope, nameCount: layout.nameCount)
-        let candidates = layout.groups.map {
-            $0.isServing && isMovable($0) ? successors(in: $0) : []
+        let candidates = layout.groups.map { group in
+            group.isServing && isMovable(group)
+                ? successors(in: group).filter { isSound($0, group) } : []
         }
         for index in layout.serving {
             spread.add(
@@ -60,10 +69,22 @@ extension Planner {
         }
     }
 
-    /// The planner leaves a primary that an operator has chosen, or prefers.
+    /// The planner leaves a primary that an operator has chosen or prefers, and a shard whose
+    /// failovers are paused or blocked. An impaired primary has its own rules.
     private func isMovable(_ group: Layout.Group) -> Bool {
-        !group.isTouched && group.primary.isUsable && group.primary.node.promotion != .prefer
-            && !restraints.heldShards.contains(group.id)
+        let restraint = view.state.restraint(on: group.id, at: view.wallMilliseconds)
+        return !group.isTouched && group.primary.isUsable && group.primary.node.promotion != .prefer
+            && restraints.heldShards[group.id] == nil && restraint != .paused
+            && restraint != .blocked && view.state.impairments[group.primary.id] == nil
+    }
+
+    /// A better spread is not worth any risk. So the replica must not have failed lately, must take
+    /// writes, and its clock must agree with that of the primary.
+    private func isSound(_ replica: Layout.Member, _ group: Layout.Group) -> Bool {
+        let state = view.state
+        return !replica.isOnProbation && state.impairments[replica.id] == nil
+            && readings.memory[replica.id]?.isFull != true
+            && [replica.id, group.primary.id].allSatisfy { state.clockSkews[$0] == nil }
     }
 
     /// The replicas that could lead, without taking the primary out of a preferred zone.

@@ -1,7 +1,7 @@
 // The third goal: as many shards have slots as the spec says. A new shard is formed from spares,
 // and gets slots when it is whole. A shard that is too many is emptied, and then dissolved.
 
-@_spi(Mutants) import EmberCluster
+import EmberCluster
 
 extension Planner {
     mutating func noteShardCount() {
@@ -122,18 +122,11 @@ extension Planner {
         }
     }
 
-    /// Makes a group of the spare whose failure domain has the most spares.
+    /// Makes a group of the best spare.
     private mutating func beginGroup() -> Int? {
-        var counts = [Int](repeating: 0, count: layout.nameCount)
-        for spare in layout.spares where spare.isUsable { counts[spare.domain] += 1 }
-        func rank(_ spare: Layout.Member) -> (Int, Int) {
-            (spare.isTouched ? 1 : 0, -counts[spare.domain])
-        }
-        let spares = layout.spares
-        let best = spares.indices
-            .filter { spares[$0].isUsable && spares[$0].node.promotion != .mustNot }
-            .min { rank(spares[$0]) < rank(spares[$1]) }
-        guard let best, let shard = layout.state.nodes[spares[best].id]?.shard else { return nil }
+        guard let best = bestSpare(for: nil),
+            let shard = layout.state.nodes[layout.spares[best].id]?.shard
+        else { return nil }
         let primary = layout.spares.remove(at: best)
         layout.groups.append(
             Layout.Group(

@@ -10,9 +10,32 @@ extension Planner {
     private static let handoverLimit = 4
     /// A node gets a shard when it has been alive for so long, or for the wait if that is shorter.
     private static let stabilizationTime = Duration.seconds(10)
+    /// An impaired primary may be too slow to hand over. After so many attempts it is not asked.
+    private static let gracefulAttemptLimit = 2
 
     /// Copies at a time in the whole cluster.
     private var copyLimit: Int { max(4, view.state.nodes.count / 20) }
+
+    // MARK: Harm
+
+    private func harms(of step: Impact.Step, on shard: ShardID) -> [Harm] {
+        Impact.harms(of: step, on: [shard], in: view, memory: readings.memory)
+    }
+
+    /// Judges a step like the request of an operator who overrides only what the spec accepts.
+    ///
+    /// - Returns: Whether the step may be taken. Otherwise the plan has an obstacle.
+    private mutating func accept(_ harms: [Harm], _ goal: Goal) -> Bool {
+        let refused = harms.filter { $0.code != nil || $0.isKeyLoss && !spec.acceptsKeyLoss }
+        for harm in refused {
+            plan.obstacles.append(
+                .init(
+                    code: .harmful, goal: goal, subject: harm.subject, message: harm.message,
+                    harm: harm))
+        }
+        if refused.isEmpty { plan.acceptedHarms += harms.filter(\.isKeyLoss) }
+        return refused.isEmpty
+    }
 
     // MARK: Members
 
@@ -34,8 +57,8 @@ extension Planner {
         take(MemberChange(.add, member.id, shard: group.id), goal, isReady: isReady, reason)
     }
 
-    /// Makes a replica a spare, or removes it from the cluster if it is lost. A shard with slots
-    /// must keep as many copies in sync as the spec says.
+    /// Makes a replica a spare, or removes it from the cluster if ``isRemovable(_:)``. A shard with
+    /// slots must keep as many copies in sync as the spec says.
     mutating func drop(_ id: NodeID, from index: Int, for goal: Goal, because reason: String) {
         var group = layout.groups[index]
         guard let position = group.replicas.firstIndex(where: { $0.id == id }) else {
@@ -51,7 +74,7 @@ extension Planner {
         let isReady = isSafe && !group.isChanging && !member.isTouched
         group.isTouched = true
         layout.groups[index] = group
-        let action: MemberChange.Action = member.status == .lost ? .remove : .release
+        let action: MemberChange.Action = isRemovable(member) ? .remove : .release
         let change = MemberChange(action, id, shard: group.id, remaining: remaining)
         take(change, goal, isReady: isReady, reason)
         member.isTouched = true
@@ -60,7 +83,7 @@ extension Planner {
 
     /// Removes the lost spares from the cluster.
     mutating func removeLostSpares() {
-        for spare in layout.spares where spare.status == .lost {
+        for spare in layout.spares where isRemovable(spare) {
             guard let shard = layout.state.nodes[spare.id]?.shard else { continue }
             let change = MemberChange(.remove, spare.id, shard: shard)
             take(change, .copies, isReady: !spare.isTouched, "node \(spare.id.short) is lost")
@@ -68,9 +91,16 @@ extension Planner {
         layout.spares.removeAll { $0.status == .lost }
     }
 
+    /// A lost node leaves the cluster, unless that would lower the number of voters.
+    func isRemovable(_ member: Layout.Member) -> Bool {
+        if Mutant.voterRemoved.isPlanted { return member.status == .lost }
+        return member.status == .lost && !layout.state.isNeededAsVoter(member.id)
+    }
+
     private mutating func take(
         _ change: MemberChange, _ goal: Goal, isReady: Bool, _ reason: String
     ) {
+        let isReady = isReady && accept(harms(of: .changeMembers([change]), on: change.shard), goal)
         layout.make(change)
         step(goal, .membership(change), isReady: isReady, because: reason)
     }
@@ -80,7 +110,7 @@ extension Planner {
     /// Whether the member may be asked to lead its shard, as soon as it is in sync.
     func mayLead(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
         member.isUsable && member.maintenance == nil && member.node.promotion != .mustNot
-            && fits(member, group)
+            && fits(member, group) && view.state.ownImpairment(of: member.id) == nil
     }
 
     /// Hands the group over to one of its replicas.
@@ -88,16 +118,23 @@ extension Planner {
         _ index: Int, to successor: Layout.Member, for goal: Goal, because reason: String
     ) {
         let group = layout.groups[index]
-        let delay = restraints.handoverDelays[group.id]
+        let setback = view.state.shards[group.id].flatMap(view.state.handoverSetback)
+        let isUrgent = view.state.ownImpairment(of: group.primary.id) != nil
+        let attemptLimit = Self.gracefulAttemptLimit
+        let delay = restraints.delay(after: setback, retryCount: isUrgent ? attemptLimit : 0)
         if let delay { obstruct(delay.code, goal, group.subject, delay.message) }
         let isStable = successor.aliveFor ?? .zero >= min(Self.stabilizationTime, spec.repairWait)
         let isReady =
-            successor.inSync != nil && isStable && group.primary.aliveFor != nil
+            successor.inSync != nil && (isUrgent || isStable && group.primary.aliveFor != nil)
             && !group.isChanging && layout.handoverCount < Self.handoverLimit && delay == nil
-        var order = FailoverOrder(shard: group.id, successor: successor.id, mode: .graceful)
-        if Mutant.handoverForced.isPlanted {
-            order = FailoverOrder(shard: group.id, successor: successor.id, mode: .unsafe)
-        }
+            && accept(harms(of: .handOver(group.id, to: successor.id), on: group.id), goal)
+        // A forced failover may lose writes, so it needs the same permission as an automatic one.
+        let isForced =
+            isUrgent && setback?.failureCount ?? 0 >= attemptLimit
+            && view.state.restraint(on: group.id, at: view.wallMilliseconds) == nil
+        var mode: FailoverAccount.Mode = isForced ? .forced : .graceful
+        if Mutant.handoverForced.isPlanted { mode = .unsafe }
+        var order = FailoverOrder(shard: group.id, successor: successor.id, mode: mode)
         order.expectedPrimary = group.primary.id
         step(goal, .failover(order), isReady: isReady, because: reason)
         layout.handOver(index, to: successor.id)
@@ -109,7 +146,7 @@ extension Planner {
     /// Moves slots, unless their keys do not fit. One migration runs at a time.
     mutating func move(_ migration: MigrationPlan, for goal: Goal, because reason: String) {
         guard !migration.moves.isEmpty else { return }
-        if let delay = restraints.migrationDelay {
+        if let delay = restraints.delay(after: view.state.automation.memory.migrationSetback) {
             return obstruct(delay.code, goal, wholeCluster, delay.message)
         }
         let groups = Dictionary(layout.groups.filter { !$0.members.isEmpty }.map { ($0.id, $0) }) {
@@ -123,13 +160,25 @@ extension Planner {
         let isReady =
             !layout.isMoving
             && migration.moves.allSatisfy { isSafe(from: groups[$0.source], to: groups[$0.target]) }
+            && isWeighed(migration)
         if isReady, let full = firstFullTarget(of: migration) {
             return obstruct(
                 .noRoom, goal, "shard:\(full)",
                 "shard \(full.short) lacks the memory or the disk for the keys that it would get")
         }
+        // Earlier steps may still give a target its replicas, but not more memory or a right clock.
+        let harms = Impact.harms(
+            of: .move(migration, weights: readings.slotBytes), in: view, memory: readings.memory)
+        guard accept(isReady ? harms : harms.filter(\.isKeyLoss), goal) else { return }
         step(goal, .migration(migration), isReady: isReady, because: reason)
         layout.finishMoves(migration)
+    }
+
+    /// A cache does not refuse keys for which it has no room, so their size must be known first.
+    private func isWeighed(_ migration: MigrationPlan) -> Bool {
+        let hasCache = readings.memory.values.contains { $0.isCache && $0.limit.byteCount > 0 }
+        return !hasCache
+            || migration.slots.subtracting(readings.slotBytes?.slots ?? SlotSet()).isEmpty
     }
 
     /// Keys go only where they have as many copies as they have now, or as the spec says.
@@ -140,6 +189,7 @@ extension Planner {
         let sourceCount = view.state.shards[source.id]?.inSync.count ?? 0
         return !source.isChanging && !target.isChanging && !target.hasMaintenance
             && source.primary.aliveFor != nil && target.primary.aliveFor != nil
+            && view.state.ownImpairment(of: target.primary.id) == nil
             && target.copies.count >= min(copyCount, sourceCount)
             && target.members.allSatisfy { !$0.isTouched && ($0.inSync == nil || hasReading($0)) }
     }
@@ -170,10 +220,9 @@ extension Planner {
             let primary = readings.memory[group.primary.id]
         else { return true }
         // A cache with the same limit may be a little above it.
-        let limit = own.limit.byteCount
         let needed = primary.byteCount - primary.excess
         let isMember = group.members.contains { $0.id == member.id }
-        return (limit == 0 || needed <= limit)
+        return needed <= own.capacity
             && (isMember || own.diskRoom ?? .max >= primary.byteCount - primary.fixedByteCount)
     }
 }

@@ -33,6 +33,8 @@ struct Planner {
 
     /// Emptied shards give spares, and these repair other shards. That may empty further ones.
     private static let passLimit = 3
+    /// A slot that has been open for longer was left behind by its tool.
+    private static let openSlotTimeLimit = Duration.seconds(600)
 
     init(_ spec: ClusterSpec, _ view: ClusterView, _ readings: PlannerReadings, at now: Instant) {
         self.spec = spec
@@ -40,6 +42,7 @@ struct Planner {
         self.readings = readings
         restraints = Restraints(in: view, spec)
         layout = Layout(view, spec, at: now)
+        markUnfitMembers()
     }
 
     var copyCount: Int { view.state.copyCount(by: spec) }
@@ -49,10 +52,14 @@ struct Planner {
     mutating func run() {
         guard view.state.slots.isComplete else { return awaitSlots() }
         if spec.shapeMode != .off { planShape() }
-        if spec.primariesMode != .off { spreadPrimaries() }
+        if spec.primariesMode != .off {
+            relieveImpairedPrimaries()
+            spreadPrimaries()
+        }
         if spec.loadMode != .off, !view.state.hasDatabases { balanceLoad() }
         if let goal = plan.differences.first?.goal ?? plan.steps.first?.goal {
             applyBrakes(to: goal)
+            awaitResharding()
         }
     }
 
@@ -63,7 +70,7 @@ struct Planner {
             let before = (steps: plan.steps.count, serving: layout.serving.count)
             // An obstacle of an earlier pass may be gone. A delayed handover is planned only once.
             plan.obstacles.removeAll {
-                $0.goal != .copies || ![.paused, .stepFailed].contains($0.code)
+                $0.goal != .copies || ![.paused, .stepFailed, .harmful].contains($0.code)
             }
             keepCopies()
             separateMembers()
@@ -71,6 +78,7 @@ struct Planner {
             if before == (plan.steps.count, layout.serving.count) { break }
         }
         noteWaits(in: present)
+        notePersistentFaults(in: present)
         // Steps that nobody takes must not hold up the lower goals.
         if !view.state.isAutomatic(.copies, by: spec) { layout = present }
     }
@@ -88,8 +96,8 @@ struct Planner {
 
     /// Many nodes that fail together are a partition or a lost zone. Copies would load the rest.
     private mutating func applyBrakes(to goal: Goal) {
-        let down = layout.downCount
-        let all = view.state.nodes.count
+        let down = layout.downCount - layout.keptVoterCount
+        let all = view.state.nodes.count - layout.keptVoterCount
         var isMassFailure = down * 3 > all
         if Mutant.massFailureRepaired.isPlanted { isMassFailure = false }
         if let pause = view.state.pause(of: .autopilot, at: view.wallMilliseconds) {
@@ -105,10 +113,47 @@ struct Planner {
         for index in plan.steps.indices { plan.steps[index].isReady = false }
     }
 
+    /// `redis-cli --cluster` reads the roles of the nodes once, and fails if one of them changes.
+    /// So only repairs go on while it moves slots, and for a repair wait afterwards.
+    private mutating func awaitResharding() {
+        let state = view.state
+        func isRecent(_ time: Int64?, within span: Duration) -> Bool {
+            time.map { Duration(between: $0, and: view.wallMilliseconds) < span } ?? false
+        }
+        let isResharding =
+            isRecent(state.automation.memory.slotClosedAt, within: spec.repairWait)
+            || state.openSlots.contains {
+                isRecent(state.jobs[$0.job]?.createdAt, within: Self.openSlotTimeLimit)
+            }
+        guard isResharding else { return }
+        let held = plan.steps.indices.filter { !repairsFault(plan.steps[$0].job) }
+        guard let first = held.first else { return }
+        for index in held { plan.steps[index].isReady = false }
+        obstruct(
+            .waiting, plan.steps[first].goal, wholeCluster,
+            "a client such as redis-cli is moving slots, or has just done so")
+    }
+
+    /// Whether the step helps a shard that refuses writes, or that has a failing member.
+    private func repairsFault(_ job: Job.Kind) -> Bool {
+        var id: ShardID?
+        if case .membership(let change) = job, change.action == .add { id = change.shard }
+        if case .failover(let order) = job { id = order.shard }
+        let state = view.state
+        guard let shard = id.flatMap({ state.shards[$0] }) else { return false }
+        return state.writeRefusal(of: shard) != nil
+            || ([shard.primary] + shard.replicas).contains { state.failures[$0]?.isFailing == true }
+    }
+
     // MARK: The plan
 
-    mutating func differ(_ goal: Goal, _ subject: String, _ message: String) {
-        plan.differences.append(.init(goal: goal, subject: subject, message: message))
+    /// The shape of the cluster counts in the mode `advise` too, because its safety depends on it.
+    mutating func differ(
+        _ goal: Goal, _ subject: String, _ message: String, isAdvice: Bool = false
+    ) {
+        let isAdvice = isAdvice || goal > .shards && !view.state.isAutomatic(goal, by: spec)
+        plan.differences.append(
+            .init(goal: goal, subject: subject, message: message, isAdvice: isAdvice))
     }
 
     mutating func obstruct(

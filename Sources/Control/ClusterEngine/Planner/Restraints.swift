@@ -1,6 +1,6 @@
 @_spi(Mutants) import EmberCluster
 
-/// The holds and delays that follow from the jobs on record. They cover moves by operators, and
+/// The holds and delays that follow from the planner's memory. They cover moves by operators, and
 /// steps that were cancelled or have failed.
 struct Restraints {
     /// Why a step is not tried again yet.
@@ -9,61 +9,55 @@ struct Restraints {
         let message: String
     }
 
-    /// Shards whose primary an operator has chosen.
-    private(set) var heldShards: Set<ShardID> = []
+    /// Shards whose primary an operator has chosen, with the wall-clock time of that choice.
+    private(set) var heldShards: [ShardID: Int64] = [:]
     /// Slots that an operator has moved.
     private(set) var heldSlots = SlotSet()
-    /// The jobs behind both, in the order of the log.
+    /// The jobs behind both.
     private(set) var holds: [OperatorHold] = []
-    private(set) var handoverDelays: [ShardID: Delay] = [:]
-    private(set) var migrationDelay: Delay?
-
-    /// A step that goes on failing is tried once in so many milliseconds.
-    private static let backoffLimit: Int64 = 3_600_000
+    private let spec: ClusterSpec
+    private let now: Int64
 
     init(in view: ClusterView, _ spec: ClusterSpec) {
-        // By the shard of a handover; migrations have none.
-        var failureCounts: [ShardID?: Int64] = [:]
-        for job in view.state.jobs {
-            guard let end = job.endedAt else { continue }
-            // Clocks differ, so the job may have ended in this node's future.
-            let age = view.wallMilliseconds.subtractingReportingOverflow(end).partialValue.magnitude
-            let isHeld = age < spec.holdTime.wholeMilliseconds
-            if job.isOfClient, isHeld { hold(job, until: end &+ spec.holdTime.wholeMilliseconds) }
-            guard job.createdBy == Job.autopilot else { continue }
-            let shard: ShardID?
-            switch job.kind {
-            case .failover(let order): shard = order.shard
-            case .migration: shard = nil
-            default: continue
-            }
-            if job.status == .cancelled, isHeld {
-                delay(shard, .paused, "an operator has cancelled operation \(job.id)")
-            } else if case .failed(let error) = job.status, age < 2 * Self.backoffLimit {
-                let count = failureCounts[shard, default: 0]
-                failureCounts[shard] = count + 1
-                let backoff = spec.repairWait.wholeMilliseconds << min(count, 16)
-                guard age < min(backoff, Self.backoffLimit) else { continue }
-                delay(shard, .stepFailed, "operation \(job.id) has failed: \(error)")
-            }
-        }
-    }
-
-    private mutating func hold(_ job: Job, until end: Int64) {
+        self.spec = spec
+        now = view.wallMilliseconds
         if Mutant.operatorOverruled.isPlanted { return }
-        if case .failover(let order) = job.kind, job.status == .succeeded {
-            heldShards.insert(order.shard)
-            holds.append(OperatorHold(job: job.id, subject: .primary(order.shard), end: end))
-        } else if case .migration(let plan) = job.kind {
-            heldSlots = heldSlots.union(plan.slots)
-            holds.append(OperatorHold(job: job.id, subject: .slots(plan.slots), end: end))
+        let memory = view.state.automation.memory
+        for handovers in memory.handovers {
+            guard let choice = handovers.choice, isHeld(choice) else { continue }
+            heldShards[handovers.id] = choice.time
+            hold(.primary(handovers.id), since: choice)
+        }
+        for move in memory.moves where move.origin == .client && isHeld(move.end) {
+            heldSlots = heldSlots.union(move.slots)
+            hold(.slots(move.slots), since: move.end)
         }
     }
 
-    private mutating func delay(
-        _ shard: ShardID?, _ code: ClusterPlan.Obstacle.Code, _ cause: String
-    ) {
-        let delay = Delay(code: code, message: "\(cause); the step is tried again later")
-        if let shard { handoverDelays[shard] = delay } else { migrationDelay = delay }
+    /// Nil if the step may be tried now. The delay doubles with each failure.
+    ///
+    /// - Parameter retryCount: So many failures cause no delay.
+    func delay(after setback: PlannerMemory.Setback?, retryCount: Int = 0) -> Delay? {
+        guard let setback else { return nil }
+        let job = setback.end.job
+        let outlook = "the step is tried again later"
+        guard let error = setback.error else {
+            let message = "an operator has cancelled operation \(job); \(outlook)"
+            return isHeld(setback.end) ? Delay(code: .paused, message: message) : nil
+        }
+        guard setback.failureCount > retryCount else { return nil }
+        let backoff = spec.repairWait * (1 << (setback.failureCount - retryCount - 1))
+        guard setback.end.age(at: now) < min(backoff, PlannerMemory.Setback.backoffLimit) else {
+            return nil
+        }
+        let message = "operation \(job) has failed: \(error); \(outlook)"
+        return Delay(code: .stepFailed, message: message)
+    }
+
+    private func isHeld(_ end: PlannerMemory.Ending) -> Bool { end.age(at: now) < spec.holdTime }
+
+    private mutating func hold(_ subject: OperatorHold.Subject, since start: PlannerMemory.Ending) {
+        let end = start.time &+ spec.holdTime.wholeMilliseconds
+        holds.append(OperatorHold(job: start.job, subject: subject, end: end))
     }
 }

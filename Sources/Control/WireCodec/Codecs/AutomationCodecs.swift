@@ -121,6 +121,9 @@ extension AutomationChange: WireCodable {
         case .specify(let spec):
             writer.uint8(5)
             writer.optional(spec)
+        case .noteFailures(let nodes, let time):
+            writer.kind(7, list: nodes)
+            writer.signedVarint(time)
         }
     }
 
@@ -132,6 +135,10 @@ extension AutomationChange: WireCodable {
         case 3: self = .acknowledge(try reader.counter("failover"))
         case 4: self = .report(try reader.list("outages", limit: ClusterState.nodeLimit))
         case 5: self = .specify(try reader.optional("spec"))
+        case 7:
+            self = .noteFailures(
+                try reader.list("failing nodes", limit: ClusterState.nodeLimit),
+                at: try reader.signedVarint("time"))
         case let kind: throw reader.error("automation change", .unknownKind(UInt64(kind)))
         }
     }

@@ -2,7 +2,8 @@ import EmberCluster
 
 // ClusterSpec   optional varint shards, varint replicas, u8 failure domain, list of text zones,
 //               varint repair wait, varint hold time, u8 measure, varint threshold, varint load
-//               window, u8 modes of shape, primaries and load. Times are in milliseconds
+//               window, u8 modes of shape, primaries and load, accepts key loss. Times are in
+//               milliseconds
 // MemberChange  u8 action, node, shard, list of in-sync members
 // PlanOrder     varint revision
 
@@ -20,6 +21,7 @@ extension ClusterSpec: WireCodable {
         writer.varint(unsigned(thresholdPercent))
         writer.varint(unsigned(loadWindow.wholeMilliseconds))
         for mode in [shapeMode, primariesMode, loadMode] { writer.uint8(mode.rawValue) }
+        writer.bool(acceptsKeyLoss)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -39,6 +41,7 @@ extension ClusterSpec: WireCodable {
         shapeMode = try reader.choice("mode")
         primariesMode = try reader.choice("mode")
         loadMode = try reader.choice("mode")
+        acceptsKeyLoss = try reader.bool("accepts key loss")
         // The planner relies on the ranges, and a snapshot does not pass through `apply`.
         if let refusal { throw reader.error("spec", .malformed("\(refusal)"), at: start) }
     }

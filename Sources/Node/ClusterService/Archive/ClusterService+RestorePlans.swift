@@ -255,10 +255,6 @@ extension RestoreOrder {
     }
 }
 
-extension NodeMemory {
-    var isCache: Bool { limit.policy != "noeviction" }
-}
-
 extension ChangePlan {
     fileprivate mutating func add(_ other: ChangePlan) {
         steps += other.steps

@@ -35,6 +35,9 @@ package struct Finding: Hashable, Sendable {
         case failoverBlocked = "failover_blocked"
         /// A member is suspect or dead, or has been stopped. Only `info` under a maintenance.
         case nodeDown = "node_down"
+        /// The autopilot has removed a lost node, and no new node has taken its place, or its zone
+        /// has no node left. It ends when one joins, or when you remove the lost node for good.
+        case nodeMissing = "node_missing"
         /// All nodes of a zone or a host are down, and it has more than one.
         case domainDown = "domain_down"
         /// Nodes are down or catching up, as a granted maintenance allows.
@@ -145,7 +148,8 @@ package struct Finding: Hashable, Sendable {
             case .noLeader, .secondLeader, .slotsUnassigned, .slotsUnserved, .writesRefused,
                 .failoverBlocked, .notFormed, .archiveDiverged:
                 .critical
-            case .nodeDown, .restoreUnfinished, .lowFailureTolerance, .noPromotableReplica,
+            case .nodeDown, .nodeMissing, .restoreUnfinished, .lowFailureTolerance,
+                .noPromotableReplica,
                 .replicaBehind, .replicasMissing, .mixedTLS, .specBlocked, .stepsAdvised,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,

@@ -43,6 +43,12 @@ extension FindingRules {
             let removal = Finding.Command.request(method: "DELETE", path: "/v1/nodes/\(node.id)")
             return ("remove it only if it is lost for good", [removal])
         }
+        if state.isSpare(node.id), state.isNeededAsVoter(node.id) {
+            let remedy =
+                "if it is lost for good, add a node: until then it stays a member, because the "
+                + "cluster would have fewer voters without it"
+            return (remedy, [Self.addNode])
+        }
         let hasSlots = !state.slots.slots(of: shard.id).isEmpty
         if hasSlots, shard.replicas.isEmpty {
             return ("no other node has its keys, so the plan cannot replace it", [])
@@ -54,6 +60,18 @@ extension FindingRules {
             "the plan for the spec \(isNeeded ? "replaces" : "removes") it when it has been down "
             + "for \(wait) s"
         return (clause, [Self.showPlan])
+    }
+
+    func nodeMissing(_ record: FailureRecord) -> Finding {
+        let loss =
+            state.isLost(zone: record.zone)
+            ? "zone \(record.zone) has no node left" : "the cluster has one spare fewer"
+        let place = record.zone.isEmpty ? "" : " in zone \(record.zone)"
+        return Finding(
+            .nodeMissing, of: "node:\(record.id)", since: max(0, min(record.beganAt, wallTime)),
+            "the autopilot has removed the lost node \(record.id.short), so \(loss)",
+            remedy: "start it again, or add a node\(place); to accept the loss, remove it for good",
+            [.request(method: "DELETE", path: "/v1/nodes/\(record.id)")])
     }
 
     var domainsDown: [Finding] { down("zone", by: \.zone) + down("host", by: \.host) }

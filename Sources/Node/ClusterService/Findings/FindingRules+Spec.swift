@@ -60,6 +60,10 @@ extension FindingRules {
             return ("add a node there, or correct --\(domain) of the nodes", [Self.addNode])
         case .noRoom:
             return ("raise maxmemory, make room on the disks, or add larger nodes", [Self.showPlan])
+        case .noCandidate where !state.impairments.isEmpty:
+            return (
+                "repair the impaired node, or give its shard a healthy replica", [Self.showPlan]
+            )
         case .noCandidate where wantsNoReplicas:
             let remedy = "raise replicas_per_shard in the spec, or change its preferred_zones"
             return (remedy, [Self.showSpec])
@@ -73,6 +77,14 @@ extension FindingRules {
             return ("end the pause when the work is done", [resume])
         case .paused: return ("wait, or lower hold_ms in the spec", [Self.showSpec])
         case .stepFailed: return ("remove the cause of that failure", [Self.showPlan])
+        case .harmful:
+            let remedy =
+                "remove the cause, or change the spec; to accept a loss of keys, set the spec "
+                + "again with the override loses_keys"
+            return (remedy, [Self.showPlan])
+        case .faultPersists:
+            let remedy = "check the load on that shard, and the network of its primary"
+            return (remedy, [Self.showPlan])
         case .hotSlot: return ("spread its keys or their load over more slots", [Self.showPlan])
         case .needsShards:
             return ("add nodes, and raise shards in the spec", [Self.addNode, Self.showSpec])
@@ -129,7 +141,7 @@ extension FindingRules {
         of plan: ClusterPlan, in state: ClusterState
     ) -> [(name: String, message: String)] {
         let blockers = plan.blockers.filter {
-            $0.goal == .load || $0.code == .noRoom || $0.code == .needsShards
+            $0.goal == .load || [.noRoom, .needsShards, .harmful].contains($0.code)
         }
         var failures = Obstacle.Code.allCases.compactMap { code in
             blockers.filter { $0.code == code }.map(\.message).abridged

@@ -56,6 +56,7 @@ package struct FindingRules: Sendable {
         case .writesRefused: summary.readOnlyShards.compactMap(writesRefused)
         case .failoverBlocked: state.shards.compactMap(failoverBlocked)
         case .nodeDown: state.nodes.compactMap(nodeDown)
+        case .nodeMissing: state.missingNodes.map(nodeMissing)
         case .domainDown: domainsDown
         case .underMaintenance: underMaintenance
         case .maintenanceExpired: maintenancesExpired

@@ -104,9 +104,7 @@ extension ChangePlan {
     mutating func addHarm(
         of step: Impact.Step, in view: ClusterView, memory: [NodeID: NodeMemory] = [:]
     ) {
-        // The harm of running migrations is not that of this one.
-        let baseline: Impact.Step? = if case .move = step { .move(MigrationPlan([])) } else { nil }
-        let before = Impact(of: baseline, in: view, memory: memory)
+        let before = Impact(of: step.baseline, in: view, memory: memory)
         let after = Impact(of: step, in: view, memory: memory)
         if let refusal = after.contradiction(of: step, since: before, in: view) {
             blockers.append(refusal)
@@ -116,9 +114,7 @@ extension ChangePlan {
         // A grant has relied on the members and the settings that this step may change.
         let granted = Set(view.state.nodesUnderMaintenance.keys)
         guard !granted.isEmpty, !harms.contains(where: { $0.code == .stopsWrites }) else { return }
-        let stopped = Impact(of: step, stopping: granted, in: view, memory: memory)
-        for harm in stopped.harms(
-            since: Impact(of: baseline, stopping: granted, in: view, memory: memory))
+        for harm in Impact.harms(of: step, stopping: granted, in: view, memory: memory)
         where harm.code == .stopsWrites {
             let message = "with the nodes under maintenance stopped, \(harm.message)"
             add(Harm(code: harm.code, subject: harm.subject, message: message))

@@ -12,6 +12,8 @@ extension ClusterService {
     private static let planPause = Duration.milliseconds(50)
     /// The nodes are asked for their memory at most this often, however many steps there are.
     private static let surveyInterval = Duration.seconds(1)
+    /// They are asked at least this often, because a shard can outgrow the memory of a replica.
+    private static let surveyAgeLimit = Duration.seconds(30)
 
     /// The answers of the nodes, when they came, and the last entry before the questions.
     private typealias Survey = (readings: PlannerReadings, time: Instant, index: Revision)
@@ -46,7 +48,7 @@ extension ClusterService {
     package func plan(for spec: ClusterSpec, in view: ClusterView) async -> ClusterPlan {
         let sampled = sampledReadings(for: spec, in: view)
         let draft = ClusterPlan(for: spec, in: view, readings: sampled, at: now())
-        guard draft.needsMemory else { return draft }
+        guard draft.needsMemory(in: view.state) else { return draft }
         let readings = await readings(for: draft, in: view, beside: sampled)
         return ClusterPlan(for: spec, in: view, readings: readings, at: now())
     }
@@ -69,6 +71,10 @@ extension ClusterService {
             try await end(job, .failed(.notReady("the spec has changed; apply its plan")))
             return true
         }
+        if let update = view.failureUpdate(at: now()) {
+            try await acting(for: .node).commit(update)
+            return true
+        }
         guard let spec = view.state.automation.spec,
             ClusterSpec.Goal.allCases.contains(where: { view.state.isAutomatic($0, by: spec) })
                 || published.plans.needsRefresh(in: view, at: now())
@@ -76,13 +82,14 @@ extension ClusterService {
         var readings = sampledReadings(for: spec, in: view)
         // A client may have stopped a node since its answer, and ended its maintenance.
         if view.state.hasEndedMaintenance(after: survey?.index ?? .max) { survey = nil }
-        let recent = survey.flatMap {
-            $0.time.duration(to: now()) < Self.surveyInterval ? $0.readings : nil
+        let age = survey?.time.duration(to: now()) ?? Self.surveyAgeLimit
+        let recent = age < Self.surveyInterval ? survey?.readings : nil
+        if let survey, recent != nil || readings.memory.isEmpty {
+            readings.memory = survey.readings.memory
         }
-        readings.memory = recent?.memory ?? readings.memory
         readings.slotBytes = recent?.slotBytes ?? readings.slotBytes
         let plan = ClusterPlan(for: spec, in: view, readings: readings, at: now())
-        if plan.needsMemory, recent == nil {
+        if recent == nil, plan.needsMemory(in: view.state) || age >= Self.surveyAgeLimit {
             let answers = await self.readings(for: plan, in: view, beside: readings)
             survey = (answers, now(), view.raft.applied.rawValue)
             return true
@@ -138,7 +145,9 @@ extension ClusterView {
 }
 
 extension ClusterPlan {
-    fileprivate var needsMemory: Bool { !steps.isEmpty || lacksRoom }
+    fileprivate func needsMemory(in state: ClusterState) -> Bool {
+        !steps.isEmpty || lacksRoom || state.outages.contains { $0.kind == .memoryFull }
+    }
 
     fileprivate var needsSlotBytes: Bool {
         lacksRoom || steps.contains { if case .migration = $0.job { true } else { false } }
@@ -149,7 +158,7 @@ extension ClusterPlan {
         obstacles.contains { $0.code == .waiting && $0.goal != .load }
     }
 
-    private var lacksRoom: Bool { obstacles.contains { $0.code == .noRoom } }
+    private var lacksRoom: Bool { obstacles.contains { $0.code == .noRoom || $0.code == .harmful } }
 }
 
 extension ClusterState {

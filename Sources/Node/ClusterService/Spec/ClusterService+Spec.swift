@@ -7,24 +7,52 @@ extension ClusterService {
     /// The pause of a reader that waits for the next plan.
     private static let planPollInterval = Duration.milliseconds(25)
 
-    /// Replaces the spec. A dry run also shows the steps that the planner would take.
+    /// Replaces the spec. A dry run also shows the steps that the planner would take, and their
+    /// harm. With the override `loses_keys`, the steps of this spec may evict keys.
     ///
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` for a field out of its range.
     package func putSpec(_ spec: ClusterSpec) throws(ClusterError) -> PlannedChange<Void> {
         if let refusal = spec.refusal { throw refusal }
-        let command = ClusterCommand.automate(.specify(spec))
         return PlannedChange { view throws(ClusterError) in
-            var change = try Self.plan(entry: command, in: view)
-            if spec.replicasPerShard == 0, spec.shapeMode != .off,
-                view.state.settings.requiresReplicas
-            {
-                change.warnings.append(.keepsOneReplica)
-            }
-            change.add(await plan(for: spec, in: view))
-            return change
+            try await plan(specifying: spec, in: view)
         } commit: { () throws(ClusterError) in
-            try await commit(command)
+            try await commit(reviewedEntry(specifying: spec, in: viewToPlanOn()))
         }
+    }
+
+    /// Only another number of shards can be blocked, so no other change waits for a plan.
+    private func reviewedEntry(
+        specifying spec: ClusterSpec, in view: ClusterView
+    ) async throws(ClusterError) -> ClusterCommand {
+        if spec.shardCount != view.state.automation.spec?.shardCount {
+            try await review(
+                { view throws(ClusterError) in try await plan(specifying: spec, in: view) },
+                in: view)
+        }
+        return .automate(.specify(withAcceptedRisk(spec, in: view.state)))
+    }
+
+    /// The override holds for one spec. Sending the same spec again does not take it back.
+    private func withAcceptedRisk(_ spec: ClusterSpec, in state: ClusterState) -> ClusterSpec {
+        var spec = spec
+        spec.acceptsKeyLoss = true
+        if spec == state.automation.spec { return spec }
+        spec.acceptsKeyLoss = context?.overrides.contains(.losesKeys) == true
+        return spec
+    }
+
+    private func plan(
+        specifying requested: ClusterSpec, in view: ClusterView
+    ) async throws(ClusterError) -> ChangePlan {
+        let spec = withAcceptedRisk(requested, in: view.state)
+        var change = try Self.plan(entry: .automate(.specify(spec)), in: view)
+        if spec.replicasPerShard == 0, spec.shapeMode != .off, view.state.settings.requiresReplicas
+        {
+            change.warnings.append(.keepsOneReplica)
+        }
+        let isResizing = spec.shardCount != view.state.automation.spec?.shardCount
+        change.add(await plan(for: spec, in: view), in: view, isResizing: isResizing)
+        return change
     }
 
     /// Leaves the shape of the cluster to operators. The result is false if there is no spec.
@@ -78,7 +106,7 @@ extension ClusterService {
             if let after = view.applying(command), let spec = after.state.automation.spec,
                 input(after.state) != input(view.state)
             {
-                shown.add(await plan(for: spec, in: after))
+                shown.add(await plan(for: spec, in: after), in: after)
             }
             return shown
         } commit: { () throws(ClusterError) in
@@ -92,7 +120,9 @@ extension ClusterService {
     ) -> PlannedChange<Job> {
         PlannedChange { view throws(ClusterError) in
             var change = try Self.plan(.plan(order), key, in: view)
-            if let spec = view.state.automation.spec { change.add(await plan(for: spec, in: view)) }
+            if let spec = view.state.automation.spec {
+                change.add(await plan(for: spec, in: view), in: view)
+            }
             return change
         } commit: { () throws(ClusterError) in
             try await start(.plan(order), createdBy: author, idempotencyKey: key)
@@ -101,9 +131,31 @@ extension ClusterService {
 }
 
 extension ChangePlan {
-    /// An obstacle to the planner does not block the change, so it is a warning.
-    fileprivate mutating func add(_ plan: ClusterPlan) {
+    /// Adds the planner's steps and their harm. An obstacle is only a warning, unless
+    /// the change asks for a number of shards that cannot be reached without losing keys.
+    fileprivate mutating func add(
+        _ plan: ClusterPlan, in view: ClusterView, isResizing: Bool = false
+    ) {
         steps += plan.steps.map(Step.planned)
-        warnings += plan.blockers.map { .waits($0.message) }
+        for obstacle in plan.blockers {
+            if isResizing, obstacle.goal == .shards, obstacle.harm?.isKeyLoss == true {
+                add(Harm(code: .losesKeys, subject: obstacle.subject, message: obstacle.message))
+            } else {
+                warnings.append(.waits(obstacle.message))
+            }
+        }
+        let ofMembers = Impact.harms(of: .changeMembers(plan.reductions), in: view)
+        warnings += (plan.acceptedHarms + ofMembers).map { .harm($0.message) }
+    }
+}
+
+extension ClusterPlan {
+    /// The steps that take a member from a shard with keys, and give that shard no other one.
+    fileprivate var reductions: [MemberChange] {
+        let changes = steps.compactMap { step -> MemberChange? in
+            if case .membership(let change) = step.job { change } else { nil }
+        }
+        let growing = Set(changes.filter { $0.action == .add }.map(\.shard))
+        return changes.filter { !$0.remaining.isEmpty && !growing.contains($0.shard) }
     }
 }

@@ -17,7 +17,7 @@ extension Impact {
             switch step {
             case .apply: replicaBlockers(of: spec, since: before, in: view)
             case .move: shardBlockers(of: spec, since: before)
-            case .handOver: [Blocker]()
+            case .handOver, .changeMembers: [Blocker]()
             }
         return blockers.isEmpty ? nil : .blocked(blockers)
     }
@@ -57,9 +57,10 @@ extension ClusterView {
             .map { .blocked([$0]) }
     }
 
-    /// A member that is dead or leaving does not count, so an operator can replace it by hand.
+    /// A member that is dead, impaired or leaving does not count, so an operator can replace it.
     fileprivate func isStaying(_ node: NodeID) -> Bool {
         health(of: node).isPresent && state.nodes[node]?.isLeaving != true
+            && state.impairments[node] == nil
     }
 }
 

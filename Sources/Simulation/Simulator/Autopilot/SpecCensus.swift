@@ -9,7 +9,7 @@ struct SpecCensus {
         let text: String
         /// Nil if a step could reduce the difference.
         var blocker: ClusterPlan.Obstacle.Code?
-        /// The cluster counts as in shape with it, because it has no further failure domain.
+        /// The cluster counts as in shape with it: it lacks a failure domain, or this is advice.
         var isTolerated = false
     }
 
@@ -27,7 +27,11 @@ struct SpecCensus {
     var copyCount: Int { 1 + max(spec.replicasPerShard, state.settings.requiresReplicas ? 1 : 0) }
     var serving: [Shard] { state.shards.filter { state.holdsKeys($0.id) } }
     var downCount: Int { state.nodes.count { !isPresent($0.id) && !isCovered($0.id) } }
-    var isMassFailure: Bool { downCount * 3 > state.nodes.count }
+
+    var isMassFailure: Bool {
+        let kept = state.nodes.count(where: isKeptAsVoter)
+        return (downCount - kept) * 3 > state.nodes.count - kept
+    }
 
     // MARK: Nodes
 
@@ -37,6 +41,21 @@ struct SpecCensus {
 
     func isUsable(_ node: ClusterNode) -> Bool {
         isPresent(node.id) && !node.isLeaving && !isCovered(node.id)
+            && state.impairments[node.id] == nil
+    }
+
+    /// "A dead node stays a member if the cluster would have fewer voters without it" (`spec.md`).
+    private func isKeptAsVoter(_ node: ClusterNode) -> Bool {
+        [3, 5].contains(state.nodes.count) && state.isSpare(node.id) && isLost(node)
+    }
+
+    /// Whether the node is impaired, or has failed again after a short return.
+    func isUnreliable(_ id: NodeID) -> Bool {
+        state.impairments[id] != nil || state.failures[id]?.earlierLength ?? .zero > .zero
+    }
+
+    func isOnProbation(_ id: NodeID) -> Bool {
+        state.failures[id]?.isOnProbation(at: view.wallMilliseconds) == true
     }
 
     /// Whether it has been down for the wait, and has no granted maintenance.
@@ -103,12 +122,16 @@ struct SpecCensus {
     /// The spares that would give the shard another failure domain.
     func separatingSpares(for shard: Shard) -> [ClusterNode] {
         let taken = staying(in: shard).map(domain)
-        return spares.filter { !taken.contains(domain(of: $0)) }
+        // "A spare that was impaired or has kept failing comes last" (`spec.md`).
+        return spares.filter {
+            !isOnProbation($0.id) || state.failures[$0.id]?.hasShownDefect != true
+        }
+        .filter { !taken.contains(domain(of: $0)) }
     }
 
     // MARK: Differences
 
-    var isInShape: Bool { differences.isEmpty }
+    var isInShape: Bool { differences.isEmpty && !state.nodes.contains { isUnreliable($0.id) } }
 
     /// The differences that are left without a reason, and the errors of the cluster's own plan.
     func objections(to plan: ClusterPlan) -> [String] {
@@ -117,6 +140,8 @@ struct SpecCensus {
         if isMassFailure {
             return claimed.contains(.tooManyDown) ? [] : ["\(downCount) nodes down block nothing"]
         }
+        // A step waits if it would make keys "expire at least 10 s early" (`spec.md`).
+        if claimed.contains(.harmful), !state.clockSkews.isEmpty { return [] }
         var found = differences.filter { $0.blocker == nil }.map(\.text)
         if plan.isInShape != differences.allSatisfy(\.isTolerated) {
             found.append("the plan has \(plan.differences.map(\.message))")
@@ -133,7 +158,9 @@ struct SpecCensus {
         let serving = serving
         var found = serving.flatMap(differences(of:))
         for node in state.nodes where !serving.contains(where: { $0.id == node.shard }) {
-            if isLost(node) { found.append(Difference(text: "\(node.id.short) is lost")) }
+            if isLost(node), !isKeptAsVoter(node) {
+                found.append(Difference(text: "\(node.id.short) is lost"))
+            }
             if state.role(of: node.id) == .replica {
                 found.append(Difference(text: "\(node.id.short) is a replica without slots"))
             }
@@ -179,13 +206,16 @@ struct SpecCensus {
     private var differencesOfPrimaries: [Difference] {
         var found: [Difference] = []
         for shard in serving where !spec.preferredZones.isEmpty {
-            guard let primary = state.nodes[shard.primary], isUsable(primary), !isPreferred(primary)
+            guard let primary = state.nodes[shard.primary], isMovable(primary),
+                !isPreferred(primary)
             else { continue }
             let isBlocked = !candidates(of: shard).contains(where: isPreferred)
+            let isPostponed = members(of: shard).contains { isUsable($0) && isPreferred($0) }
             found.append(
                 Difference(
                     text: "the primary of shard \(shard.id.short) is in no preferred zone",
-                    blocker: isBlocked ? .noCandidate : nil))
+                    blocker: isBlocked ? .noCandidate : nil,
+                    isTolerated: isBlocked && (isPostponed || spec.primariesMode == .advise)))
         }
         if canSpreadBetter(over: \.zone, allowing: { _, _ in true }) {
             found.append(Difference(text: "the primaries are not spread over the zones"))
@@ -204,8 +234,17 @@ struct SpecCensus {
     private func candidates(of shard: Shard) -> [ClusterNode] {
         let members = members(of: shard)
         guard let primary = members.first else { return [] }
-        guard isUsable(primary) else { return [primary] }
-        return members.filter { isUsable($0) && (isPreferred($0) || !isPreferred(primary)) }
+        guard isMovable(primary), state.clockSkews[primary.id] == nil else { return [primary] }
+        return [primary]
+            + members.dropFirst().filter {
+                isUsable($0) && !isOnProbation($0.id) && state.clockSkews[$0.id] == nil
+                    && (isPreferred($0) || !isPreferred(primary))
+            }
+    }
+
+    private func isMovable(_ primary: ClusterNode) -> Bool {
+        let restraint = state.restraint(on: primary.shard, at: view.wallMilliseconds)
+        return isUsable(primary) && restraint != .paused && restraint != .blocked
     }
 
     /// Whether some choice of primaries has fewer pairs that share a name.
@@ -236,6 +275,9 @@ struct SpecCensus {
                 words.append("\(view.health(of: node.id))")
                 if let time = absence(of: node.id) { words.append("for \(time)") }
                 if longDown.contains(node.id) { words.append("long down") }
+                if isOnProbation(node.id) { words.append("on probation") }
+                if isUnreliable(node.id) { words.append("unreliable") }
+                if state.clockSkews[node.id] != nil { words.append("wrong clock") }
                 if node.isLeaving { words.append("leaving") }
                 if !copies(of: shard).contains(node.id) { words.append("no copy") }
                 return words.joined(separator: " ")

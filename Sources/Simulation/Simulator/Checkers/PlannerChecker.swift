@@ -10,7 +10,8 @@ import RaftConsensus
 /// of the views since the last change of the topology allows it. A node that is down counts as
 /// such once gossip has said so, or has had the time to.
 ///
-/// - P1: no step leaves keys with fewer copies in sync than the spec has, or is forced.
+/// - P1: no step leaves keys with fewer copies in sync than the spec has, or lowers the number of
+///   voters. A failover is forced only if an impaired primary has failed to hand over twice.
 /// - P2: a member is replaced or removed only after the wait, and not under a maintenance.
 /// - P3: no step is taken in a pause, for a spec that was replaced, without the mode for it, or
 ///   while more than a third of the nodes are down.
@@ -145,8 +146,16 @@ final class PlannerChecker: Checker {
             let count = listed.count { $0.node != change.node && census.isPresent($0.node) }
             return count < census.copyCount ? ("P1", "leaves \(count) copies in the log") : nil
         case .failover(let order) where order.mode != .graceful:
-            return ("P1", "may lose writes")
-        case .failover(let order) where goal == .primaries:
+            // "After two failed handovers the autopilot uses a `forced` failover" (`spec.md`).
+            let failedCount = state.jobs.count { job in
+                guard case .failover(let tried) = job.kind, case .failed = job.status else {
+                    return false
+                }
+                return tried.expectedPrimary == order.expectedPrimary
+            }
+            let isAllowed = order.mode == .forced && failedCount >= 2 && isRelief(order, in: state)
+            return isAllowed ? nil : ("P1", "may lose writes")
+        case .failover(let order) where goal == .primaries && !isRelief(order, in: state):
             // The manual: "A hold is measured by the clocks of the nodes, so it ends early if a
             // clock is wrong by more than the length of the hold, at its start or later."
             guard world.nodes.allSatisfy({ $0.clock.wallError == 0 }) else { return nil }
@@ -161,6 +170,10 @@ final class PlannerChecker: Checker {
             return choice.map { ("P4", "overrules operation \($0.id) within its hold") }
         default: return nil
         }
+    }
+
+    private func isRelief(_ order: FailoverOrder, in state: ClusterState) -> Bool {
+        order.expectedPrimary.flatMap { state.impairments[$0] } != nil
     }
 
     // MARK: The leader's knowledge
@@ -205,6 +218,9 @@ final class PlannerChecker: Checker {
         if change.action == .remove, !census.isLost(node) {
             return ("P2", "removes a node that was not down for the wait")
         }
+        if change.action == .remove, [3, 5].contains(census.state.nodes.count) {
+            return ("P1", "lowers the number of voters")
+        }
         guard census.state.holdsKeys(shard.id) else { return nil }
         guard change.action == .add else {
             let count = census.copies(of: shard).count { $0 != node.id }
@@ -214,12 +230,16 @@ final class PlannerChecker: Checker {
         // (`maintenance.md`).
         guard goal == .copies, !census.lacksCopyForMaintenance(shard) else { return nil }
         func lack(_ shard: Shard) -> Int {
-            max(0, census.copyCount - census.staying(in: shard).count)
+            let reliable = census.staying(in: shard).count {
+                $0.id == shard.primary || !census.isUnreliable($0.id)
+            }
+            return max(0, census.copyCount - reliable)
         }
         if lack(shard) == 0 { return ("P2", "replaces a member that was not down for the wait") }
         // Steps that are not ready yet may have taken the better spares.
         let better = census.separatingSpares(for: shard).map(\.id)
-        guard lack(shard) == 1, !better.contains(node.id),
+        guard lack(shard) == 1, !shard.replicas.contains(where: census.isUnreliable),
+            !better.contains(node.id),
             better.count >= census.serving.map(lack).reduce(0, +)
         else { return nil }
         return ("P5", "passes over \(better.map(\.short)) in another failure domain")

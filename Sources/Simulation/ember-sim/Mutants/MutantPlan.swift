@@ -58,6 +58,9 @@ enum MutantPlan {
         case .leaseEndsLate: ["meetings", "joining", "raft-3"]
         case .leaseBeforeRouting, .answerBeforeView: ["raft-3"]
         case .unlistedLacksMigration, .commitBeforeReplicas: ["late-replicas"]
+        case .voterRemoved, .failedNodeLeadsAgain, .impairedReplicaKept, .impairedPrimaryKept,
+            .widespreadFaultChased:
+            ["lasting-faults", "autopilot-harm"]
         case .stepGuardIgnored, .massFailureRepaired, .repairWaitSkipped, .removedBeforeSuccessor,
             .operatorOverruled, .handoverForced, .spareIgnoresDomain, .primariesNeverRest:
             ["autopilot", "reshaping"]

@@ -1,5 +1,6 @@
 import APIDocuments
 import ArgumentParser
+import EmberCluster
 
 struct NodeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -249,6 +250,11 @@ struct NodeCommand: ParsableCommand {
 
         func run() throws {
             let client = try options.client()
+            if NodeID(hex: node) != nil,
+                try !client.topology().nodes.contains(where: { $0.id == node })
+            {
+                return try removeFormerMember(with: client)
+            }
             let member = try client.node(named: node)
             client.avoid(nodeID: member.id)
             let removal = Change(APIRequest("DELETE", "/v1/nodes/\(member.id)"))
@@ -262,6 +268,15 @@ struct NodeCommand: ParsableCommand {
             try options.output.print(member) {
                 ["\(name) is removed. If it runs, it is now a cluster of its own."]
             }
+        }
+
+        /// A node that the autopilot has removed can still come back, until an operator does this.
+        private func removeFormerMember(with client: APIClient) throws {
+            let removal = Change(APIRequest("DELETE", "/v1/nodes/\(node)"))
+            guard try removal.apply(with: client, change, output: options.output) != nil else {
+                return
+            }
+            try options.output.print(["id": node]) { ["\(Format.id(node)) is removed for good."] }
         }
     }
 }

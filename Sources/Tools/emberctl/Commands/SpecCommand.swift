@@ -115,7 +115,9 @@ struct SpecCommand: ParsableCommand {
             var order = Change(APIRequest("POST", SpecCommand.planPath))
             order.whenEmpty = "Nothing to do: the cluster is in shape."
             // The operation waits for what passes by itself, and fails with any other obstacle.
-            if !plan.is_in_shape { order.unplannedSteps = ["take the steps that become possible"] }
+            if !plan.differences.isEmpty {
+                order.unplannedSteps = ["take the steps that become possible"]
+            }
             try order.start(with: client, change, follow, output: options.output)
         }
     }

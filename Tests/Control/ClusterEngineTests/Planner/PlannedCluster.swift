@@ -136,13 +136,28 @@ struct PlannedCluster {
         let shard = shard(of: number)
         reports[id] = MemberReport(id: id, health: .dead, since: now)
         if shard.primary == id, let heir = shard.inSync.first(where: { isUp($0.node) }) {
-            failOver(shard.id, to: heir.node)
+            failOver(shard.id, to: heir.node, .leaseExpired)
         }
+        noteFailures()
     }
 
     /// - Parameter boot: Another one than that of the log is a process that may have no keys.
     mutating func revive(_ number: Int, boot: Boot = .none) {
         reports[Self.id(number)] = MemberReport(id: Self.id(number), boot: boot, since: now)
+        noteFailures()
+    }
+
+    /// - Parameter cause: Nil ends the impairment.
+    mutating func impair(_ number: Int, _ cause: Impairment.Cause?, isWidespread: Bool = false) {
+        var impairment = cause.map { Impairment(of: Self.id(number), $0, noticedAt: wallTime) }
+        impairment?.isWidespread = isWidespread
+        state.impairments[Self.id(number)] = impairment
+        if cause == .outOfSync { synchronize(shard(of: number).id) }
+        noteFailures()
+    }
+
+    private mutating func noteFailures() {
+        if let update = view.failureUpdate(at: now) { apply(update) }
     }
 
     mutating func wait(seconds: Int) { now = now.advanced(by: .seconds(seconds)) }
@@ -186,7 +201,9 @@ struct PlannedCluster {
             switch job.kind {
             case .plan, .maintenance, .archive: continue
             case .failover(let order) where status == .succeeded:
-                if let successor = order.successor { failOver(order.shard, to: successor) }
+                if let successor = order.successor {
+                    failOver(order.shard, to: successor, .requested)
+                }
             case .migration(let plan) where status == .succeeded:
                 for move in plan.moves { state.slots.assign(move.slots, to: move.target) }
             default: break
@@ -209,14 +226,17 @@ struct PlannedCluster {
         guard let shard = state.shards[id], isUp(shard.primary) else { return }
         let members = ([shard.primary] + shard.replicas)
             .filter { isUp($0) || shard.isInSync(anyOf: [$0]) }
+            .filter { state.impairments[$0]?.cause != .outOfSync }
             .map { InSyncMember(node: $0, boot: .none) }
         apply(.setInSync(id, primarySince: shard.primarySince, members.sorted()))
     }
 
-    private mutating func failOver(_ id: ShardID, to successor: NodeID) {
+    private mutating func failOver(
+        _ id: ShardID, to successor: NodeID, _ cause: FailoverAccount.Cause
+    ) {
         guard let shard = state.shards[id] else { return }
         let account = FailoverAccount(
-            mode: .forced, cause: .leaseExpired, fence: .expired, candidates: [], beganAt: wallTime)
+            mode: .forced, cause: cause, fence: .expired, candidates: [], beganAt: wallTime)
         let failover = Failover(
             shard: id, primarySince: shard.primarySince,
             successor: NodeProcess(id: successor, boot: .none, place: .unknown),

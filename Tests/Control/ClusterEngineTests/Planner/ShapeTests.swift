@@ -135,18 +135,6 @@ import Testing
         #expect(cluster.primaryZones == "ab")
     }
 
-    @Test func `a node that has just come back gets no shard yet`() {
-        var cluster = PlannedCluster("ab ba", spares: "cc", spec(2, 1))
-        cluster.kill(0)
-        cluster.describe(3) { $0.promotion = .preferNot }
-        cluster.revive(0)
-        cluster.run()
-        #expect(cluster.history.isEmpty)
-        cluster.wait(seconds: 10)
-        cluster.run()
-        #expect(cluster.history == ["hand over 0"])
-    }
-
     @Test func `a step that fails is a blocker, for twice as long each time`() {
         var cluster = PlannedCluster("ab ac", spec(2, 1))
         for delay in [60, 120] {

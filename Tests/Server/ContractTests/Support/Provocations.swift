@@ -43,6 +43,7 @@ struct Provocation {
             if code != .lowFailureTolerance {
                 return (code == .nodeDown ? peer : "shard:\(shards[1])", false)
             }
+        case .nodeMissing: return (removeReplica(), true)
         case .domainDown: loseZone()
         case .underMaintenance, .maintenanceExpired:
             stopReplica(isExpired: code == .maintenanceExpired)
@@ -183,6 +184,18 @@ struct Provocation {
     }
 
     /// The only replica is one too many.
+    /// The autopilot removes the replica.
+    private func removeReplica() -> String {
+        cluster.apply(.automate(.specify(ClusterSpec(replicasPerShard: 0))))
+        let others = state.shards[shards[0]]?.inSync.filter { $0.node != nodes[3] } ?? []
+        let change = MemberChange(.remove, nodes[3], shard: shards[0], remaining: others)
+        let job = Job(
+            id: Exchanges.job, kind: .membership(change), createdAt: StubCluster.created,
+            createdBy: Job.autopilot)
+        cluster.apply(.createJob(job))
+        return "node:\(nodes[3])"
+    }
+
     private func adviseRelease() {
         var spec = ClusterSpec(replicasPerShard: 0)
         spec.shapeMode = .advise

@@ -1,21 +1,43 @@
 // The harm of a change is the difference between the impact before it and after it. So no use case
 // has rules of its own, and what is wrong already stops no change.
 
-import ClusterEngine
-import EmberCluster
+package import EmberCluster
 
 /// One way in which a change leaves the cluster worse than it was.
-struct Harm {
+package struct Harm: Hashable, Sendable {
     /// The name of its blocker; nil if it is only a warning.
-    let code: Blocker.Code?
-    let subject: String
+    package let code: Blocker.Code?
+    package let subject: String
     /// One clause.
-    let message: String
+    package let message: String
+    /// Whether keys would be evicted, or would expire early. That is only a warning for an
+    /// operator, who reads the plan. The planner waits unless its spec accepts the loss.
+    package let isKeyLoss: Bool
+
+    package init(code: Blocker.Code?, subject: String, message: String, isKeyLoss: Bool = false) {
+        self.code = code
+        self.subject = subject
+        self.message = message
+        self.isKeyLoss = isKeyLoss
+    }
 }
 
 extension Impact {
+    /// All that the step would make worse. The harm of running migrations is not that of the step.
+    ///
+    /// - Parameter shards: The only ones that the step concerns; nil for all.
+    package static func harms(
+        of step: Step, on shards: Set<ShardID>? = nil, stopping stopped: Set<NodeID> = [],
+        in view: ClusterView, memory: [NodeID: NodeMemory] = [:]
+    ) -> [Harm] {
+        func impact(of step: Step?) -> Impact {
+            Impact(of: step, on: shards, stopping: stopped, in: view, memory: memory)
+        }
+        return impact(of: step).harms(since: impact(of: step.baseline))
+    }
+
     /// All that is worse than before. Shards with the same harm are named together.
-    func harms(since before: Impact) -> [Harm] {
+    package func harms(since before: Impact) -> [Harm] {
         let wanted = max(1, before.wantedReplicaCount)
         var found: [(harm: ShardHarm, shards: [ShardID])] = []
         for shard in shards {
@@ -31,7 +53,7 @@ extension Impact {
         let ofShards = found.map { harm, shards in
             Harm(
                 code: harm.code, subject: "shard:\(shards[0])",
-                message: "\(shards.names) \(harm.predicate)")
+                message: "\(shards.names) \(harm.predicate)", isKeyLoss: harm.isKeyLoss)
         }
         return ofShards + harmsOfCluster(since: before) + harmsOfArchive(since: before)
     }
@@ -75,6 +97,9 @@ extension Impact {
             add(.stopsWrites, "most voters would be down, so all shards would stop serving")
         } else if before.failureTolerance > 0, failureTolerance == 0 {
             add(nil, "the loss of one more voter would stop all shards")
+        } else if state.voterTarget() < before.state.voterTarget() {
+            let count = state.voterTarget().of("voter")
+            add(nil, "the cluster would have \(count) instead of \(before.state.voterTarget())")
         }
         let old = before.state.settings
         let new = state.settings
@@ -104,6 +129,9 @@ private enum ShardHarm: Equatable {
     case unserved
     case refusesWrites(WriteRefusal)
     case evictsKeys
+    /// The clock of the new primary is so many seconds ahead of the former one's.
+    case expiresKeys(seconds: Int64)
+    case impairedPrimary(Impairment.Cause)
     case fewReplicas(Int)
     case needsEveryMember
     case noSuccessor
@@ -113,8 +141,15 @@ private enum ShardHarm: Equatable {
         switch self {
         case .losesLastCopy: .losesKeys
         case .unserved, .refusesWrites: .stopsWrites
-        case .evictsKeys, .fewReplicas, .needsEveryMember, .noSuccessor, .oneZone: nil
+        case .evictsKeys, .expiresKeys, .impairedPrimary, .fewReplicas, .needsEveryMember,
+            .noSuccessor, .oneZone:
+            nil
         }
+    }
+
+    /// A clock that is only a few seconds ahead is no reason to leave a shard on a bad node.
+    var isKeyLoss: Bool {
+        if case .expiresKeys(let seconds) = self { seconds >= 10 } else { self == .evictsKeys }
     }
 
     /// The rest of a clause that begins with one or more shards.
@@ -124,6 +159,9 @@ private enum ShardHarm: Equatable {
         case .unserved: "would not be served, because no replica would take over"
         case .refusesWrites(let refusal): "would refuse writes, because \(refusal.reason)"
         case .evictsKeys: "would evict keys at once, to get below maxmemory"
+        case .expiresKeys(let seconds):
+            "would expire keys \(seconds) s early, because the clock of their new primary is ahead"
+        case .impairedPrimary(let cause): "would be served by a node that \(cause.predicate)"
         case .fewReplicas(0): "would have no replica in sync"
         case .fewReplicas(let count): "would have only \(count) of the usual replicas in sync"
         case .needsEveryMember:
@@ -154,7 +192,28 @@ private struct ShardChange {
         if let refusal = shard.writeRefusal, sources.contains(where: \.takesWrites) {
             return [.refusesWrites(refusal)]
         }
-        return [memory, sources.lazy.compactMap(redundancy).first].compactMap(\.self)
+        let redundancy = sources.lazy.compactMap(redundancy).first
+        return [memory, earlyExpiry, impairment, redundancy].compactMap(\.self)
+    }
+
+    /// The nodes from which the primary takes keys over.
+    private var predecessors: [NodeID] {
+        sources.compactMap(\.primary).filter { $0 != shard.primary }
+    }
+
+    /// Expiry times are absolute, so a clock that is ahead ends them early.
+    private var earlyExpiry: ShardHarm? {
+        func skew(of node: NodeID) -> Int64 {
+            (before.state.clockSkews[node]?.milliseconds ?? 0) / 1_000
+        }
+        guard let new = shard.primary.map(skew), let old = predecessors.map(skew).min(), new > old
+        else { return nil }
+        return .expiresKeys(seconds: new - old)
+    }
+
+    private var impairment: ShardHarm? {
+        guard let primary = shard.primary, !predecessors.isEmpty else { return nil }
+        return before.state.ownImpairment(of: primary).map { .impairedPrimary($0.cause) }
     }
 
     /// Slots do not move to a shard that is not served, so only its own past counts.
@@ -174,6 +233,8 @@ private struct ShardChange {
             let isTighter = shard.primary == former?.primary && new.room < old.room
             return isTighter ? .refusesWrites(.memoryFull) : nil
         }
+        // The members of a full cache all hover around their limit, whichever is the primary.
+        if shard.slots == former?.slots, new.limit == old.limit { return nil }
         return new.excess > old.excess || new.excess > 0 && old.isFull ? .evictsKeys : nil
     }
 

@@ -1,0 +1,183 @@
+// Nodes that are alive but cannot do their job (DESIGN D34). An impaired primary hands its shard
+// over at once, because that is cheap. An impaired replica is replaced after the repair wait, like
+// one that is down.
+
+@_spi(Mutants) package import EmberCluster
+import GossipProtocol
+
+extension Planner {
+    /// An impairment that begins so soon after that of a predecessor has the same cause. A copy of
+    /// tens of gigabytes fits into this time.
+    private static let sameFaultWindow = Duration.seconds(900)
+    /// The time over which ``reliefLimit`` counts.
+    private static let reliefWindow = Duration.seconds(300)
+
+    /// So many impaired primaries may lose their shards in a short time: those of a whole zone.
+    private var reliefLimit: Int { max(3, (layout.serving.count + 2) / 3) }
+
+    // MARK: Replicas and spares
+
+    mutating func markUnfitMembers() {
+        for index in layout.groups.indices {
+            let group = layout.groups[index]
+            for position in group.replicas.indices {
+                layout.groups[index].members[position].defect = defect(
+                    of: group.members[position], in: group)
+            }
+        }
+        for index in layout.spares.indices {
+            let impairment = view.state.ownImpairment(of: layout.spares[index].id)
+            layout.spares[index].defect = impairment.map { .impaired($0.cause) }
+        }
+    }
+
+    private func defect(of replica: Layout.Member, in group: Layout.Group) -> Layout.Defect? {
+        guard replica.maintenance != .granted, replica.status != .lost else { return nil }
+        if !fits(replica, group) { return .tooSmall }
+        if Mutant.impairedReplicaKept.isPlanted { return nil }
+        guard let record = view.state.failures[replica.id] else { return nil }
+        let failedTime = record.failedTime(at: view.wallMilliseconds, repairWait: spec.repairWait)
+        guard let impairment = view.state.ownImpairment(of: replica.id) else {
+            return record.earlierLength > .zero && failedTime >= spec.repairWait ? .flapping : nil
+        }
+        // With `sync`, every write waits for a replica in sync, and may be refused without one.
+        let isUrgent = view.state.settings.durability == .sync
+        let wait = isUrgent ? min(spec.repairWait, Layout.urgentWait) : spec.repairWait
+        guard failedTime >= wait, predecessor(withFaultOf: replica, in: group) == nil else {
+            return nil
+        }
+        return .impaired(impairment.cause)
+    }
+
+    // MARK: Faults of the shard
+
+    /// The node that had the same impairment in the same role, before this member got that role.
+    ///
+    /// Suppose that the clients write more than any of the disks can take. Each new primary then
+    /// has a slow disk, and each former one recovers. Further handovers or copies would only add to
+    /// the load, so the planner stops at the second node.
+    private func predecessor(withFaultOf member: Layout.Member, in group: Layout.Group) -> NodeID? {
+        guard let impairment = view.state.impairments[member.id] else { return nil }
+        let symptom = FailureRecord.Symptom(
+            impairment.cause, in: group.id, isOfPrimary: member.id == group.primary.id)
+        return view.state.failures.first { other in
+            other.id != member.id && other.symptom == symptom
+                && other.revision <= member.node.revision
+                && Duration(between: other.beganAt, and: impairment.noticedAt)
+                    < spec.repairWait + Self.sameFaultWindow
+        }?.id
+    }
+
+    mutating func notePersistentFaults(in present: Layout) {
+        for group in present.groups {
+            for replica in group.replicas { notePersistentFault(of: replica, in: group, .copies) }
+        }
+    }
+
+    /// - Returns: Whether the member has the fault of its predecessor.
+    @discardableResult
+    private mutating func notePersistentFault(
+        of member: Layout.Member, in group: Layout.Group, _ goal: Goal
+    ) -> Bool {
+        guard let cause = view.state.impairments[member.id]?.cause,
+            let former = predecessor(withFaultOf: member, in: group)
+        else { return false }
+        obstruct(
+            .faultPersists, goal, group.subject,
+            "node \(member.id.short) \(cause.predicate), like node \(former.short) before it, so "
+                + "another node would probably not help \(group.name)")
+        return true
+    }
+
+    // MARK: Primaries
+
+    mutating func relieveImpairedPrimaries() {
+        if Mutant.impairedPrimaryKept.isPlanted { return }
+        for index in layout.serving {
+            let group = layout.groups[index]
+            guard group.primary.status == .up, !group.isChanging,
+                view.state.pause(of: .failover, at: view.wallMilliseconds) == nil
+            else { continue }
+            if let impairment = view.state.ownImpairment(of: group.primary.id) {
+                relieve(index, of: impairment)
+            } else if outage(of: group) == .memoryFull {
+                handOverToLargerReplica(index)
+            }
+        }
+    }
+
+    private mutating func relieve(_ index: Int, of impairment: Impairment) {
+        let group = layout.groups[index]
+        // The operator has chosen this primary although it was impaired.
+        guard restraints.heldShards[group.id] ?? .min < impairment.noticedAt else { return }
+        let reason = "node \(group.primary.id.short) \(impairment.cause.predicate)"
+        differ(.primaries, group.subject, reason)
+        guard !notePersistentFault(of: group.primary, in: group, .primaries) else { return }
+        guard let successor = bestSuccessor(among: healthyReplicas(of: group)) else {
+            let message = "\(group.name) has no healthy replica in sync that could take over"
+            return obstruct(.noCandidate, .primaries, group.subject, message)
+        }
+        guard recentReliefCount + layout.handoverCount < reliefLimit else {
+            let message = "\(group.name) waits, because many primaries have just handed over"
+            return obstruct(.waiting, .primaries, group.subject, message)
+        }
+        handOver(index, to: successor, for: .primaries, because: reason)
+    }
+
+    private mutating func handOverToLargerReplica(_ index: Int) {
+        let group = layout.groups[index]
+        guard let capacity = readings.memory[group.primary.id]?.capacity else { return }
+        let larger = healthyReplicas(of: group).filter { replica in
+            readings.memory[replica.id].map { $0.capacity > capacity && !$0.isFull } ?? false
+        }
+        guard let successor = bestSuccessor(among: larger) else { return }
+        let reason = "node \(group.primary.id.short) is out of memory, and a replica has room"
+        differ(.primaries, group.subject, reason)
+        handOver(index, to: successor, for: .primaries, because: reason)
+    }
+
+    /// A replica that has failed lately is still better than a primary that takes no writes.
+    private func healthyReplicas(of group: Layout.Group) -> [Layout.Member] {
+        group.replicas.filter { replica in
+            mayLead(replica, group) && replica.inSync != nil
+                && (!replica.isOnProbation || outage(of: group) != nil)
+        }
+    }
+
+    private func outage(of group: Layout.Group) -> Outage.Kind? {
+        view.state.shards[group.id].flatMap(view.state.outage)?.kind
+    }
+
+    private var recentReliefCount: Int {
+        view.state.failures.count { record in
+            record.symptom?.isOfPrimary == true && view.state.slots(servedBy: record.id).isEmpty
+                && Duration(between: record.beganAt, and: view.wallMilliseconds) < Self.reliefWindow
+        }
+    }
+}
+
+extension ClusterView {
+    /// The entry that brings the ``FailureRecord``s up to date; nil if they are.
+    ///
+    /// - Parameter now: On the clock of this view's node.
+    package func failureUpdate(at now: Instant) -> ClusterCommand? {
+        guard let spec = state.automation.spec else { return nil }
+        let granted = state.nodesUnderMaintenance
+        let all = state.nodes.map(\.id)
+        let known = all.filter { state.failures[$0]?.isFailing == true }
+        let failing = all.filter { node in
+            guard granted[node] == nil else { return false }
+            if state.ownImpairment(of: node) != nil { return true }
+            switch health(of: node) {
+            case .alive: return false
+            case .suspect: return known.contains(node)
+            case .dead: return true
+            case .left:
+                // A planned restart is no failure, unless the node stays away.
+                let absence = members[node]?.since.duration(to: now) ?? .zero
+                return known.contains(node) || absence >= spec.repairWait
+            }
+        }
+        return failing == known ? nil : .automate(.noteFailures(failing, at: wallMilliseconds))
+    }
+}

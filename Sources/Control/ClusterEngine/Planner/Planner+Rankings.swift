@@ -1,0 +1,119 @@
+// The orders of preference among nodes: which spare joins a shard, which replica takes it over, and
+// which replica leaves it.
+
+@_spi(Mutants) import EmberCluster
+
+/// A choice by several criteria. Each one decides only among the candidates that all earlier ones
+/// have found equal.
+private struct Shortlist<Candidate> {
+    private var candidates: [Candidate]
+
+    init(_ candidates: [Candidate]) { self.candidates = candidates }
+
+    /// The first of the remaining candidates.
+    var best: Candidate? { candidates.first }
+
+    mutating func prefer(_ isBetter: (Candidate) -> Bool) { minimize { isBetter($0) ? 0 : 1 } }
+
+    mutating func minimize<Cost: Comparable>(_ cost: (Candidate) -> Cost) {
+        guard candidates.count > 1 else { return }
+        let costs = candidates.map(cost)
+        guard let least = costs.min(), costs.contains(where: { $0 > least }) else { return }
+        candidates = zip(candidates, costs).filter { $1 == least }.map(\.0)
+    }
+}
+
+extension Planner {
+    /// The position of the spare that adds most to the group; nil if none can hold its keys.
+    ///
+    /// - Parameters:
+    ///   - group: Nil for the primary of a new shard.
+    ///   - lacking: These groups want spares too.
+    func bestSpare(
+        for group: Layout.Group?, among lacking: [Int] = [], except excluded: Set<NodeID> = []
+    ) -> Int? {
+        let spares = layout.spares
+        var sites = group?.staying.map(\.site) ?? []
+        if Mutant.spareIgnoresDomain.isPlanted { sites = [] }
+        let capacity = group.flatMap { readings.memory[$0.primary.id]?.capacity } ?? .max
+        let supply = domainSupply(for: lacking)
+        var choice = Shortlist(
+            spares.indices.filter { position in
+                let spare = spares[position]
+                return spare.isUsable && !excluded.contains(spare.id)
+                    && group.map { fits(spare, $0) } ?? (spare.node.promotion != .mustNot)
+            })
+        // The node may have left this very shard, for a fault that a spare cannot show.
+        choice.prefer { !hasRecentDefect(spares[$0]) }
+        // A copy in another failure domain survives more faults.
+        choice.minimize { spares[$0].site.overlap(with: sites).domain }
+        // A failover needs a replica that may take over, that stays up, and whose clock is right.
+        choice.prefer { spares[$0].node.promotion != .mustNot }
+        choice.prefer { !spares[$0].isOnProbation }
+        choice.prefer { view.state.clockSkews[spares[$0].id] == nil }
+        // The keys can grow up to the limit of the primary.
+        choice.minimize { max(0, capacity - (readings.memory[spares[$0].id]?.capacity ?? .max)) }
+        choice.minimize { spares[$0].site.overlap(with: sites).rest }
+        // A node that is a spare already need not wait for an earlier step.
+        choice.prefer { !spares[$0].isTouched }
+        choice.minimize { -supply[spares[$0].domain] }
+        return choice.best
+    }
+
+    /// Whether the node is on probation for an impairment, or for flapping.
+    func hasRecentDefect(_ member: Layout.Member) -> Bool {
+        guard member.isOnProbation, let record = view.state.failures[member.id] else {
+            return false
+        }
+        return record.hasShownDefect
+    }
+
+    /// For each failure domain, its spares and the lacking groups that have it already. The most
+    /// plentiful domain is taken first, so that the last group still has a choice.
+    private func domainSupply(for lacking: [Int]) -> [Int] {
+        var counts = [Int](repeating: 0, count: layout.nameCount)
+        for spare in layout.spares where spare.isUsable { counts[spare.domain] += 1 }
+        for index in lacking where layout.groups[index].stayingCount < copyCount {
+            for member in layout.groups[index].staying { counts[member.domain] += 1 }
+        }
+        return counts
+    }
+
+    /// The replica that should take its shard over.
+    func bestSuccessor(among replicas: [Layout.Member]) -> Layout.Member? {
+        var choice = Shortlist(replicas)
+        // A handover to any other replica would have to wait.
+        choice.prefer { $0.inSync != nil }
+        choice.prefer { !$0.isOnProbation }
+        choice.minimize { SuccessorRank(of: $0.id, in: view.state) }
+        return choice.best
+    }
+
+    /// The replica that the group needs least.
+    func surplus(of group: Layout.Group) -> Layout.Member? {
+        let others = layout.groups.filter { $0.isServing && $0.id != group.id }
+        let crowded = others.filter(canSeparate)
+        let lacking = others.filter { $0.stayingCount < copyCount }
+        func shares(_ place: (Site) -> Int, _ member: Layout.Member) -> Bool {
+            group.members.count { $0.isUsable && place($0.site) == place(member.site) } > 1
+        }
+        var choice = Shortlist(group.replicas.filter(\.isUsable))
+        choice.prefer { view.state.ownImpairment(of: $0.id) != nil }
+        // The group keeps its failure domains, and another group may gain one.
+        choice.prefer { shares(\.domain, $0) }
+        choice.prefer { member in crowded.contains { separates(member, $0) } }
+        // A replica that has no complete copy yet is no loss.
+        choice.prefer { $0.inSync == nil }
+        choice.prefer(\.isOnProbation)
+        choice.prefer { member in lacking.contains { separates(member, $0) } }
+        // The group keeps the replicas that would make good primaries.
+        choice.prefer { $0.node.promotion == .mustNot }
+        choice.prefer { shares(\.host, $0) }
+        choice.prefer { !spec.preferredZones.contains($0.node.zone) }
+        // The largest failure domain gives a node back.
+        choice.minimize { member in
+            -others.count { $0.members.contains { $0.domain == member.domain } }
+        }
+        return choice.best
+    }
+}

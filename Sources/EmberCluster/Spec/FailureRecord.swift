@@ -1,0 +1,160 @@
+/// The recent failures of one node (DESIGN D34). A node *fails* while it is down or impaired.
+///
+/// Without this record, a node that freezes every few seconds would look well between its freezes.
+/// It would get its shard back each time, and would never be down for long enough to be replaced.
+/// All times are wall-clock milliseconds, as the leaders have read them.
+package struct FailureRecord: Identifiable, Hashable, Sendable {
+    /// An impairment, with the work that the node was doing when it began.
+    package struct Symptom: Hashable, Sendable {
+        package let cause: Impairment.Cause
+        package let shard: ShardID
+        package let isOfPrimary: Bool
+
+        package init(_ cause: Impairment.Cause, in shard: ShardID, isOfPrimary: Bool) {
+            self.cause = cause
+            self.shard = shard
+            self.isOfPrimary = isOfPrimary
+        }
+    }
+
+    package let id: NodeID
+    /// Index of the entry with which the last failure began.
+    package var revision: Revision = 0
+    package var beganAt: Int64 = 0
+    /// Nil while the node is failing.
+    package var endedAt: Int64?
+    /// The total length of the failures before the last one that only short returns separate.
+    package var earlierLength = Duration.zero
+    /// For so long after the end of the failure, the planner makes the node no primary.
+    package var probation = Duration.zero
+    /// Nil if the node was only down.
+    package var symptom: Symptom?
+    /// The node's zone, which the cluster would forget when the planner removes the node.
+    package var zone = ""
+    /// Whether a new node has joined in its place while it was down.
+    package var isReplaced = false
+
+    package static let probationRange = Duration.seconds(300)...Duration.seconds(3_600)
+    /// No repair wait is longer.
+    package static let lengthLimit = Duration.milliseconds(ClusterSpec.repairWaitRange.upperBound)
+    /// The probation halves each time that the node has been healthy for so long.
+    private static let halfLife = Duration.seconds(3_600)
+    /// A failover, gossip and the node's own report notice one fault within this time.
+    private static let repeatGapMin = Duration.seconds(5)
+
+    package init(of node: NodeID) { id = node }
+
+    package var isFailing: Bool { endedAt == nil }
+
+    /// Whether the node was impaired or has failed repeatedly, and was not just down once.
+    package var hasShownDefect: Bool { symptom != nil || earlierLength > .zero }
+
+    package func isOnProbation(at now: Int64) -> Bool { healthyTime(at: now) < probation }
+
+    /// The time that the node has spent failing since it was last healthy for a whole repair wait.
+    package func failedTime(at now: Int64, repairWait: Duration) -> Duration {
+        guard healthyTime(at: now) < repairWait else { return .zero }
+        return min(
+            earlierLength + Duration(between: beganAt, and: endedAt ?? now), Self.lengthLimit)
+    }
+
+    private func healthyTime(at now: Int64) -> Duration {
+        endedAt.map { Duration(between: $0, and: now) } ?? .zero
+    }
+
+    private func decayedProbation(at now: Int64) -> Duration {
+        let halvings = Int(healthyTime(at: now) / Self.halfLife)
+        return .milliseconds(probation.wholeMilliseconds >> halvings)
+    }
+
+    fileprivate func hasExpired(at now: Int64) -> Bool {
+        decayedProbation(at: now) < Self.probationRange.lowerBound
+    }
+
+    /// The probation after another failure that begins now.
+    fileprivate func nextProbation(at now: Int64) -> Duration {
+        guard healthyTime(at: now) >= Self.repeatGapMin else { return probation }
+        let range = Self.probationRange
+        return min(max(decayedProbation(at: now) * 2, range.lowerBound), range.upperBound)
+    }
+}
+
+extension ClusterState {
+    /// The records of the members, and of the nodes that the planner has removed.
+    package var failures: OrderedTable<FailureRecord> {
+        get { automation.memory.failures }
+        set { automation.memory.failures = newValue }
+    }
+
+    /// The nodes that the planner has removed, and that the cluster still lacks: no node has joined
+    /// in their place, or their zone has no member. An operator accepts that by removing them.
+    package var missingNodes: [FailureRecord] {
+        failures.filter { record in
+            guard let tombstone = tombstones[record.id], tombstone.mayReturn,
+                !tombstone.preferences.isLeaving
+            else { return false }
+            return !record.isReplaced || isLost(zone: record.zone)
+        }
+    }
+
+    /// Whether this is the name of a zone that has no member.
+    package func isLost(zone: String) -> Bool {
+        !zone.isEmpty && !nodes.contains { $0.zone == zone }
+    }
+
+    /// The impairment of a node, unless other nodes would do no better.
+    package func ownImpairment(of node: NodeID) -> Impairment? {
+        if Mutant.widespreadFaultChased.isPlanted { return impairments[node] }
+        return impairments[node].flatMap { $0.isWidespread ? nil : $0 }
+    }
+
+    /// These members are failing, and all others are not.
+    mutating func noteFailures(of failing: [NodeID], at time: Int64, _ index: Revision) {
+        for record in failures {
+            if nodes[record.id] == nil {
+                if tombstones[record.id]?.mayReturn != true { failures[record.id] = nil }
+            } else if record.hasExpired(at: time) {
+                failures[record.id] = nil
+            } else if record.isFailing, !failing.contains(record.id) {
+                failures[record.id]?.endedAt = time
+            }
+        }
+        for node in failing { noteFailure(of: node, at: time, index) }
+    }
+
+    /// A failure of the member begins, unless it is failing already.
+    mutating func noteFailure(of id: NodeID, at time: Int64, _ index: Revision) {
+        let last = failures[id]
+        guard let spec = automation.spec, let node = nodes[id], last?.isFailing != true else {
+            return
+        }
+        var record = FailureRecord(of: id)
+        record.revision = index
+        record.beganAt = time
+        record.earlierLength = last?.failedTime(at: time, repairWait: spec.repairWait) ?? .zero
+        record.probation = last?.nextProbation(at: time) ?? FailureRecord.probationRange.lowerBound
+        record.symptom = impairments[id].map {
+            FailureRecord.Symptom($0.cause, in: node.shard, isOfPrimary: role(of: id) == .primary)
+        }
+        record.zone = node.zone
+        failures[id] = record
+    }
+
+    /// A new member takes the place of a node that is down, or that the planner has removed.
+    mutating func noteReplacement(by id: NodeID) {
+        guard failures[id] == nil else { return }
+        let down = failures.filter {
+            $0.isFailing && nodes[$0.id] != nil && impairments[$0.id] == nil
+        }
+        guard let record = (missingNodes + down).first(where: { !$0.isReplaced }) else { return }
+        failures[record.id]?.isReplaced = true
+    }
+}
+
+extension Duration {
+    /// The distance of two wall-clock times in milliseconds. They come from different clocks, so
+    /// either may be the later one.
+    package init(between first: Int64, and second: Int64) {
+        self = .milliseconds((first &- second).magnitude)
+    }
+}

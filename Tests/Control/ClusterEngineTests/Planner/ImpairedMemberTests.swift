@@ -1,0 +1,167 @@
+@testable import ClusterEngine
+import EmberCluster
+import Testing
+
+/// The planner acts on nodes that are sick or keep failing, and knows when to stop (DESIGN D34).
+@Suite struct ImpairedMemberTests {
+    private func cluster(_ shards: String, spares: String = "", replicas: Int = 1) -> PlannedCluster
+    {
+        var spec = ClusterSpec(replicasPerShard: replicas)
+        spec.loadMode = .off
+        return PlannedCluster(shards, spares: spares, spec)
+    }
+
+    // MARK: Failures
+
+    @Test(arguments: [[], ["a"]])
+    func `a node that has failed gets no shard back, for twice as long each time`(zones: [String]) {
+        var cluster = cluster("ab ba", spares: "cc")
+        cluster.describe(2) { $0.promotion = .prefer }
+        cluster.spec.preferredZones = zones
+        for (count, minutes) in [5, 10, 20, 40, 60].enumerated() {
+            cluster.kill(0)
+            cluster.revive(0)
+            cluster.wait(seconds: minutes * 60 - 1)
+            cluster.run()
+            #expect(cluster.taken.count == count && cluster.plan.isInShape)
+            cluster.wait(seconds: 1)
+            cluster.run()
+            #expect(cluster.history == Array(repeating: "hand over 0", count: count + 1))
+        }
+    }
+
+    @Test func `each healthy hour halves the probation`() {
+        var cluster = cluster("ab ba")
+        for (pause, minutes) in [(60, 5), (60, 10), (60, 20), (3_600, 20), (7_200, 10), (7_200, 5)]
+        {
+            cluster.wait(seconds: pause)
+            cluster.kill(1)
+            cluster.revive(1)
+            let record = cluster.state.failures[PlannedCluster.id(1)]
+            #expect(record?.probation == .seconds(minutes * 60))
+        }
+    }
+
+    @Test(arguments: [(10, ["add 4", "release 1"]), (60, [])])
+    func `short returns do not reset the repair wait`(pause: Int, steps: [String]) {
+        var cluster = cluster("ab ba", spares: "b")
+        for _ in 0..<8 {
+            cluster.kill(1)
+            cluster.wait(seconds: 20)
+            cluster.run()
+            cluster.revive(1)
+            cluster.wait(seconds: pause)
+            cluster.run()
+        }
+        #expect(cluster.history == steps)
+    }
+
+    @Test func `probation does not keep a leaving primary in place`() {
+        var cluster = cluster("ab ba")
+        cluster.kill(1)
+        cluster.revive(1)
+        cluster.wait(seconds: 10)
+        cluster.describe(0) { $0.isLeaving = true }
+        cluster.step()
+        #expect(cluster.history == ["hand over 1"])
+    }
+
+    // MARK: Replicas
+
+    @Test(arguments: [(ClusterSettings.Durability.async, 60), (.sync, 5)])
+    func `a replica that cannot stay in sync is replaced after the wait`(
+        durability: ClusterSettings.Durability, wait: Int
+    ) {
+        var cluster = cluster("ab", spares: "bb")
+        cluster.apply(.configure(SettingsChange(\.durability, durability)))
+        cluster.impair(1, .outOfSync)
+        cluster.impair(2, .diskFull)
+        cluster.wait(seconds: wait - 1)
+        #expect(cluster.plan.steps.isEmpty)
+        cluster.wait(seconds: 1)
+        cluster.run()
+        #expect(cluster.history == ["add 3", "release 1"] && cluster.plan.isInShape)
+    }
+
+    @Test func `a replacement with the same fault ends the search`() {
+        var cluster = cluster("ab", spares: "bbb")
+        for node in [1, 2] {
+            cluster.impair(node, .outOfSync)
+            cluster.wait(seconds: 60)
+            cluster.step()
+        }
+        cluster.run()
+        #expect(cluster.history == ["add 2"] && cluster.blockers == [.faultPersists])
+    }
+
+    @Test func `two replicas that fail together are both replaced`() {
+        var cluster = cluster("abc", spares: "bc", replicas: 2)
+        for node in [1, 2] { cluster.impair(node, .outOfSync) }
+        cluster.wait(seconds: 60)
+        cluster.run()
+        #expect(cluster.history.sorted() == ["add 3", "add 4", "release 1", "release 2"])
+    }
+
+    // MARK: Primaries
+
+    @Test func `an impaired primary hands over at once, and gets nothing back while that lasts`() {
+        var cluster = cluster("ab")
+        cluster.spec.preferredZones = ["a"]
+        cluster.impair(0, .diskSlow)
+        cluster.run()
+        #expect(cluster.history == ["hand over 1"])
+        cluster.wait(seconds: 86_400)
+        cluster.run()
+        #expect(cluster.taken.count == 1)
+    }
+
+    @Test func `nothing moves if the other nodes are as bad, or the mode is off`() {
+        var cluster = cluster("ab", spares: "b")
+        for node in [0, 1] { cluster.impair(node, .cpuStarved, isWidespread: true) }
+        cluster.wait(seconds: 600)
+        #expect(cluster.plan.steps.isEmpty)
+        cluster.impair(1, nil)
+        cluster.impair(0, .cpuStarved)
+        #expect(cluster.plan.steps.count == 1)
+        cluster.spec.primariesMode = .off
+        #expect(cluster.plan.steps.isEmpty)
+    }
+
+    @Test func `a fault that follows the role is reported and not chased`() {
+        var cluster = cluster("abc", replicas: 2)
+        cluster.impair(0, .diskSlow)
+        cluster.run()
+        cluster.impair(0, nil)
+        cluster.impair(1, .diskSlow)
+        cluster.wait(seconds: 600)
+        cluster.run()
+        #expect(cluster.history == ["hand over 1"] && cluster.blockers == [.faultPersists])
+    }
+
+    @Test(arguments: [(true, FailoverAccount.Mode.forced), (false, .graceful)])
+    func `the third attempt is forced, if failovers are automatic`(
+        failsOver: Bool, mode: FailoverAccount.Mode
+    ) {
+        var cluster = cluster("ab")
+        cluster.apply(.configure(SettingsChange(\.failsOver, failsOver)))
+        cluster.impair(0, .cpuStarved)
+        for _ in 0..<4 {
+            cluster.step()
+            cluster.finish(as: .failed(.overloaded))
+        }
+        let modes = cluster.taken.map { step -> FailoverAccount.Mode? in
+            if case .failover(let order) = step.job { order.mode } else { nil }
+        }
+        #expect(modes == [.graceful, .graceful, mode] && cluster.blockers == [.stepFailed])
+    }
+
+    @Test func `few primaries lose their shards within five minutes`() {
+        var cluster = cluster("aa aa aa aa aa")
+        for node in [0, 2, 4, 6] { cluster.impair(node, .packetLoss) }
+        cluster.run()
+        #expect(cluster.taken.count == 3)
+        cluster.wait(seconds: 300)
+        cluster.run()
+        #expect(cluster.taken.count == 4)
+    }
+}
