@@ -1,6 +1,5 @@
 import APIDocuments
 import ArgumentParser
-import EmberCluster
 
 struct NodeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -250,12 +249,11 @@ struct NodeCommand: ParsableCommand {
 
         func run() throws {
             let client = try options.client()
-            if NodeID(hex: node) != nil,
-                try !client.topology().nodes.contains(where: { $0.id == node })
-            {
-                return try removeFormerMember(with: client)
+            let member: NodeDocument
+            do { member = try client.node(named: node) } catch {
+                guard let id = try missingNode(client) else { throw error }
+                return try remove(formerMember: id, with: client)
             }
-            let member = try client.node(named: node)
             client.avoid(nodeID: member.id)
             let removal = Change(APIRequest("DELETE", "/v1/nodes/\(member.id)"))
             do {
@@ -270,13 +268,23 @@ struct NodeCommand: ParsableCommand {
             }
         }
 
-        /// A node that the autopilot has removed can still come back, until an operator does this.
-        private func removeFormerMember(with client: APIClient) throws {
-            let removal = Change(APIRequest("DELETE", "/v1/nodes/\(node)"))
+        /// The full id, if the argument names one node that the autopilot has removed.
+        private func missingNode(_ client: APIClient) throws -> String? {
+            let subjects = try client.list(
+                "/v1/cluster/problems", \FindingListDocument.problems,
+                query: ["code": "node_missing"]
+            ).map(\.subject).filter { $0.hasPrefix("node:\(node)") }
+            guard node.count >= 4, subjects.count == 1 else { return nil }
+            return String(subjects[0].dropFirst("node:".count))
+        }
+
+        /// Until then the node can come back, and the cluster reports it as missing.
+        private func remove(formerMember id: String, with client: APIClient) throws {
+            let removal = Change(APIRequest("DELETE", "/v1/nodes/\(id)"))
             guard try removal.apply(with: client, change, output: options.output) != nil else {
                 return
             }
-            try options.output.print(["id": node]) { ["\(Format.id(node)) is removed for good."] }
+            try options.output.print(["id": id]) { ["\(Format.id(id)) is removed for good."] }
         }
     }
 }
