@@ -135,7 +135,6 @@ extension ClusterState {
         var node = ClusterNode(id: admission.id, address: admission.address, shard: shard)
         node.joinNonce = admission.nonce
         tombstones[admission.id] = nil
-        noteReplacement(by: admission.id)
         insert(node, raftID: index, index)
         slots.assign(admission.slots, to: shard)
         generations.bring(admission.slots, by: shard, at: index)

@@ -118,6 +118,7 @@ extension ClusterState {
 
     /// Removes the node. A tombstone prevents it from coming back by itself.
     mutating func bury(_ node: ClusterNode, _ index: Revision) {
+        forgetReplacedNodes()
         var removedShard: ShardID?
         if var shard = shards[node.shard] {
             if shard.primary == node.id { removedShard = shard.id }

@@ -31,8 +31,8 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
     package var symptom: Symptom?
     /// The node's zone, which the cluster would forget when the planner removes the node.
     package var zone = ""
-    /// Whether a new node has joined in its place while it was down.
-    package var isReplaced = false
+    /// The members that were up just before the failure, including this node.
+    package var memberCount = 0
 
     package static let probationRange = Duration.seconds(300)...Duration.seconds(3_600)
     /// No repair wait is longer.
@@ -67,13 +67,17 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
         return .milliseconds(probation.wholeMilliseconds >> halvings)
     }
 
+    /// Whether a fault that is noticed now belongs to the last failure.
+    fileprivate func goesOn(at now: Int64) -> Bool {
+        isFailing || Duration(between: beganAt, and: now) < Self.repeatGapMin
+    }
+
     fileprivate func hasExpired(at now: Int64) -> Bool {
         decayedProbation(at: now) < Self.probationRange.lowerBound
     }
 
     /// The probation after another failure that begins now.
     fileprivate func nextProbation(at now: Int64) -> Duration {
-        guard healthyTime(at: now) >= Self.repeatGapMin else { return probation }
         let range = Self.probationRange
         return min(max(decayedProbation(at: now) * 2, range.lowerBound), range.upperBound)
     }
@@ -86,14 +90,15 @@ extension ClusterState {
         set { automation.memory.failures = newValue }
     }
 
-    /// The nodes that the planner has removed, and that the cluster still lacks: no node has joined
-    /// in their place, or their zone has no member. An operator accepts that by removing them.
+    /// The nodes that the planner has removed, and that the cluster still lacks: it has fewer
+    /// members than before, or none in their zone. An operator accepts that by removing them.
     package var missingNodes: [FailureRecord] {
-        failures.filter { record in
+        let count = countedMembers.count
+        return failures.filter { record in
             guard let tombstone = tombstones[record.id], tombstone.mayReturn,
                 !tombstone.preferences.isLeaving
             else { return false }
-            return !record.isReplaced || isLost(zone: record.zone)
+            return count < record.memberCount || isLost(zone: record.zone)
         }
     }
 
@@ -110,10 +115,8 @@ extension ClusterState {
 
     /// These members are failing, and all others are not.
     mutating func noteFailures(of failing: [NodeID], at time: Int64, _ index: Revision) {
-        for record in failures {
-            if nodes[record.id] == nil {
-                if tombstones[record.id]?.mayReturn != true { failures[record.id] = nil }
-            } else if record.hasExpired(at: time) {
+        for record in failures where nodes[record.id] != nil {
+            if record.hasExpired(at: time) {
                 failures[record.id] = nil
             } else if record.isFailing, !failing.contains(record.id) {
                 failures[record.id]?.endedAt = time
@@ -125,7 +128,14 @@ extension ClusterState {
     /// A failure of the member begins, unless it is failing already.
     mutating func noteFailure(of id: NodeID, at time: Int64, _ index: Revision) {
         let last = failures[id]
-        guard let spec = automation.spec, let node = nodes[id], last?.isFailing != true else {
+        guard let spec = automation.spec, let node = nodes[id] else { return }
+        let symptom = impairments[id].map {
+            FailureRecord.Symptom($0.cause, in: node.shard, isOfPrimary: role(of: id) == .primary)
+        }
+        if var record = last, record.goesOn(at: time) {
+            record.endedAt = nil
+            record.symptom = record.symptom ?? symptom
+            failures[id] = record
             return
         }
         var record = FailureRecord(of: id)
@@ -133,21 +143,24 @@ extension ClusterState {
         record.beganAt = time
         record.earlierLength = last?.failedTime(at: time, repairWait: spec.repairWait) ?? .zero
         record.probation = last?.nextProbation(at: time) ?? FailureRecord.probationRange.lowerBound
-        record.symptom = impairments[id].map {
-            FailureRecord.Symptom($0.cause, in: node.shard, isOfPrimary: role(of: id) == .primary)
-        }
+        record.symptom = record.earlierLength > .zero ? last?.symptom ?? symptom : symptom
         record.zone = node.zone
+        record.memberCount = countedMembers.count {
+            failures[$0.id]?.isFailing != true || impairments[$0.id] != nil
+        }
         failures[id] = record
     }
 
-    /// A new member takes the place of a node that is down, or that the planner has removed.
-    mutating func noteReplacement(by id: NodeID) {
-        guard failures[id] == nil else { return }
-        let down = failures.filter {
-            $0.isFailing && nodes[$0.id] != nil && impairments[$0.id] == nil
-        }
-        guard let record = (missingNodes + down).first(where: { !$0.isReplaced }) else { return }
-        failures[record.id]?.isReplaced = true
+    /// Forgets the removed nodes that others have made up for. Otherwise they would be missing
+    /// again when the cluster shrinks.
+    mutating func forgetReplacedNodes() {
+        let missing = missingNodes.map(\.id)
+        failures.removeAll { [nodes] in nodes[$0.id] == nil && !missing.contains($0.id) }
+    }
+
+    /// Leaves out joins that may still be withdrawn, and nodes whose address another one has taken.
+    private var countedMembers: [ClusterNode] {
+        nodes.filter { arrivals[$0.id] == nil && $0.address != .none }
     }
 }
 

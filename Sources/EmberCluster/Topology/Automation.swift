@@ -137,6 +137,7 @@ extension ClusterState {
             if let refusal = spec?.refusal { return .refused(refusal) }
             if spec != automation.spec { automation.specRevision = index }
             automation.spec = spec
+            if spec == nil { failures = OrderedTable() }
         case .noteFailures(let nodes, let time): noteFailures(of: nodes, at: time, index)
         case .skip(var skipped):
             guard let shard = shards[skipped.shard] else {

@@ -59,7 +59,7 @@ extension Draw {
         failure.probation = .seconds(int(300...3_600))
         failure.symptom = FailureRecord.Symptom(anyCase(), in: shardID(), isOfPrimary: bool())
         failure.zone = zone()
-        failure.isReplaced = bool()
+        failure.memberCount = int(1...9)
         var handovers = PlannerMemory.Handovers(of: shardID())
         handovers.choice = end
         handovers.setback = PlannerMemory.Setback(end, error: .overloaded, failureCount: 2)

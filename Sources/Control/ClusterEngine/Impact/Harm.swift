@@ -160,7 +160,7 @@ private enum ShardHarm: Equatable {
         case .refusesWrites(let refusal): "would refuse writes, because \(refusal.reason)"
         case .evictsKeys: "would evict keys at once, to get below maxmemory"
         case .expiresKeys(let seconds):
-            "would expire keys \(seconds) s early, because the clock of their new primary is ahead"
+            "would expire keys \(seconds) s early, because the clocks of the primaries differ"
         case .impairedPrimary(let cause): "would be served by a node that \(cause.predicate)"
         case .fewReplicas(0): "would have no replica in sync"
         case .fewReplicas(let count): "would have only \(count) of the usual replicas in sync"

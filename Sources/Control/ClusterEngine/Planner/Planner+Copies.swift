@@ -141,7 +141,7 @@ extension Planner {
     /// Gives the group one more member: a spare, or else one of a shard that waits for slots.
     private mutating func repair(_ index: Int, among lacking: [Int]) {
         let group = layout.groups[index]
-        guard group.primary.status == .up else { return }
+        guard group.primary.status == .up, !hasFailedReplacement(group) else { return }
         let gone = group.members.first { !$0.isStaying }
         let reason =
             gone.map(departure)
@@ -160,6 +160,11 @@ extension Planner {
             return
         }
         add(spare: spare, to: index, for: .copies, because: reason)
+    }
+
+    /// Such a shard must not use up all spares, as one would whose keys crash every new replica.
+    private func hasFailedReplacement(_ group: Layout.Group) -> Bool {
+        group.replicas.count { $0.defect != nil } > copyCount
     }
 
     private mutating func relievePrimary(of index: Int) {
@@ -197,6 +202,10 @@ extension Planner {
             obstruct(
                 .noPrimary, .copies, group.subject,
                 "\(group.name) has lost its primary, and no replica has taken over")
+        } else if lack > 0, hasFailedReplacement(group) {
+            obstruct(
+                .faultPersists, .copies, group.subject,
+                "the replicas of \(group.name) keep failing, and so do their replacements")
         } else if lack > 0, group.primary.status == .up {
             let lacksRoom =
                 layout.spares.contains { $0.isUsable && !fits($0, group) }

@@ -33,12 +33,14 @@ extension Planner {
 
     private func defect(of replica: Layout.Member, in group: Layout.Group) -> Layout.Defect? {
         guard replica.maintenance != .granted, replica.status != .lost else { return nil }
-        if !fits(replica, group) { return .tooSmall }
+        if hasOutgrown(replica, group) { return .tooSmall }
         if Mutant.impairedReplicaKept.isPlanted { return nil }
         guard let record = view.state.failures[replica.id] else { return nil }
         let failedTime = record.failedTime(at: view.wallMilliseconds, repairWait: spec.repairWait)
         guard let impairment = view.state.ownImpairment(of: replica.id) else {
-            return record.earlierLength > .zero && failedTime >= spec.repairWait ? .flapping : nil
+            let isFlapping = record.earlierLength > .zero && failedTime >= spec.repairWait
+            return isFlapping && predecessor(withFaultOf: replica, in: group) == nil
+                ? .flapping : nil
         }
         // With `sync`, every write waits for a replica in sync, and may be refused without one.
         let isUrgent = view.state.settings.durability == .sync
@@ -49,6 +51,12 @@ extension Planner {
         return .impaired(impairment.cause)
     }
 
+    /// A replica does not enforce its limit, so an excess of a tenth is not worth a copy.
+    private func hasOutgrown(_ replica: Layout.Member, _ group: Layout.Group) -> Bool {
+        guard let memory = readings.memory[replica.id], !fits(replica, group) else { return false }
+        return memory.excess > memory.capacity / 10
+    }
+
     // MARK: Faults of the shard
 
     /// The node that had the same impairment in the same role, before this member got that role.
@@ -57,13 +65,15 @@ extension Planner {
     /// has a slow disk, and each former one recovers. Further handovers or copies would only add to
     /// the load, so the planner stops at the second node.
     private func predecessor(withFaultOf member: Layout.Member, in group: Layout.Group) -> NodeID? {
-        guard let impairment = view.state.impairments[member.id] else { return nil }
+        guard let own = view.state.failures[member.id],
+            let cause = view.state.impairments[member.id]?.cause ?? own.symptom?.cause
+        else { return nil }
         let symptom = FailureRecord.Symptom(
-            impairment.cause, in: group.id, isOfPrimary: member.id == group.primary.id)
+            cause, in: group.id, isOfPrimary: member.id == group.primary.id)
         return view.state.failures.first { other in
             other.id != member.id && other.symptom == symptom
                 && other.revision <= member.node.revision
-                && Duration(between: other.beganAt, and: impairment.noticedAt)
+                && Duration(between: other.beganAt, and: own.beganAt)
                     < spec.repairWait + Self.sameFaultWindow
         }?.id
     }
@@ -91,11 +101,17 @@ extension Planner {
 
     // MARK: Primaries
 
-    mutating func relieveImpairedPrimaries() {
+    /// - Parameter present: The cluster as it is. Clients suffer now, so a shard is relieved even
+    ///   if other steps will empty it.
+    mutating func relieveImpairedPrimaries(in present: Layout) {
         if Mutant.impairedPrimaryKept.isPlanted { return }
+        let planned = layout
+        layout = present
+        defer { layout = planned }
         for index in layout.serving {
             let group = layout.groups[index]
             guard group.primary.status == .up, !group.isChanging,
+                !plan.steps.contains(where: { $0.job.isFailover(of: group.id) }),
                 view.state.pause(of: .failover, at: view.wallMilliseconds) == nil
             else { continue }
             if let impairment = view.state.ownImpairment(of: group.primary.id) {
@@ -112,9 +128,10 @@ extension Planner {
         guard restraints.heldShards[group.id] ?? .min < impairment.noticedAt else { return }
         let reason = "node \(group.primary.id.short) \(impairment.cause.predicate)"
         differ(.primaries, group.subject, reason)
-        guard !notePersistentFault(of: group.primary, in: group, .primaries) else { return }
+        let takesWrites = outage(of: group) == nil
+        if takesWrites, notePersistentFault(of: group.primary, in: group, .primaries) { return }
         guard let successor = bestSuccessor(among: healthyReplicas(of: group)) else {
-            let message = "\(group.name) has no healthy replica in sync that could take over"
+            let message = "\(group.name) has no replica in sync that has been healthy lately"
             return obstruct(.noCandidate, .primaries, group.subject, message)
         }
         guard recentReliefCount + layout.handoverCount < reliefLimit else {
@@ -178,6 +195,10 @@ extension ClusterView {
                 return known.contains(node) || absence >= spec.repairWait
             }
         }
-        return failing == known ? nil : .automate(.noteFailures(failing, at: wallMilliseconds))
+        let lacksSymptom = failing.contains {
+            state.impairments[$0] != nil && state.failures[$0]?.symptom == nil
+        }
+        guard failing != known || lacksSymptom else { return nil }
+        return .automate(.noteFailures(failing, at: wallMilliseconds))
     }
 }

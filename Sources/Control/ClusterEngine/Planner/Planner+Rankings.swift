@@ -94,8 +94,8 @@ extension Planner {
         let others = layout.groups.filter { $0.isServing && $0.id != group.id }
         let crowded = others.filter(canSeparate)
         let lacking = others.filter { $0.stayingCount < copyCount }
-        func shares(_ place: (Site) -> Int, _ member: Layout.Member) -> Bool {
-            group.members.count { $0.isUsable && place($0.site) == place(member.site) } > 1
+        func shares(_ label: (Site) -> Int, _ member: Layout.Member) -> Bool {
+            group.members.count { $0.isUsable && label($0.site) == label(member.site) } > 1
         }
         var choice = Shortlist(group.replicas.filter(\.isUsable))
         choice.prefer { view.state.ownImpairment(of: $0.id) != nil }

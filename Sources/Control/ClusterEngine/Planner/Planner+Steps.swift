@@ -22,6 +22,16 @@ extension Planner {
         Impact.harms(of: step, on: [shard], in: view, memory: readings.memory)
     }
 
+    /// An impaired primary does not keep its shard because its own clock is behind as well.
+    private func harms(
+        ofHandingOver group: Layout.Group, to successor: NodeID, isUrgent: Bool
+    ) -> [Harm] {
+        let skews = view.state.clockSkews
+        let isExcused = isUrgent && skews[group.primary.id] != nil && skews[successor] == nil
+        return harms(of: .handOver(group.id, to: successor), on: group.id)
+            .filter { !($0.isKeyLoss && isExcused) }
+    }
+
     /// Judges a step like the request of an operator who overrides only what the spec accepts.
     ///
     /// - Returns: Whether the step may be taken. Otherwise the plan has an obstacle.
@@ -127,7 +137,7 @@ extension Planner {
         let isReady =
             successor.inSync != nil && (isUrgent || isStable && group.primary.aliveFor != nil)
             && !group.isChanging && layout.handoverCount < Self.handoverLimit && delay == nil
-            && accept(harms(of: .handOver(group.id, to: successor.id), on: group.id), goal)
+            && accept(harms(ofHandingOver: group, to: successor.id, isUrgent: isUrgent), goal)
         // A forced failover may lose writes, so it needs the same permission as an automatic one.
         let isForced =
             isUrgent && setback?.failureCount ?? 0 >= attemptLimit
@@ -156,6 +166,9 @@ extension Planner {
         if let stuck = involved.first(where: { groups[$0]?.primary.status == .lost }) {
             let message = "no slots move while shard \(stuck.short) has no primary"
             return obstruct(.noPrimary, goal, "shard:\(stuck)", message)
+        }
+        if !isWeighed(migration) {
+            obstruct(.waiting, goal, wholeCluster, "the memory of the slots is being measured")
         }
         let isReady =
             !layout.isMoving

@@ -51,9 +51,10 @@ struct Planner {
 
     mutating func run() {
         guard view.state.slots.isComplete else { return awaitSlots() }
+        let present = layout
         if spec.shapeMode != .off { planShape() }
         if spec.primariesMode != .off {
-            relieveImpairedPrimaries()
+            relieveImpairedPrimaries(in: present)
             spreadPrimaries()
         }
         if spec.loadMode != .off, !view.state.hasDatabases { balanceLoad() }

@@ -3,7 +3,7 @@ import EmberCluster
 // memory     list of failure records, list of handover records, list of moves, optional setback,
 //            optional time
 // failure    node, varint revision, time, optional time, varint earlier length, varint probation,
-//            optional symptom, zone, is replaced
+//            optional symptom, zone, varint member count
 // symptom    u8 cause, shard, is of primary
 // handovers  shard, optional ending, optional setback
 // move       u8 origin, ending, slots, list of shards
@@ -42,7 +42,7 @@ extension FailureRecord: WireCodable {
         writer.varint(UInt64(probation.wholeMilliseconds))
         writer.optional(symptom)
         writer.text(zone)
-        writer.bool(isReplaced)
+        writer.varint(UInt64(memberCount))
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -55,7 +55,7 @@ extension FailureRecord: WireCodable {
         probation = try reader.duration("probation", limit: limit)
         symptom = try reader.optional("symptom")
         zone = try reader.zone()
-        isReplaced = try reader.bool("is replaced")
+        memberCount = try reader.number("member count", limit: ClusterState.nodeLimit)
     }
 }
 

@@ -65,12 +65,12 @@ extension FindingRules {
     func nodeMissing(_ record: FailureRecord) -> Finding {
         let loss =
             state.isLost(zone: record.zone)
-            ? "zone \(record.zone) has no node left" : "the cluster has one spare fewer"
-        let place = record.zone.isEmpty ? "" : " in zone \(record.zone)"
+            ? "zone \(record.zone) has no node left" : "the cluster has fewer nodes than it had"
+        let zone = record.zone.isEmpty ? "" : " in zone \(record.zone)"
         return Finding(
             .nodeMissing, of: "node:\(record.id)", since: max(0, min(record.beganAt, wallTime)),
             "the autopilot has removed the lost node \(record.id.short), so \(loss)",
-            remedy: "start it again, or add a node\(place); to accept the loss, remove it for good",
+            remedy: "start it again, or add a node\(zone); to accept the loss, remove it for good",
             [.request(method: "DELETE", path: "/v1/nodes/\(record.id)")])
     }
 

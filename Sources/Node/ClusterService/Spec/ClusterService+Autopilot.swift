@@ -12,11 +12,16 @@ extension ClusterService {
     private static let planPause = Duration.milliseconds(50)
     /// The nodes are asked for their memory at most this often, however many steps there are.
     private static let surveyInterval = Duration.seconds(1)
+    /// The same for a plan that has only obstacles, which may last for days.
+    private static let blockedSurveyInterval = Duration.seconds(5)
     /// They are asked at least this often, because a shard can outgrow the memory of a replica.
     private static let surveyAgeLimit = Duration.seconds(30)
 
-    /// The answers of the nodes, when they came, and the last entry before the questions.
-    private typealias Survey = (readings: PlannerReadings, time: Instant, index: Revision)
+    /// The answers of the nodes, when they came, the last entry before the questions, and whether
+    /// the memory of the slots was asked for.
+    private typealias Survey = (
+        readings: PlannerReadings, time: Instant, index: Revision, isWeighed: Bool
+    )
 
     /// Takes the planner's steps while this node leads, until the task is cancelled or the node
     /// stops.
@@ -83,15 +88,16 @@ extension ClusterService {
         // A client may have stopped a node since its answer, and ended its maintenance.
         if view.state.hasEndedMaintenance(after: survey?.index ?? .max) { survey = nil }
         let age = survey?.time.duration(to: now()) ?? Self.surveyAgeLimit
-        let recent = age < Self.surveyInterval ? survey?.readings : nil
+        let recent = age < Self.blockedSurveyInterval ? survey?.readings : nil
         if let survey, recent != nil || readings.memory.isEmpty {
             readings.memory = survey.readings.memory
         }
         readings.slotBytes = recent?.slotBytes ?? readings.slotBytes
         let plan = ClusterPlan(for: spec, in: view, readings: readings, at: now())
-        if recent == nil, plan.needsMemory(in: view.state) || age >= Self.surveyAgeLimit {
+        let lacksWeights = plan.needsSlotBytes && survey?.isWeighed != true
+        if age >= Self.surveyInterval(for: plan, in: view.state) || lacksWeights {
             let answers = await self.readings(for: plan, in: view, beside: readings)
-            survey = (answers, now(), view.raft.applied.rawValue)
+            survey = (answers, now(), view.raft.applied.rawValue, plan.needsSlotBytes)
             return true
         }
         published.plans.record(plan, in: view, at: now())
@@ -106,6 +112,11 @@ extension ClusterService {
             step.job, for: .step(step.goal, because: step.reason), createdBy: Job.autopilot,
             idempotencyKey: nil, expecting: condition)
         return true
+    }
+
+    private static func surveyInterval(for plan: ClusterPlan, in state: ClusterState) -> Duration {
+        if !plan.steps.isEmpty { return surveyInterval }
+        return plan.needsMemory(in: state) ? blockedSurveyInterval : surveyAgeLimit
     }
 
     /// An operator's job ends when the cluster is in shape, or when only blockers are left.
