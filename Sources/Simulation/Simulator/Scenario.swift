@@ -328,6 +328,12 @@ package struct Scenario: Sendable {
         Scenario("balance", "the planner balances a Zipf load, and then ignores noise") {
             .balancing(&$0)
         },
+        Scenario("lasting-faults", "nodes stay sick, cut off or dead to the end of the run") {
+            .lastingFaults(.judged, &$0)
+        },
+        Scenario("autopilot-harm", "the same lasting faults, with and without the autopilot") {
+            .lastingFaults(.compared, &$0)
+        },
         Scenario("maintenance", "scripts race for maintenances, and kill what they get") {
             .maintaining(&$0)
         },

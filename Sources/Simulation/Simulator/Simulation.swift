@@ -30,11 +30,20 @@ package enum Simulation {
     ) -> RunReport {
         var plan = scenario.plan(seed: seed)
         if let schedule { plan.schedule = schedule }
-        let world = World(plan: plan, seed: seed, keepsText: tailLength > 0 || sink != nil)
-        world.log.sink = sink
-        world.eventLimit = eventLimit
-        world.checkers = standardCheckers()
-        world.runToEnd()
+        func run(_ plan: Plan) -> World {
+            let world = World(plan: plan, seed: seed, keepsText: tailLength > 0 || sink != nil)
+            world.log.sink = sink
+            world.eventLimit = eventLimit
+            world.checkers = standardCheckers()
+            world.runToEnd()
+            return world
+        }
+        let world = run(plan)
+        if plan.lasting == .compared, world.violation == nil {
+            world.enter("the same run without the autopilot")
+            plan.autopilot?.lasting = .baseline
+            world.expectNoHarm(comparedWith: run(plan))
+        }
         return RunReport(
             scenario: scenario.name, seed: seed, schedule: plan.schedule,
             violation: world.violation, traceHash: world.log.hash, counters: world.counters,

@@ -21,12 +21,19 @@ struct SimNetworkTests {
         #expect(network.node(at: address, from: 1) == nil)
     }
 
+    @Test func `a lossy node loses packets in both directions, and the others lose none`() {
+        var network = SimNetwork(NetworkConditions(), count: 3, random: SplitMix64(seed: 1))
+        network.lossOfNode[1] = 1_000
+        let losses = [(0, 1), (1, 2), (0, 2)].map { network.drawLoss($0, $1) }
+        #expect(losses == [true, true, false])
+    }
+
     @Test func `loss delays a segment until the network is healed`() {
         var network = network
-        let delays = (0..<20).map { _ in network.drawSegmentDelay() }
+        let delays = (0..<20).map { _ in network.drawSegmentDelay(0, 1) }
         #expect(delays.allSatisfy { $0 > 2_000_000_000 })
         network.isHealed = true
-        let healed = (0..<20).map { _ in network.drawSegmentDelay() }
+        let healed = (0..<20).map { _ in network.drawSegmentDelay(0, 1) }
         #expect(healed.allSatisfy { $0 < 200_000_000 })
     }
 }

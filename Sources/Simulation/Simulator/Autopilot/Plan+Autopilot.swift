@@ -11,6 +11,8 @@ struct AutopilotPlan: Sendable {
     var load: LoadPlan?
     /// Nil if nobody asks for maintenances. The nodes do not run the loop that grants them then.
     var maintenances: MaintenanceMode?
+    /// Nil if the run heals its faults.
+    var lasting: LastingMode?
 
     static let zoneNames = ["a", "b", "c"]
 }
@@ -22,6 +24,8 @@ struct AutopilotRun {
     var hasOnlyMaintenances = false
     /// The scripts send no further request, and kill nothing.
     var areScriptsStopped = false
+    /// Empty unless the faults last.
+    var service = ServiceRecord()
 }
 
 extension Plan {

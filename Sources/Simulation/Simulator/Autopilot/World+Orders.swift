@@ -71,7 +71,7 @@ extension World {
 
     /// The task ends when the process closes its published state.
     func startAutopilot(at node: SimNode) {
-        guard plan.autopilot != nil else { return }
+        guard plan.autopilot != nil, plan.lasting != .baseline else { return }
         spawn(on: node) { api in await api.service.runAutopilot() }
     }
 

@@ -129,7 +129,7 @@ package func standardCheckers() -> [any Checker] {
         KeyFileChecker(), WatchChecker(), MemoryChecker(), OpenSlotChecker(), FormingChecker(),
         KeyJobChecker(), MessageChecker(), ScanChecker(), AccessChecker(), FeedChecker(),
         SurveyChecker(), PlannerChecker(), MaintenanceChecker(), ArchiveChecker(),
-        WindowChecker(), RestoreChecker(), DamageChecker(),
+        WindowChecker(), RestoreChecker(), DamageChecker(), LastingFaultChecker(),
     ]
 }
 

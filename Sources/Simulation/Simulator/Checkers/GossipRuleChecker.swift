@@ -219,7 +219,7 @@ final class GossipRuleChecker: Checker {
 
     private func note(_ action: Fault.Action, at time: Int64) {
         switch action {
-        case .split, .cut, .loss, .lag, .reset, .misdirect: networkTrouble = time
+        case .split, .cut, .loss, .lossy, .lag, .reset, .misdirect: networkTrouble = time
         case .voting, .transfer, .meet, .gather, .handOver, .takeOver, .migrate,
             .cancel, .steer, .ambush, .stall, .stallData, .interrupt, .fillKeys, .hangKeys,
             .setLease, .order, .maintain, .bucket, .object, .archive:
@@ -229,7 +229,8 @@ final class GossipRuleChecker: Checker {
             .full(let node), .rot(let node), .wipe(let node), .loseLog(let node),
             .rollBack(let node), .copy(_, let node), .move(let node), .join(let node),
             .remove(let node), .install(let node, _), .mislead(let node),
-            .damageKeys(let node), .loseKeys(let node), .destroy(let node), .loseShard(let node):
+            .damageKeys(let node), .loseKeys(let node), .destroy(let node), .loseShard(let node),
+            .recurring(_, let node, _), .slowWrites(let node, _), .hangFlush(let node):
             trouble[node] = time
         }
     }

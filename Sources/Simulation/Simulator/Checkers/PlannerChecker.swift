@@ -65,7 +65,7 @@ final class PlannerChecker: Checker {
         guard world.plan.autopilot != nil, let process = node.process,
             process.summary.identity.cluster == world.cluster
         else { return }
-        if world.network.extraLoss > 0 || !world.network.isWhole
+        if world.network.isLossy || !world.network.isWhole
             || world.nodes.contains(where: \.isPaused)
         {
             troubledAt = world.time

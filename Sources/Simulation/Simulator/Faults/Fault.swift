@@ -16,6 +16,8 @@ package struct Fault: Hashable, Sendable {
         case restart(Int)
         /// `SIGSTOP`, or a hypervisor that does something else, for the duration.
         case pause(Int)
+        /// The process is away for so many milliseconds of each period, for the duration.
+        case recurring(RecurringFault, Int, milliseconds: Int)
         /// The node's I/O thread is stuck for the duration, while its control thread runs.
         case stall(Int)
         /// The same for its data thread.
@@ -28,6 +30,8 @@ package struct Fault: Hashable, Sendable {
         case misdirect(UInt64)
         /// So many per mille of all packets more are lost, for the duration.
         case loss(Int)
+        /// The same for the packets to and from one node.
+        case lossy(Int, Int)
         /// Everything takes so many microseconds longer, for the duration.
         case lag(Int)
         /// Parts per million by which the monotonic clock runs fast, from now on.
@@ -36,6 +40,10 @@ package struct Fault: Hashable, Sendable {
         case jump(Int, Int)
         /// Each disk operation takes so many microseconds longer, for the duration.
         case slow(Int, Int)
+        /// The same, and each write of keys blocks its thread for as long.
+        case slowWrites(Int, Int)
+        /// No fsync returns for the duration. Writes still reach the page cache.
+        case hangFlush(Int)
         /// The next flush fails; the process ends and is started again.
         case failFlush(Int)
         /// There is no space left, for the duration.
@@ -168,16 +176,20 @@ extension Fault.Action: CustomStringConvertible {
         case .archive(let action, let number): "archive \(action.rawValue) \(number)"
         case .restart(let node): "restart n\(node)"
         case .pause(let node): "pause n\(node)"
+        case .recurring(let kind, let node, let time): "\(kind.rawValue) n\(node) \(time)"
         case .stall(let node): "stall n\(node)"
         case .stallData(let node): "stalldata n\(node)"
         case .split(let left, let right): "split \(names(left)) \(names(right))"
         case .cut(let from, let to): "cut n\(from) n\(to)"
         case .misdirect(let group): "misdirect \(names(group))"
         case .loss(let permille): "loss \(permille)"
+        case .lossy(let node, let permille): "lossy n\(node) \(permille)"
         case .lag(let microseconds): "lag \(microseconds)"
         case .drift(let node, let partsPerMillion): "drift n\(node) \(partsPerMillion)"
         case .jump(let node, let milliseconds): "jump n\(node) \(milliseconds)"
         case .slow(let node, let microseconds): "slow n\(node) \(microseconds)"
+        case .slowWrites(let node, let microseconds): "slowwrites n\(node) \(microseconds)"
+        case .hangFlush(let node): "hangflush n\(node)"
         case .failFlush(let node): "failflush n\(node)"
         case .full(let node): "full n\(node)"
         case .fillKeys(let node, let permille): "fillkeys n\(node) \(permille)"
@@ -263,6 +275,12 @@ extension Fault.Action: CustomStringConvertible {
         case ("steer", 2, 1, 1) where Self.steeringWays.indices.contains(numbers[0]):
             self = .steer(nodes[0], way: numbers[0])
         case ("install", 2, 1, 1): self = .install(nodes[0], level: numbers[0])
+        case ("slowwrites", 2, 1, 1): self = .slowWrites(nodes[0], numbers[0])
+        case ("lossy", 2, 1, 1): self = .lossy(nodes[0], numbers[0])
+        case (_, 2, 1, 1):
+            guard let kind = RecurringFault(rawValue: name), (1..<kind.period).contains(numbers[0])
+            else { return nil }
+            self = .recurring(kind, nodes[0], milliseconds: numbers[0])
         case (_, 1, 1, 0): self.init(name: name, node: nodes[0])
         default: return nil
         }
@@ -279,6 +297,7 @@ extension Fault.Action: CustomStringConvertible {
         case "stall": self = .stall(node)
         case "stalldata": self = .stallData(node)
         case "failflush": self = .failFlush(node)
+        case "hangflush": self = .hangFlush(node)
         case "full": self = .full(node)
         case "hangkeys": self = .hangKeys(node)
         case "damagekeys": self = .damageKeys(node)

@@ -11,6 +11,8 @@ struct SimNetwork {
     var random: SplitMix64
     /// Added to the loss of the conditions.
     var extraLoss = 0
+    /// By node: added to the loss of the packets that it sends or receives.
+    var lossOfNode: [Int]
     /// Added to every latency.
     var extraLatency: Int64 = 0
     /// Whether no packet is lost any more, as in the phases that check liveness.
@@ -26,6 +28,7 @@ struct SimNetwork {
         self.conditions = conditions
         self.count = count
         self.random = random
+        lossOfNode = Array(repeating: 0, count: count)
         blocks = Array(repeating: 0, count: count * count)
     }
 
@@ -42,18 +45,24 @@ struct SimNetwork {
 
     // MARK: Packets
 
-    mutating func drawLoss() -> Bool { random.chance(isHealed ? 0 : conditions.loss + extraLoss) }
+    /// Whether a fault drops packets anywhere.
+    var isLossy: Bool { extraLoss > 0 || lossOfNode.contains { $0 > 0 } }
+
+    mutating func drawLoss(_ from: Int, _ to: Int) -> Bool {
+        let loss = conditions.loss + extraLoss + lossOfNode[from] + lossOfNode[to]
+        return random.chance(isHealed ? 0 : loss)
+    }
 
     mutating func drawLatency() -> Int64 {
         conditions.latencyMin + extraLatency + random.exponential(mean: conditions.latencyMean)
     }
 
     /// In a stream, loss shows as delay: each lost segment holds up everything behind it.
-    mutating func drawSegmentDelay() -> Int64 {
+    mutating func drawSegmentDelay(_ from: Int, _ to: Int) -> Int64 {
         let latency = drawLatency()
         var delay: Int64 = 0
         var pause = conditions.retransmission
-        while drawLoss(), delay < 2_000_000_000 {
+        while drawLoss(from, to), delay < 2_000_000_000 {
             delay += pause
             pause *= 2
         }
@@ -61,7 +70,9 @@ struct SimNetwork {
     }
 
     /// The time that it takes to open a connection.
-    mutating func drawHandshake() -> Int64 { drawLatency() + drawSegmentDelay() }
+    mutating func drawHandshake(_ from: Int, _ to: Int) -> Int64 {
+        drawLatency() + drawSegmentDelay(from, to)
+    }
 
     // MARK: Partitions
 

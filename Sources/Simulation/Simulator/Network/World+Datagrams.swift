@@ -13,7 +13,7 @@ extension World {
         else { return }
         counters.datagrams += 1
         if network.isBlocked(node.index, target) { return }
-        if network.drawLoss() { return }
+        if network.drawLoss(node.index, target) { return }
         let copies = network.random.chance(plan.network.duplication) ? 2 : 1
         for _ in 0..<copies {
             var copy = bytes

@@ -32,7 +32,7 @@ extension World {
         let link = SimLink(from: node.index, to: target, fromBootCount: node.bootCount)
         stream.state = .connecting(link)
         let isBlocked = network.isBlockedEitherWay(node.index, target)
-        let delay = isBlocked ? SimStream.connectTimeout : network.drawHandshake()
+        let delay = isBlocked ? SimStream.connectTimeout : network.drawHandshake(node.index, target)
         let isRefused = isBlocked || delay > SimStream.connectTimeout
         schedule(
             .connected(stream, isRefused ? nil : link), for: node,
@@ -57,7 +57,7 @@ extension World {
 
     private func transmit(_ frame: [UInt8], on link: SimLink) {
         guard !link.isBroken, !giveUp(link) else { return }
-        let arrival = max(link.lastArrival, time + network.drawSegmentDelay())
+        let arrival = max(link.lastArrival, time + network.drawSegmentDelay(link.from, link.to))
         link.lastArrival = arrival
         for arriving in attacker?.frames(replacing: frame) ?? [frame] {
             link.inFlight.append((arrival, arriving))

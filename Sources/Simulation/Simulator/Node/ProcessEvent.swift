@@ -57,6 +57,8 @@ extension World {
             trace(.timer, node, 0) { "tick" }
             tick(node)
         case .connected(let stream, let link): finishConnecting(stream, link, of: node)
+        case .disk where node.areFlushesHanging, .keys(.flushed) where node.areFlushesHanging:
+            schedule(event, for: node, at: time + 100_000_000)
         case .disk: finishDisk(of: node)
         case .call(let call, let cluster, let answer): begin(call, in: cluster, at: node, answer)
         case .served(let reply, let origin): input(node) { $0.served(reply, for: origin, at: $1) }

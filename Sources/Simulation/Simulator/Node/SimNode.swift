@@ -49,6 +49,10 @@ package final class SimNode {
     var settingsRandom = SplitMix64(seed: 0)
     /// Added to each disk operation, in nanoseconds.
     var extraDiskLatency: Int64 = 0
+    /// How long a write of keys blocks its thread, in nanoseconds.
+    private(set) var writeLatency: Int64 = 0
+    /// Whether no fsync returns, neither of the Raft log nor of the keys.
+    var areFlushesHanging = false
 
     init(index: Int, address: NodeAddress, clock: SimClock, random: SplitMix64) {
         self.index = index
@@ -87,6 +91,11 @@ package final class SimNode {
 
     /// The machine restarts, so the place changes.
     func reboot() { place = BootPlace(rawValue: place.rawValue + 1) }
+
+    func slowWrites(by microseconds: Int) {
+        writeLatency += Int64(microseconds) * 1_000
+        extraDiskLatency += Int64(microseconds) * 1_000
+    }
 
     /// Somebody makes a copy of the disk.
     func backUp() { backup = volume.platter() }

@@ -21,8 +21,9 @@ struct ThreadModel {
         // steps of open slots are short, and only many commands meet them.
         let usualShare = plan.clients.openSlots > 0 ? 8 : hasMigrations ? 100 : 30
         // A long stall is a failure, which may make any member the primary.
-        slowShare = plan.hasOnlyMaintenances ? 0 : usualShare
-        preemptionShare = plan.hasOnlyMaintenances ? 0 : 10
+        let hasStalls = !plan.hasOnlyMaintenances && plan.lasting == nil
+        slowShare = hasStalls ? usualShare : 0
+        preemptionShare = hasStalls ? 10 : 0
         turnRandom = streams.stream("turns")
         threadRandom = streams.stream("threads")
         flushRandom = streams.stream("flushes")

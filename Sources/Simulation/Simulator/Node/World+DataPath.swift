@@ -140,6 +140,9 @@ extension World {
         if storage.isSynchronous || storage.hasPromises || process.keyDisk?.flushing == .always {
             return hold(written, since: primarySince, at: node, process)
         }
+        if node.writeLatency > 0, time < process.busyUntil {
+            return schedule(.flush(written), for: node, at: process.busyUntil)
+        }
         guard let duration = threads.drawPreemption() else { return flush(written, of: node) }
         process.busyUntil = time + duration
         schedule(.flush(written), for: node, at: time + duration)

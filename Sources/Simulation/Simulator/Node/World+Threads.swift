@@ -22,7 +22,9 @@ extension World {
         var thread = WatchedThread.io
         if case .probe(let probed) = task { thread = probed }
         let end = process.endOfWork(of: thread)
-        guard time > end else { return schedule(.thread(task), for: node, at: end + 1_000) }
+        // Slow writes follow each other without a break, and must not overtake a probe for ever.
+        let delay: Int64 = node.writeLatency > 0 ? 1 : 1_000
+        guard time > end else { return schedule(.thread(task), for: node, at: end + delay) }
         switch task {
         case .probe: process.engine.threadAnswered(thread)
         case .expire:

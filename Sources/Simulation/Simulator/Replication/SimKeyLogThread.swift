@@ -138,7 +138,16 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
             copyCount = store.copyCount
             flush?.covers = 0
         }
+        let written = state.written
+        defer { if state.written > written { waitForWrite() } }
         return writeJournal()
+    }
+
+    /// A slow disk blocks the I/O thread of a primary, and the data thread of a replica.
+    private func waitForWrite() {
+        guard node.writeLatency > 0, let process else { return }
+        let isPrimary = process.replicator.assignment?.isPrimary == true
+        world.stall(isPrimary ? .io : .data, of: node, for: node.writeLatency)
     }
 
     func requestRewriteStep() {

@@ -15,9 +15,10 @@ extension World {
     ) {
         let end = SimDataLink.End(process: node.processID, link: link)
         let address = process.published.view.state.nodes[target]?.address
-        let delay = network.drawHandshake()
-        guard let other = address.flatMap({ network.node(at: $0, from: node.index) }),
-            delay < SimStream.connectTimeout, !network.isBlockedEitherWay(node.index, other)
+        let other = address.flatMap { network.node(at: $0, from: node.index) }
+        let delay = network.drawHandshake(node.index, other ?? node.index)
+        guard let other, delay < SimStream.connectTimeout,
+            !network.isBlockedEitherWay(node.index, other)
         else {
             return schedule(.dataRefused(end), at: time + SimStream.connectTimeout)
         }
@@ -78,7 +79,7 @@ extension World {
         // Segments end anywhere.
         let cut = dataRandom.chance(200) ? 1 + dataRandom.below(bytes.count) : bytes.count
         for part in [bytes[..<cut], bytes[cut...]] where !part.isEmpty {
-            let arrival = time + network.drawSegmentDelay()
+            let arrival = time + network.drawSegmentDelay(link[side.other].node, link[side].node)
             link.update(to: side) { way in
                 way.lastArrival = max(way.lastArrival, arrival)
                 way.inFlight.append((way.lastArrival, Array(part)))

@@ -10,14 +10,16 @@ import ShardReplication
 extension World {
     // MARK: Before the faults
 
-    /// Spare nodes join and become replicas, two of each primary.
+    /// Spare nodes join and become replicas, two of each primary. With lasting faults, all
+    /// primaries get the same number.
     func addReplicas() {
         guard plan.replicaCount > 0, violation == nil else { return }
         enter("replicas")
         var random = streams.stream("replicas")
         let spares = nodes.suffix(plan.replicaCount - plan.firstReplicaCount)
         for (position, spare) in spares.enumerated() {
-            guard let primary = nodes[position / 2].identity?.node else { continue }
+            let index = plan.lasting == nil ? position / 2 : position % plan.nodeCount
+            guard let primary = nodes[index].identity?.node else { continue }
             add(spare, asReplicaOf: primary, &random)
         }
         let isDone = run(for: 60_000_000_000) { [self] in

@@ -16,6 +16,8 @@ final class DataRequest {
     var watch: ClientWatch?
     /// Set for the requests of an ``OpenSlotClient``.
     var openSlotCall: OpenSlotCall?
+    /// Set for the requests of a ``WriteProbe``.
+    var probe: WriteProbe?
     /// Set if the commands are sent as a script.
     var script: SimScript?
     /// Of a blocking command, until it has its reply.
@@ -132,6 +134,7 @@ extension World {
 
     func receive(_ reply: DataReply, to request: DataRequest) {
         if let call = request.openSlotCall { return call.client.receive(reply, to: call) }
+        if let probe = request.probe { return probe.receive(reply, to: request, in: self) }
         let client = request.client
         switch reply {
         case .reply(let bytes, _, _, _) where bytes.first == UInt8(ascii: "-"):

@@ -22,6 +22,11 @@ extension World {
         counters.faults += 1
         log.add(.fault, node: 0, at: time, UInt64(number)) { "fault: \(fault)" }
         activeFaults[number] = fault
+        inject(fault, number: number)
+        if fault.duration > 0 { schedule(.faultEnd(number), at: time + fault.duration) }
+    }
+
+    private func inject(_ fault: Fault, number: Int) {
         switch fault.action {
         case .kill(let index): end(nodes[index], .killed)
         case .crash(let index): end(nodes[index], .powerLost)
@@ -35,17 +40,21 @@ extension World {
         case .archive(let action, let number): request(action, number)
         case .restart(let index): leave(nodes[index], for: fault.duration)
         case .pause(let index): nodes[index].isPaused = nodes[index].isUp
+        case .recurring: repeatFault(number, isAway: true)
         case .stall(let index): stall(.io, of: nodes[index], for: fault.duration)
         case .stallData(let index): stall(.data, of: nodes[index], for: fault.duration)
         case .split(let left, let right): forEachPair(left, right) { network.block($0, $1) }
         case .cut(let from, let to): network.block(from, to)
         case .misdirect(let group): misdirect(group)
         case .loss(let permille): network.extraLoss += permille
+        case .lossy(let index, let permille): network.lossOfNode[index] += permille
         case .lag(let microseconds): network.extraLatency += Int64(microseconds) * 1_000
         case .drift(let index, let partsPerMillion): setDrift(nodes[index], partsPerMillion)
         case .jump(let index, let milliseconds): nodes[index].clock.wallError = Int64(milliseconds)
         case .slow(let index, let microseconds):
             nodes[index].extraDiskLatency += Int64(microseconds) * 1_000
+        case .slowWrites(let index, let microseconds): nodes[index].slowWrites(by: microseconds)
+        case .hangFlush(let index): nodes[index].areFlushesHanging = true
         case .failFlush(let index): nodes[index].volume.failsNextFlush = true
         case .full(let index):
             nodes[index].volume.byteCountLimit = nodes[index].volume.usedByteCount
@@ -81,7 +90,6 @@ extension World {
         case .steer(let index, let way):
             steerMigrations(through: nodes[index], Fault.Action.steeringWays[way])
         }
-        if fault.duration > 0 { schedule(.faultEnd(number), at: time + fault.duration) }
     }
 
     func end(faultNumber number: Int) {
@@ -95,13 +103,17 @@ extension World {
             .loseKeys(let index):
             start(nodes[index])
         case .pause(let index): resume(nodes[index])
+        case .recurring(_, let index, _): bringBack(nodes[index])
         case .split(let left, let right): forEachPair(left, right) { network.unblock($0, $1) }
         case .cut(let from, let to): network.unblock(from, to)
         case .misdirect: misdirect(0)
         case .loss(let permille): network.extraLoss -= permille
+        case .lossy(let index, let permille): network.lossOfNode[index] -= permille
         case .lag(let microseconds): network.extraLatency -= Int64(microseconds) * 1_000
         case .slow(let index, let microseconds):
             nodes[index].extraDiskLatency -= Int64(microseconds) * 1_000
+        case .slowWrites(let index, let microseconds): nodes[index].slowWrites(by: -microseconds)
+        case .hangFlush(let index): nodes[index].areFlushesHanging = false
         case .full(let index): nodes[index].volume.byteCountLimit = nil
         case .fillKeys(let index, _): nodes[index].volume.keys.foreignByteCount = 0
         case .bucket(let failure): storage.archive?.bucket.end(failure)

@@ -21,6 +21,7 @@ extension World {
         addReplicas()
         promiseWrites()
         declareSpec()
+        if plan.lasting != nil { return runLastingFaults() }
         prepareMaintenances()
         prepareArchive()
         if violation == nil { goWrong() }
@@ -34,6 +35,11 @@ extension World {
         if violation == nil { expectMessages() }
         if violation == nil { loseOne() }
         if violation == nil { restartAll() }
+        finish()
+    }
+
+    /// Lets the checkers judge the whole run, and ends it.
+    func finish() {
         if violation == nil {
             for checker in checkers { checker.finished(in: self) }
         }

@@ -61,11 +61,14 @@ package final class World: @unchecked Sendable {
         case dataWritable(SimDataLink.End)
         case data(SimDataLink, to: SimDataLink.Side)
         case turn(DataClient)
+        case probe(WriteProbe)
         case wake(UnsafeContinuation<Void, Never>)
         case start(ProcessID)
         case ambushed(Fault)
         case fault(Int)
         case faultEnd(Int)
+        /// The node of the recurring fault with this number goes away, or comes back.
+        case recurrence(Int, isAway: Bool)
     }
 
     package let plan: Plan
@@ -228,12 +231,14 @@ package final class World: @unchecked Sendable {
         case .dataWritable(let end): noteWritable(end)
         case .data(let link, let side): deliver(link, to: side)
         case .turn(let client): takeTurn(client)
+        case .probe(let probe): probe.send(in: self)
         case .wake(let continuation): continuation.resume()
         case .start(let id): if nodes[id.node].processID == id { start(nodes[id.node]) }
         case .ambushed(let fault):
             begin(fault, number: plan.schedule.faults.count + counters.faults)
         case .fault(let index): begin(plan.schedule.faults[index], number: index)
         case .faultEnd(let index): end(faultNumber: index)
+        case .recurrence(let number, let isAway): repeatFault(number, isAway: isAway)
         }
     }
 
@@ -245,7 +250,9 @@ package final class World: @unchecked Sendable {
             nodes[index]
         case .dataRefused(let end), .dataWritable(let end): nodes[end.node]
         case .data(let link, let side): nodes[link[side].node]
-        case .link, .linkEnded, .reply, .turn, .wake, .start, .ambushed, .fault, .faultEnd: nil
+        case .link, .linkEnded, .reply, .turn, .wake, .start, .ambushed, .fault, .faultEnd,
+            .recurrence, .probe:
+            nil
         }
     }
 

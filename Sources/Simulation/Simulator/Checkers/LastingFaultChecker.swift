@@ -1,0 +1,198 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import GossipProtocol
+import RaftConsensus
+
+/// Compares a cluster with the faults that last in it (DESIGN D32, D34).
+///
+/// - H1: a shard that could take writes takes them.
+/// - H2: the verdict is true, and the impaired members are the sick ones.
+/// - H3: a sick primary with a healthy replica in sync loses its shard.
+/// - H4: a replica that is sick, dead or cut off is replaced, if there is a healthy spare.
+/// - H5: the autopilot gives no shard back to a node that has lost it to its fault.
+/// - H6: a flapping node causes at most two failovers.
+/// - H7: the autopilot hands nothing over when all nodes are equally slow.
+///
+/// H1 to H4 are broken by a problem that persists beyond its limit. A new fault starts all limits
+/// again.
+final class LastingFaultChecker: Checker {
+    private struct Problem: Hashable {
+        let rule: String
+        let text: String
+        /// In seconds.
+        let limit: Int64
+    }
+
+    /// The seconds in which the cluster notices a fault, and hands a shard over.
+    private static let reactionTime: Int64 = 20
+
+    /// Since when each problem has been in every census.
+    private var problems: [Problem: Int64] = [:]
+    private var faultCount = 0
+    private var firstVoterCount: Int?
+    /// The members that each shard has had with a fault.
+    private var faultyMembers: [ShardID: Set<NodeID>] = [:]
+    /// Nodes that have lost a shard while they had a fault.
+    private var deposed: Set<NodeID> = []
+    /// The entries of the failovers from and to each flapping node.
+    private var failovers: [NodeID: [Revision]] = [:]
+    private var lastFailover: Revision = 0
+
+    func judge(_ census: FaultCensus) {
+        let world = census.world
+        if exchange(&faultCount, with: world.counters.faults) != faultCount { problems = [:] }
+        for shard in census.shards {
+            faultyMembers[shard.id, default: []]
+                .formUnion(census.members(of: shard).filter { !census.isHealthy($0) })
+        }
+        for record in census.state.failovers where record.id > lastFailover {
+            lastFailover = record.id
+            count(record, in: census)
+        }
+        let known = exchange(&problems, with: [:])
+        for problem in findProblems(in: census) {
+            let since = known[problem] ?? world.time
+            problems[problem] = since
+            guard world.time - since > problem.limit * 1_000_000_000 else { continue }
+            fail(problem.rule, "since \(seconds(since)), \(problem.text)", census)
+        }
+    }
+
+    private func fail(_ rule: String, _ text: String, _ census: FaultCensus) {
+        census.world.fail(rule, "\(text): \(census) | \(census.shownPlan)")
+    }
+
+    private func findProblems(in census: FaultCensus) -> [Problem] {
+        let voterCount = firstVoterCount ?? census.voterCount
+        firstVoterCount = voterCount
+        let hasQuorum = census.conditions.count * 2 < voterCount || census.isWidespread
+        guard hasQuorum, !census.isLeaderCut else { return [] }
+        return census.shards.flatMap { problems(of: $0, in: census) }
+            + (misjudgedNodes(in: census) + wrongVerdicts(in: census)).map {
+                Problem(rule: "H2", text: $0, limit: Self.reactionTime)
+            }
+    }
+
+    // MARK: Shards
+
+    private func problems(of shard: Shard, in census: FaultCensus) -> [Problem] {
+        var found: [Problem] = []
+        func add(_ rule: String, _ text: String, extraTime: Int64 = 0) {
+            let limit = Self.reactionTime + extraTime
+            found.append(Problem(rule: rule, text: "shard \(shard.id.short) \(text)", limit: limit))
+        }
+        // D34: "If the replacement is impaired in the same way, or the fault follows the role after
+        // a handover, stop and report the shard."
+        let causes = faultyMembers[shard.id, default: []].compactMap(census.sickness)
+        let mayAct = !census.isMassFailure && Set(causes).count == causes.count
+        let good = census.copies(of: shard).filter(census.isHealthy)
+        let couldServe = good.contains { primary in
+            !census.state.settings.requiresReplicas
+                || census.members(of: shard).contains { census.canFollow($0, primary) }
+                || mayAct && census.hasSpare(for: primary)
+        }
+        if couldServe || census.isWidespread, !census.isServed(shard) {
+            add("H1", "could take writes, and takes none")
+        }
+        guard mayAct, let spec = census.state.automation.spec else { return found }
+        if census.sickness(of: shard.primary) != nil, !good.isEmpty {
+            add("H3", "keeps its sick primary \(census.world.describe(shard.primary))")
+        }
+        // A flapping replica is a copy for most of the time.
+        let followers = shard.replicas.filter {
+            census.canFollow($0, shard.primary) || census.conditions[$0] == .flapping
+        }
+        if followers.count < spec.replicasPerShard, census.isHealthy(shard.primary),
+            census.hasSpare(for: shard.primary)
+        {
+            let replicas = shard.replicas.map { census.world.describe($0) }
+            add(
+                "H4", "gets no spare beside \(replicas)",
+                extraTime: spec.repairWait.components.seconds)
+        }
+        return found
+    }
+
+    // MARK: The verdict
+
+    private func wrongVerdicts(in census: FaultCensus) -> [String] {
+        let shards = census.shards
+        if census.verdict == .failing {
+            return shards.allSatisfy(census.isServed) ? ["a cluster that serves is failing"] : []
+        }
+        var found = shards.filter { !census.isServed($0) }
+            .map { "shard \($0.id.short) takes no writes, and the cluster is not failing" }
+        // An idle spare may hide its sickness, and a dead node may have been removed.
+        let hasVisibleFault =
+            census.state.nodes.contains { census.conditions[$0.id] == .dead }
+            || shards.contains { shard in
+                census.members(of: shard).contains {
+                    census.sickness(of: $0) != nil || census.isCut($0, shard.primary)
+                }
+            }
+        if census.verdict == .healthy, hasVisibleFault {
+            found.append("a cluster with a fault is healthy")
+        }
+        if census.verdict == .degraded, census.conditions.isEmpty, census.world.network.isWhole {
+            found.append("a cluster without a fault is degraded")
+        }
+        return found
+    }
+
+    private func misjudgedNodes(in census: FaultCensus) -> [String] {
+        census.state.nodes.compactMap { node in
+            misjudgement(of: node, in: census).map { "\(census.world.describe(node.id)) \($0)" }
+        }
+    }
+
+    private func misjudgement(of node: ClusterNode, in census: FaultCensus) -> String? {
+        guard census.view.health(of: node.id).isPresent, let shard = census.state.shards[node.shard]
+        else { return nil }
+        let truth = census.sickness(of: node.id)
+        guard let cause = census.state.impairments[node.id]?.cause else {
+            let isVisible = truth != nil && census.state.holdsKeys(shard.id)
+            return isVisible ? "is sick, and not impaired" : nil
+        }
+        let isCut = census.state.nodes.contains { census.isCut(node.id, $0.id) }
+        let isPossible =
+            switch cause {
+            case .diskFull: truth == .diskFull
+            // A write that waits for room or for the device shows in both measurements.
+            case .fsyncOverdue, .diskSlow: [.diskFull, .fsyncOverdue, .diskSlow].contains(truth)
+            case .cpuStarved: truth == .cpuStarved
+            case .packetLoss: truth == .packetLoss || isCut
+            case .outOfSync: truth != nil || isCut || !census.isHealthy(shard.primary)
+            }
+        if isPossible || census.conditions[node.id] == .flapping { return nil }
+        return "is wrongly reported as \(cause)"
+    }
+
+    // MARK: Failovers
+
+    private func count(_ record: FailoverRecord, in census: FaultCensus) {
+        if !census.isHealthy(record.formerPrimary) { deposed.insert(record.formerPrimary) }
+        // With a second fault in the shard, the flapping node may be its best member.
+        guard faultyMembers[record.shard]?.count == 1, !census.isLeaderCut,
+            let id = [record.formerPrimary, record.primary].first(where: {
+                census.conditions[$0] == .flapping
+            })
+        else { return }
+        failovers[id, default: []].append(record.id)
+        guard let entries = failovers[id], entries.count > 2 else { return }
+        fail("H6", "\(census.world.describe(id)) has caused the failovers \(entries)", census)
+    }
+
+    func planned(_ step: Job, by node: SimNode, in world: World) {
+        guard world.plan.lasting == .judged, case .failover(let order) = step.kind,
+            let census = FaultCensus(of: world), let shard = census.state.shards[order.shard]
+        else { return }
+        let text = world.describe(step: step)
+        if census.isWidespread { fail("H7", "all nodes are equally slow, yet: \(text)", census) }
+        if let successor = order.successor, deposed.contains(successor),
+            !census.isHealthy(successor), census.isHealthy(shard.primary)
+        {
+            fail("H5", "a faulty node gets its shard back: \(text)", census)
+        }
+    }
+}

@@ -1,0 +1,53 @@
+import EmberCluster
+import Testing
+
+@testable import Simulator
+
+/// Tests of the checks themselves. Sweeps apply them to the product.
+@Suite struct LastingFaultTests {
+    private static let second: Int64 = 1_000_000_000
+
+    /// The primary n0, the spare n1 and the replica n2.
+    private func smallPlan() throws -> Plan {
+        let scenario = try #require(Scenario.named("lasting-faults"))
+        let plans = (1...50).map { scenario.plan(seed: $0) }
+        return try #require(plans.first { $0.spareCount == 2 && $0.replicaCount == 1 })
+    }
+
+    @Test(arguments: [("slowwrites n0 100000", "H3"), ("fillkeys n2 0", "H4")])
+    func `a sick member that a paused autopilot keeps breaks a rule`(fault: String, rule: String)
+        throws
+    {
+        var plan = try smallPlan()
+        plan.keepingShare = 1_000
+        plan.promisingShare = 0
+        plan.schedule = try #require(Schedule.parse("0 order pause 600000\n1 \(fault)").schedule)
+        let world = World(plan: plan, seed: 1)
+        world.checkers = [LastingFaultChecker()]
+        world.runToEnd()
+        #expect(world.violation?.rule == rule, "\(world.violation?.message ?? "")")
+    }
+
+    /// A run whose shard has acknowledged its first write after so many seconds.
+    private func world(voters: Int = 3, copies: Int = 2, servedAfter: Int64 = 2) throws -> World {
+        let slot = try #require(HashSlot(0))
+        let range = try #require(SlotRange(start: 0, end: 0))
+        var record = ServiceRecord()
+        record.add(ShardID(high: 0, middle: 0, low: 1), slots: SlotSet([range]), at: 0)
+        record.noteWrite(to: slot, at: servedAfter * Self.second)
+        record.shards[0].copyCount = copies
+        record.voterCount = voters
+        let world = World(plan: Plan(nodeCount: 1), seed: 1)
+        world.autopilotRun.service = record
+        return world
+    }
+
+    @Test func `fewer voters, fewer copies, or over 5 s more of outage are harm`() throws {
+        let baseline = try world()
+        let runs = try [
+            world(voters: 1), world(copies: 1), world(servedAfter: 8), world(servedAfter: 7),
+        ]
+        for run in runs { run.expectNoHarm(comparedWith: baseline) }
+        #expect(runs.map { $0.violation?.rule } == ["A1", "A2", "A3", nil])
+    }
+}
