@@ -12,7 +12,7 @@ import RaftConsensus
 /// - H4: a replica that is sick, dead or cut off is replaced, if there is a healthy spare.
 /// - H5: the autopilot gives no shard back to a node that has lost it to its fault.
 /// - H6: a flapping node causes at most two failovers.
-/// - H7: the autopilot hands nothing over when all nodes are equally slow.
+/// - H7: the autopilot takes no step when all nodes are equally slow.
 ///
 /// H1 to H4 are broken by a problem that persists beyond its limit. A new fault starts all limits
 /// again.
@@ -82,8 +82,8 @@ final class LastingFaultChecker: Checker {
             let limit = Self.reactionTime + extraTime
             found.append(Problem(rule: rule, text: "shard \(shard.id.short) \(text)", limit: limit))
         }
-        // D34: "If the replacement is impaired in the same way, or the fault follows the role after
-        // a handover, stop and report the shard."
+        // "If the successor gets the same impairment within about 15 minutes, the plan reports
+        // `fault_persists`, and no third node is tried" (`spec.md`).
         let causes = faultyMembers[shard.id, default: []].compactMap(census.sickness)
         let mayAct = !census.isMassFailure && Set(causes).count == causes.count
         let good = census.copies(of: shard).filter(census.isHealthy)
@@ -123,7 +123,8 @@ final class LastingFaultChecker: Checker {
         }
         var found = shards.filter { !census.isServed($0) }
             .map { "shard \($0.id.short) takes no writes, and the cluster is not failing" }
-        // An idle spare may hide its sickness, and a dead node may have been removed.
+        // "A node that writes nothing does not notice that its disk is slow" (`failover.md`), so
+        // a sick spare does not count. Nor does a dead node that the autopilot has removed.
         let hasVisibleFault =
             census.state.nodes.contains { census.conditions[$0.id] == .dead }
             || shards.contains { shard in
@@ -184,11 +185,11 @@ final class LastingFaultChecker: Checker {
     }
 
     func planned(_ step: Job, by node: SimNode, in world: World) {
-        guard world.plan.lasting == .judged, case .failover(let order) = step.kind,
-            let census = FaultCensus(of: world), let shard = census.state.shards[order.shard]
-        else { return }
+        guard world.plan.lasting == .judged, let census = FaultCensus(of: world) else { return }
         let text = world.describe(step: step)
         if census.isWidespread { fail("H7", "all nodes are equally slow, yet: \(text)", census) }
+        guard case .failover(let order) = step.kind, let shard = census.state.shards[order.shard]
+        else { return }
         if let successor = order.successor, deposed.contains(successor),
             !census.isHealthy(successor), census.isHealthy(shard.primary)
         {

@@ -36,7 +36,8 @@ extension Plan {
         plan.makeOrdinary()
 
         var spec = ClusterSpec(shardCount: nil, replicasPerShard: layout.replicas)
-        spec.repairWait = .seconds(random.pick([3, 6, 10]))
+        // The longest wait outlasts the returns of a flapping node.
+        spec.repairWait = .seconds(random.pick([3, 6, 15]))
         spec.loadMode = .off
         // The planner needs a reason to give a shard back. With three shards, it spreads them.
         if random.chance(600) {
@@ -76,7 +77,7 @@ extension Plan {
         switch random.below(10) {
         case 0:
             keepingShare = 1_000
-            let latency = random.pick([50_000, 100_000])
+            let latency = random.pick([100_000, 150_000])
             for node in 0..<all { schedule.add(Fault(at: at, .slowWrites(node, latency))) }
         case 1:
             leader = random.pick((1..<all).filter { $0 != firstReplica })

@@ -1,3 +1,4 @@
+import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
