@@ -43,10 +43,9 @@ const ACTIONS = {
   "PATCH /v1/nodes/*": (request, about) =>
     verbatim("Change node", request, about, [
       ...["node", "set", nodeName(request.id)],
-      ...Object.entries(request.body).flatMap(([name, value]) => [
-        `--${name.replaceAll("_", "-")}`,
-        value,
-      ]),
+      ...Object.entries(request.body).flatMap(([name, value]) =>
+        name === "is_leaving" ? ["--leaving"] : [`--${name.replaceAll("_", "-")}`, value],
+      ),
     ]),
   "POST /v1/drains": ({ body }) => drain({ id: body.node_id, address: nodeName(body.node_id) }),
   "POST /v1/failovers": ({ body }) =>

@@ -109,6 +109,16 @@ groups:
           runbook_url: deploy/docs/runbooks.md#nodedead
           summary: "{{ $value }} nodes of {{ $labels.job }} are dead"
           action: "Start them again, or DELETE /v1/nodes/ID."
+      - alert: NodeImpaired
+        expr: >
+          max by (job, cause) (ember_cluster_impaired_nodes
+          and on (job, instance) ember_raft_is_leader == 1) > 0
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#nodeimpaired
+          summary: "{{ $value }} nodes of {{ $labels.job }} are impaired: {{ $labels.cause }}"
+          action: "GET /v1/cluster/problems names the nodes, and says what they have measured."
       - alert: NodeCheckFailed
         expr: ember_node_check_ok == 0
         for: 5m

@@ -78,7 +78,8 @@ extension ClusterEngine {
     var condition: OwnCondition {
         var condition = OwnCondition()
         condition.isStorageFull = disk.isFull
-        condition.writingSince = disk.writingSince
+        condition.writingSince = disk.isFlushLate ? disk.pendingSince : disk.writingSince
+        condition.overdueFsync = overdueFsync
         condition.isDiskHanging = disk.isHanging
         condition.stuckThread = dataPath.stuck
         if guide.isLeaderMissing { condition.askedForLeader = guide.asked }

@@ -94,10 +94,12 @@ extension ClusterEngine {
         let wasRejoining = isRejoining
         let paused = state.pausedSlots
         let open = state.openSlots
+        let impairments = state.impairments
         var former: Shard?
         if case .setInSync(let shard, _, _) = command.action { former = state.shards[shard] }
         let outcome = stateMachine.apply(command, of: entry, time: time)
         let isReplayed = recovery.isReplayed(entry.index)
+        if !isReplayed { logImpairments(after: impairments) }
         for slot in open where !isReplayed && state.openSlots[slot.id] == nil {
             evidence.closed(slot, by: applied.rawValue, at: now)
         }

@@ -106,6 +106,7 @@ extension ClusterEngine {
         case .topology(let request): topologyAsked(request, id: id, by: peer, at: now)
         case .findClone, .formation: break
         case .report: reportAsked(as: id, by: peer, at: now)
+        case .health(let report): healthReported(report, by: peer, at: now)
         case .transfer(let node): transfer(to: node, for: origin, at: now)
         case .quiesce(let quiesce): quiesceRequested(quiesce, as: id, by: peer, at: now)
         case .resume(let shard): resumeAsked(shard, at: now)
@@ -176,7 +177,7 @@ extension BusMessage {
     /// Whether only the process that the others take for the node may send this.
     fileprivate var isOfMember: Bool {
         switch self {
-        case .raft, .request(_, .lease), .streamPong: true
+        case .raft, .request(_, .lease), .request(_, .health), .streamPong: true
         case .hello, .gossipSync, .request, .reply, .removed, .streamPing: false
         }
     }

@@ -17,6 +17,9 @@ extension ClusterEngine {
             if let address = state.nodes[node]?.address, address != .none {
                 outbox.add(.datagram(packet, to: address))
             }
+            if case .ping(let sequence, _) = packet.body, isAlive(node) {
+                meter.links.gossipPinged(node, sequence: sequence, at: now)
+            }
         case .sync(let sync, let node):
             outbox.send(.gossipSync(sync), to: state.nodes[node]?.address)
         case .streamPing(let node, let sequence):

@@ -51,6 +51,7 @@ package struct ClusterEngine: Sendable {
     var participant = FailoverParticipant()
     var dataPath = DataPathMonitor()
     var disk = DiskWatch()
+    var meter = HealthMeter()
 
     // MARK: Leadership
 
@@ -148,7 +149,7 @@ package struct ClusterEngine: Sendable {
         if let end = packet.streamEnd, let shard = replicatedShard(of: packet.sender, packet.boot) {
             evidence.streamEnded(at: end, in: shard)
         }
-        gossip.receive(packet, at: now)
+        if !takeMeasurement(packet) { gossip.receive(packet, at: now) }
         clock.markDirty(at: now)
     }
 
@@ -277,6 +278,7 @@ package struct ClusterEngine: Sendable {
         if let now = clock.takeDirty() {
             runUntilIdle(at: now)
             measureStall(at: now)
+            measureHealth(at: now)
         }
         return outbox.takeActions()
     }
@@ -301,6 +303,8 @@ package struct ClusterEngine: Sendable {
         watchThreads(at: now)
         watchLease(until: leaseDeadline, at: now)
         holder.delays.forget(at: now)
+        measureLinks(at: now)
+        reportHealth(at: now)
         // 2) Requests that are due, or that are still without an answer.
         retryCalls(at: now)
         stateMachine.snapshots.forget(isSending: raft.isSendingSnapshot, at: now)

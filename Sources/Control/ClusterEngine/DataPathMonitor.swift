@@ -27,6 +27,8 @@ struct DataPathMonitor: Sendable {
     private(set) var isLoading = false
     /// Whether writes are refused for lack of memory.
     private(set) var isMemoryFull = false
+    /// Whether the link to this node's primary makes no progress.
+    private(set) var isReplicationStalled = false
     /// End of the stream of this node's shard, in bytes.
     private(set) var streamOffset: UInt64 = 0
     /// The topology that the slowest I/O thread uses.
@@ -43,6 +45,8 @@ struct DataPathMonitor: Sendable {
     mutating func keys(areLoading: Bool) { isLoading = areLoading }
 
     mutating func memory(isFull: Bool) { isMemoryFull = isFull }
+
+    mutating func replication(isStalled: Bool) { isReplicationStalled = isStalled }
 
     mutating func streamCame(to offset: UInt64) { streamOffset = offset }
 

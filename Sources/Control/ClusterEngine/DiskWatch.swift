@@ -5,7 +5,8 @@ import RaftConsensus
 struct DiskWatch: Sendable {
     private var underWay: [(token: WriteToken, since: Instant)] = []
     /// Start time of the write of keys that is under way. Clients wait for it.
-    private var keysSince: Instant?
+    private(set) var keysSince: Instant?
+    private(set) var activity = KeyDiskActivity()
     /// Start time of the write that made the disk hang; nil while the disk does not hang.
     private var hangsSince: Instant?
     private var checkedAt = Instant.zero
@@ -22,6 +23,17 @@ struct DiskWatch: Sendable {
     /// Start time of the oldest write that is under way.
     var writingSince: Instant? { [underWay.first?.since, keysSince].compactMap(\.self).min() }
 
+    /// The same, including an fsync that no client waits for.
+    var pendingSince: Instant? {
+        let never = Instant.distantFuture
+        let oldest = min(
+            underWay.first?.since ?? never, keysSince ?? never, activity.flushingSince ?? never)
+        return oldest == never ? nil : oldest
+    }
+    /// Whether an fsync of the keys had taken a second at the last check, so that the next is due.
+    var isFlushLate: Bool {
+        activity.flushingSince.map { $0.duration(to: checkedAt) >= .seconds(1) } ?? false
+    }
     /// As of the last check.
     var isHanging: Bool { hangsSince != nil }
 
@@ -37,6 +49,8 @@ struct DiskWatch: Sendable {
         keysSince = start
         isFullForKeys = isFull
     }
+
+    mutating func keys(_ activity: KeyDiskActivity) { self.activity = activity }
 
     /// The node begins a new log. Writes to the old log do not count any more.
     mutating func restart() { underWay = [] }

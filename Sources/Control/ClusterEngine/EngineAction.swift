@@ -75,7 +75,7 @@ package enum EngineEvent: Equatable, Sendable {
     case otherLeaderWasFirst(NodeID)
     /// This binary does not know the cluster's level, so this process must end.
     case levelUnknown(FeatureLevel)
-    /// The autopilot hands leadership on, because the leader is not to vote any more.
+    /// The autopilot hands leadership on, because the leader is impaired or is not to vote any more.
     case handingOver(to: NodeID)
     case leaveFinished
     case applied(ClusterCommand, ApplyOutcome, index: LogIndex)
@@ -103,6 +103,12 @@ package enum EngineEvent: Equatable, Sendable {
     case storageFull(Bool)
     /// A write has been under way for so long that this node should not lead.
     case diskHangs(for: Duration)
+    /// An fsync has been under way for at least so long.
+    case fsyncOverdue(for: Duration)
+    /// The log lists a member as impaired, or has changed that record.
+    case memberImpaired(Impairment)
+    /// The member has recovered, is down, or has another role.
+    case impairmentEnded(NodeID)
     /// The hanging write has ended.
     case diskWritesAgain(after: Duration)
     /// A thread of the data path has not answered its probe for so long.

@@ -97,6 +97,7 @@ extension BusRequest: WireCodable {
         case .query(.statistics): writer.uint8(23)
         case .query(.preview(let order)): writer.kind(40, order)
         case .report: writer.uint8(30)
+        case .health(let report): writer.kind(31, report)
         case .formation(let status, let cluster):
             writer.kind(38, status)
             writer.optional(cluster)
@@ -124,6 +125,7 @@ extension BusRequest: WireCodable {
         case 9: self = .quiesce(try reader.value())
         case 10: self = .resume(try reader.value())
         case 30: self = .report
+        case 31: self = .health(try reader.value())
         case 38: self = .formation(try reader.value(), joining: try reader.optional("cluster"))
         case 11: self = .query(.weights(try reader.value()))
         case 12: self = .query(.moves)

@@ -86,6 +86,9 @@ package enum BusRequest: Equatable, Sendable {
     case forward(ServiceRequest)
     /// "How are you?", to any node. It is sent once; if it is lost, the node counts as silent.
     case report
+    /// To the leader, about once a second while the sender has a symptom or is listed as impaired.
+    /// It gets no answer.
+    case health(HealthReport)
     /// A node that has founders describes itself to one of them, and may ask to be enrolled in the
     /// receiver's cluster. It repeats this as a poll.
     case formation(FormationStatus, joining: ClusterID?)

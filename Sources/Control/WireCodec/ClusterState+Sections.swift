@@ -34,6 +34,7 @@
 //   28 maintenances list; missing when there are none
 //   29 archive    archive state; missing before its first entry
 //   30 archive jobs list; missing when there are none
+//   31 health     list of impairments, list of clock skews; missing when there are none
 //   32 planner    planner memory; missing when it is empty
 
 private enum Section {
@@ -59,6 +60,7 @@ private enum Section {
     static let formation: UInt8 = 24
     static let spec: UInt8 = 27
     static let archive: UInt8 = 29
+    static let health: UInt8 = 31
     static let planner: UInt8 = 32
 }
 
@@ -116,6 +118,12 @@ extension ClusterState {
             }
         }
         sections.add(Section.outages, table: outages)
+        if !impairments.isEmpty || !clockSkews.isEmpty {
+            sections.add(Section.health) { writer in
+                writer.records(impairments)
+                writer.records(clockSkews)
+            }
+        }
         sections.add(Section.estimates, table: failoverEstimates)
         sections.add(Section.openSlots, table: openSlots)
         if access.revision > 0 { sections.add(Section.access) { $0.value(access) } }
@@ -284,6 +292,8 @@ extension WireReader {
                 }
             case Section.outages:
                 state.outages = try tableSection("outages", limit: ClusterState.nodeLimit)
+            case Section.health:
+                try record("health") { (reader) throws(WireError) in try reader.health(of: &state) }
             case Section.estimates:
                 state.failoverEstimates = try tableSection(
                     "estimates", limit: ClusterState.failoverLimit)
@@ -328,6 +338,14 @@ extension WireReader {
             try reader.refuseDefaults(field, rows.isEmpty)
             return OrderedTable(rows)
         }
+    }
+
+    private mutating func health(of state: inout ClusterState) throws(WireError) {
+        let impairments: [Impairment] = try table("impairments", limit: ClusterState.nodeLimit)
+        let clocks: [ClockSkew] = try table("clocks", limit: ClusterState.nodeLimit)
+        try refuseDefaults("health", impairments.isEmpty && clocks.isEmpty)
+        state.impairments = OrderedTable(impairments)
+        state.clockSkews = OrderedTable(clocks)
     }
 
     private mutating func migration(of state: inout ClusterState) throws(WireError) {

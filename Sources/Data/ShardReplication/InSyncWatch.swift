@@ -80,6 +80,8 @@ package struct InSyncWatch: Sendable {
     private var candidates: [Candidate] = []
     /// Since when members of the committed set have had no link.
     private var absent: [InSyncMember: Instant] = [:]
+    /// For how long each member of the committed set had been silent when it last had a link.
+    private var silences: [InSyncMember: Duration] = [:]
     /// The awaited members whose nodes have had a link to this primary.
     private var linked: [InSyncMember] = []
     /// The last acknowledgement of each linked replica, and when it was first seen. Nil: it has not
@@ -187,7 +189,10 @@ package struct InSyncWatch: Sendable {
             if joining.contains(where: { $0.node == member.node }) { return false }
             if let since = absent[member] {
                 let first = linked.contains(member) ? .zero : min(settings.lagLimit, Self.moveLimit)
-                return since.duration(to: now) < max(absenceLimit, first)
+                // A link that has ended for its silence does not give the member its time anew.
+                let absence = since.duration(to: now)
+                return absence < max(absenceLimit, first)
+                    && absence + (silences[member] ?? .zero) < max(absenceLimit, settings.lagLimit)
             }
             guard let replica = replicas.first(where: { $0.member == member }) else { return false }
             let allowance = Self.transferTime(replica)
@@ -228,6 +233,9 @@ package struct InSyncWatch: Sendable {
     private mutating func noteAbsent(_ replicas: [ReplicaProgress], at now: Instant) {
         let missing = committed.filter { member in !replicas.contains { $0.member == member } }
         absent = Dictionary(uniqueKeysWithValues: missing.map { ($0, absent[$0] ?? now) })
+        silences = committed.reduce(into: [:]) { next, member in
+            next[member] = replicas.first { $0.member == member }?.silence ?? silences[member]
+        }
     }
 
     private mutating func noteAdvances(_ replicas: [ReplicaProgress], at now: Instant) {

@@ -17,6 +17,7 @@ extension ClusterState {
         defer {
             if let owners, archive.isOn { noteTenures(after: owners, index) }
             if wasSuspended, archivesStreams { noteResumption(index) }
+            dropOutdatedObservations()
         }
         guard let stamp = command.stamp else {
             defer { endPauses(at: index) }

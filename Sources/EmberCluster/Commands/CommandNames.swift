@@ -46,6 +46,7 @@ extension ClusterCommand {
         case .automate(.skip): "skip_failover"
         case .automate(.acknowledge): "acknowledge_failover"
         case .automate(.specify(let spec)): spec == nil ? "remove_spec" : "put_spec"
+        case .automate(.diagnose): "report_impairments"
         case .automate(.report): "report_outages"
         case .pauseSlots: "pause_slots"
         case .moveSlots: "move_slots"

@@ -118,6 +118,8 @@ public enum AutomationChange: Hashable, Sendable {
     case acknowledge(Revision)
     /// Replaces the list of outages.
     case report([Outage])
+    /// Replaces the lists of impaired members and of wrong clocks.
+    case diagnose([Impairment], clocks: [ClockSkew])
     /// Replaces the spec; nil removes it.
     case specify(ClusterSpec?)
     /// These members are down or impaired, and no others. The time is in wall-clock milliseconds
@@ -127,7 +129,7 @@ public enum AutomationChange: Hashable, Sendable {
 
 extension ClusterState {
     mutating func automate(_ change: AutomationChange, _ index: Revision) -> ApplyOutcome {
-        let before = (automation, skippedFailovers, failovers, outages)
+        let before = (automation, skippedFailovers, failovers, observations)
         switch change {
         case .pause(let pause):
             guard pause.isValid else { return .refused(.wrongPause) }
@@ -159,11 +161,15 @@ extension ClusterState {
                 return .refused(
                     .invalidArgument(pointer: "", message: "there is no failover \(id)"))
             }
+        case .diagnose(let impaired, let clocks):
+            impairments = OrderedTable(impaired)
+            clockSkews = OrderedTable(clocks)
+            dropOutdatedObservations()
         case .report(let reported):
             outages = OrderedTable(
                 reported.filter { shards[$0.id]?.primarySince == $0.primarySince })
         }
-        guard before != (automation, skippedFailovers, failovers, outages) else {
+        guard before != (automation, skippedFailovers, failovers, observations) else {
             return .unchanged
         }
         // Nodes that are not in the Raft group poll for a later revision.

@@ -1,7 +1,7 @@
 /// Everything the log has decided about one cluster. Each node holds the same value at the same
 /// revision: it is changed by ``apply(_:at:)`` alone, a pure function of the state and the entry.
 ///
-/// Health is not here: it is observed (by gossip), never decided.
+/// Whether a member is alive is not here: that is observed (by gossip), never decided.
 public struct ClusterState: Hashable, Sendable {
     /// Chosen when the cluster is founded. It never changes.
     public internal(set) var id: ClusterID
@@ -44,12 +44,8 @@ public struct ClusterState: Hashable, Sendable {
     public package(set) var skippedFailovers: OrderedTable<SkippedFailover> = OrderedTable()
     /// For those of ``failovers`` that have one. No decision depends on them.
     public package(set) var failoverEstimates: OrderedTable<FailoverEstimate> = OrderedTable()
-    /// Shards whose primary does not do its work.
-    public package(set) var outages: OrderedTable<Outage> = OrderedTable()
-    /// Members that are alive but cannot do their job.
-    public package(set) var impairments: OrderedTable<Impairment> = OrderedTable()
-    /// Members whose wall clock is wrong.
-    public package(set) var clockSkews: OrderedTable<ClockSkew> = OrderedTable()
+    /// ``outages``, ``impairments`` and ``clockSkews``.
+    var observations = LeaderObservations()
     /// Slots that are changing hands, by the index of their entries.
     public package(set) var pausedSlots: OrderedTable<SlotPause> = OrderedTable()
     /// What the kinds of ``jobs`` keep about them.

@@ -16,6 +16,18 @@ public struct Impairment: Identifiable, Hashable, Sendable {
         /// It is a replica that is not in sync, and does not catch up.
         case outOfSync = 5
 
+        /// As documents, metrics and logs name it.
+        public var name: String {
+            switch self {
+            case .diskFull: "disk_full"
+            case .fsyncOverdue: "fsync_overdue"
+            case .diskSlow: "disk_slow"
+            case .cpuStarved: "cpu_starved"
+            case .packetLoss: "packet_loss"
+            case .outOfSync: "out_of_sync"
+            }
+        }
+
         /// The rest of a clause that begins with the node.
         package var predicate: String {
             switch self {
@@ -37,6 +49,26 @@ public struct Impairment: Identifiable, Hashable, Sendable {
     public let noticedAt: Int64
     /// Whether the other nodes are not clearly better off, so that moving its work would not help.
     public var isWidespread = false
+    /// What the member had measured when the leader noticed the cause: milliseconds for an overdue
+    /// fsync, percent of the round trips for packet loss, and otherwise percent of the time.
+    public var measured = 0
+    /// The other ends of the links that lose packets, or the primary that a replica cannot follow.
+    public var peers: [NodeID] = []
+
+    /// The cause and the measured value, as the rest of a clause that begins with the node.
+    package var evidence: String {
+        let others = peers.map { "node \($0.short)" }.joined(separator: ", ")
+        let detail =
+            switch cause {
+            case .diskFull: "it had no room for writes \(measured) % of the time"
+            case .fsyncOverdue: "the call had not returned after \(measured) ms"
+            case .diskSlow: "it waited for slow writes \(measured) % of the time"
+            case .cpuStarved: "its process could not run \(measured) % of the time"
+            case .packetLoss: "\(measured) % of its pings to \(others) got no answer"
+            case .outOfSync: "its link to \(others) made no progress \(measured) % of the time"
+            }
+        return "\(cause.predicate): \(detail)"
+    }
 
     /// Checks nothing.
     public init(of node: NodeID, _ cause: Cause, noticedAt: Int64) {
@@ -52,6 +84,9 @@ public struct ClockSkew: Identifiable, Hashable, Sendable {
     public let id: NodeID
     /// How far its clock is ahead; negative if it is behind.
     public let milliseconds: Int64
+
+    /// A clock may be off by so many milliseconds. NTP keeps clocks a hundred times closer.
+    package static let tolerance: Int64 = 1_000
 
     /// Checks nothing.
     public init(of node: NodeID, milliseconds: Int64) {

@@ -180,7 +180,8 @@ package struct ReadinessCheck: Sendable {
 
     private static func disk(_ view: ClusterView, at now: Instant) -> ReadinessCheck {
         let age = view.condition.writingSince?.duration(to: now) ?? .zero
-        let isHanging = view.condition.isDiskHanging
+        let isHanging =
+            view.condition.isDiskHanging || view.condition.overdueFsync != nil && age > .zero
         return ReadinessCheck(
             .disk, !isHanging, advisory: true,
             isHanging

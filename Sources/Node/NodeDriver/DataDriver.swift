@@ -213,6 +213,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         replicator.tick(at: now)
         updateInSync(at: now)
         handOverIfFull(at: now)
+        replies.effects.replication(isStalled: member.isStalled(at: now))
         ports.note(.statusChanged)
     }
 

@@ -25,6 +25,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     private var rule = ReplyRule.all
     /// See ``MemberAssignment``.
     private var restraints: (unpromotable: [NodeID], pauseEnd: Int64) = ([], 0)
+    /// The store's count of copies when this member got its primary, or was last in sync.
+    private var formerCopyCount = 0
     /// Called when the rule changes, before the store takes a write under the new rule.
     private let release: (ReplyRule) -> Void
 
@@ -44,6 +46,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         let settings = asked.settings
         let last = replicator.assignment
         let isOther = assignment != last
+        if isOther || isListed { formerCopyCount = replicator.store.copyCount }
         if assignment.shard != last?.shard || assignment.since != last?.since {
             inSync = InSyncWatch(InSyncSettings(for: settings))
         } else if InSyncSettings(for: settings) != inSync.settings {
@@ -177,6 +180,27 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         replicator.replicas.contains { link in
             link.isComplete && !inSync.committed.contains { $0 == link.member }
         }
+    }
+
+    // MARK: Progress of a replica
+
+    /// A replica that needs more copies to get in sync is going round in circles.
+    private static var copyCountLimit: Int { 3 }
+    /// So many missing heartbeats are no chance.
+    private static var missedHeartbeatLimit: Int { 10 }
+
+    private var isListed: Bool { inSync.committed.contains { $0.node == replicator.node } }
+
+    /// Whether this member is a replica that gets no closer to its primary (DESIGN D34). A copy is
+    /// progress, however long it takes.
+    package func isStalled(at now: Instant) -> Bool {
+        let store = replicator.store
+        guard replicator.assignment?.isPrimary == false, !replicator.isPaused, !store.areKeysBusy
+        else { return false }
+        guard let link = replicator.primary, link.phase != .asking else { return true }
+        let silenceLimit = replicator.settings.heartbeatInterval * Self.missedHeartbeatLimit
+        return link.heard.duration(to: now) > silenceLimit
+            || !isListed && store.copyCount - formerCopyCount > Self.copyCountLimit
     }
 
     // MARK: Back pressure

@@ -47,6 +47,8 @@ public struct NodeDocument: Codable, Hashable, Sendable {
     public var is_leaving: Bool?
     /// The granted maintenance that covers it. Missing if there is none.
     public var maintenance_id: String?
+    /// Why it cannot do its job although it is alive. Missing if it can, or if it is down.
+    public var impairment: ImpairmentDocument?
 
     package init(
         id: String, address: String, host: String, resp_port: UInt16, http_port: UInt16,

@@ -316,6 +316,8 @@ final class ControlLoop: BusReceiver {
         let offset = streamOffset
         engine.keysAreWritten(
             since: data.writingSince, isFull: published.effects.refusesWrites)
+        engine.keyDisk(data.diskActivity)
+        engine.replication(isStalled: published.effects.isReplicationStalled)
         engine.memory(isFull: published.isMemoryFull)
         engine.takeTurn(whileThreadsUse: version, offset: offset, at: NodeClock.now())
             .carryOut(through: self)

@@ -71,8 +71,10 @@ struct EventLog {
         case .joined, .removed, .joinTakenBack, .hostsMixed, .notFormed:
             writeMembership(event)
         case .leaseGained, .leaseEnded, .leaderMissing, .storageFull, .diskHangs, .diskWritesAgain,
-            .threadStuck, .threadsRun, .secondLeaderFound, .otherLeaderWasFirst:
+            .threadStuck, .threadsRun, .secondLeaderFound, .otherLeaderWasFirst, .fsyncOverdue:
             writeCondition(event)
+        case .memberImpaired(let impairment): report(impairment)
+        case .impairmentEnded(let node): log.notice("impairment ended", metadata: member(node))
         }
     }
 
@@ -124,6 +126,14 @@ struct EventLog {
     }
 
     // MARK: Long messages
+
+    private func report(_ impairment: Impairment) {
+        let fields: Logger.Metadata = [
+            "cause": "\(impairment.cause.name)", "evidence": "it \(impairment.evidence)",
+            "is_widespread": "\(impairment.isWidespread)",
+        ]
+        log.warning("member is impaired", metadata: member(impairment.id, fields))
+    }
 
     private func report(ownLaterBoot boot: Boot) {
         log.error(
@@ -190,6 +200,10 @@ struct EventLog {
         case .diskHangs(let duration):
             log.error(
                 "the disk hangs: a write does not end; this node should not lead",
+                metadata: ["for_ms": .number(duration.wholeMilliseconds)])
+        case .fsyncOverdue(let duration):
+            log.error(
+                "an fsync is overdue: a power cut would lose what was written since it began",
                 metadata: ["for_ms": .number(duration.wholeMilliseconds)])
         case .diskWritesAgain(let duration):
             log.notice(

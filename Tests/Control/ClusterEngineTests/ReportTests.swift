@@ -35,6 +35,9 @@ import WireCodec
             if case .request(_, .report) = message { requests += 1 }
             return true
         }
+        // The leader asks for the clocks every five seconds, with the same request.
+        #expect(cluster.run(for: .seconds(6)) { requests == 2 })
+        requests = 0
         let call = EngineCall.collectReports([1, 2].map { cluster.nodes[$0].address })
         let callers = (0..<20).map { _ in cluster.call(0, call) }
         #expect(cluster.run(for: .seconds(1)) { callers.allSatisfy { cluster.answers[$0] != nil } })

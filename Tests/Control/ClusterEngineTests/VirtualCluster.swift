@@ -67,6 +67,8 @@ final class VirtualCluster {
     var cuts: Set<[Int]> = []
     /// Sees every message before it is sent; false loses it.
     var filter: (BusMessage, _ from: Int) -> Bool = { _, _ in true }
+    /// The percentage of the datagrams from one node to another that are lost.
+    var loss: (_ from: Int, _ to: Int) -> Int = { _, _ in 0 }
     /// Sees every view that a node publishes.
     var onView: (ClusterView, _ node: Int) -> Void = { _, _ in }
     /// The forwarded requests that nodes have been given to answer.
@@ -432,6 +434,9 @@ final class VirtualCluster {
                 bootCount: nodes[index].bootCount, cluster: nil)
         }
         guard !cuts.contains([index, target]), !cuts.contains([target, index]) else { return }
+        if case .packet = event, case let percent = loss(index, target), percent > 0 {
+            guard Int.random(in: 0..<100, using: &random) >= percent else { return }
+        }
         schedule(
             event, on: target, at: now.advanced(by: randomDelay()), bootCount: nil, cluster: cluster
         )

@@ -20,7 +20,9 @@ import WireSpecimens
                 + [57, 59, 61, 68, 70, 71, 72, 80, 81, 82])
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...7))
         #expect(
-            kinds(draw.requests().map(\.1)) == Array(0...14) + Array(20...23) + [28, 30, 38, 40])
+            kinds(draw.requests().map(\.1)) == Array(0...14) + Array(20...23) + [
+                28, 30, 31, 38, 40,
+            ])
         #expect(kinds(draw.replies().map(\.1)) == Array(0...16) + [22, 23, 28, 30, 38, 40])
         #expect(kinds(draw.questions()) == Array(0...7))
         #expect(kinds(draw.answers()) == Array(0...7))

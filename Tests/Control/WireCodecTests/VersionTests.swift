@@ -127,6 +127,8 @@ import WireSpecimens
         state.openSlots = OrderedTable()
         state.jobRecords = ClusterState(id: cluster).jobRecords
         state.outages = OrderedTable()
+        state.impairments = OrderedTable()
+        state.clockSkews = OrderedTable()
         state.failoverEstimates = OrderedTable()
         state.access = AccessState()
         state.audit = AuditLog()

@@ -40,7 +40,7 @@ extension Draw {
             ("propose", .propose(command())), ("read index", .readIndex), ("lease", .lease(lease)),
             ("standing", .standing), ("transfer", .transfer(to: optional { $0.node() })),
             ("topology", .topology(topologyRequest())), ("twin", .findClone(of: node(), boot())),
-            ("report", .report),
+            ("report", .report), ("health", .health(healthReport())),
             ("formation", .formation(formationStatus(), joining: optional { $0.clusterID() })),
             ("share import", .shareImport(importAccess())), ("find import", .findImport(jobID())),
             ("settle", .quiesce(quiesceRequest())), ("resume", .resume(shardID())),

@@ -263,6 +263,7 @@ extension Draw {
             .automate(.pause(pause())), .automate(.resume(.failover)),
             .automate(.skip(skippedFailover())), .automate(.acknowledge(counter())),
             .automate(.report(list(0...2) { $0.outage() })),
+            .automate(.diagnose([impairment()], clocks: [clockSkew()])),
             .pauseSlots(slotPause()), .moveSlots(counter()), .resumeSlots(counter()),
             .steerMigration(
                 jobID(),
@@ -462,6 +463,8 @@ extension Draw {
         if bool() { state.formation = formation() }
         if bool() { state.jobRecords.keyJobs = OrderedTable([keyJobRecord()]) }
         if bool() { state.outages = OrderedTable([outage()]) }
+        if bool() { state.impairments = OrderedTable([impairment()]) }
+        if bool() { state.clockSkews = OrderedTable([clockSkew()]) }
         if bool() {
             state.unknownSections = [UnknownSection(tag: 200, bytes: bytes(0...9))]
         }

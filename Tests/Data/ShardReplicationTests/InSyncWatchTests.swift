@@ -59,6 +59,17 @@ import Testing
         #expect(left == 1_000)
     }
 
+    @Test func `a frozen member gets no more time when its silent link ends`() {
+        var watch = InSyncWatch(.async)
+        watch.apply([Self.first])
+        let left = stride(from: 0, to: 30_000, by: 100).first { moment in
+            let links = moment < 10_000 ? [progress(Self.first, 50, silence: moment)] : []
+            watch.update(links, end: 50, at: time(moment))
+            return watch.takeRequest() != nil
+        }
+        #expect(left == 10_100)
+    }
+
     @Test func `only a process that has just left waits before it joins`() {
         let restarted = InSyncMember(node: Self.first.node, boot: 2)
         for (member, moment, expected) in [

@@ -519,6 +519,24 @@ tests:
         eval_time: 145m
         exp_samples: []
 
+  - name: a node has a slow disk
+    interval: 1m
+    input_series:
+      - series: 'ember_raft_is_leader{job="i",instance="a"}'
+        values: '1x10'
+      - series: 'ember_cluster_impaired_nodes{cause="disk_slow",job="i",instance="a"}'
+        values: '0 1x9'
+      - series: 'ember_cluster_impaired_nodes{cause="disk_full",job="i",instance="a"}'
+        values: '0x10'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="i"})
+        eval_time: 2m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing",job="i"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="NodeImpaired"}', value: 1 }
+
   - name: an archive never gets a backup
     interval: 1m
     input_series:

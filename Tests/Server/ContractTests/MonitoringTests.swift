@@ -119,14 +119,15 @@ import Testing
         }
     }
 
-    @Test func `a slow answer is no skew, and the majority's clock is right`() async throws {
+    @Test func `an impaired node shows in its document and in the metrics`() async throws {
         try await RunningAPI.run { api in
-            let provocation = Provocation(api.cluster)
-            provocation.report(of: 1, clockOffset: -1_400...(-200))
-            let found = try await subjects(api, .clockSkew)
-            #expect(found == [])
-            for position in 1...3 { provocation.report(of: position, clockOffset: 5_000...5_001) }
-            #expect(try await subjects(api, .clockSkew) == ["node:\(nodes[0])"])
+            _ = Provocation(api.cluster).provoke(.nodeImpaired)
+            let reply = try await api.send(.get("/v1/nodes/\(nodes[0])"))
+            let contract = try Contract.load()
+            #expect(contract.issues(reply, to: try #require(contract.operation("getNode"))) == [])
+            #expect(try reply.json()["impairment"]?["cause"]?.string == "disk_slow")
+            let metrics = try await api.send(.get("/metrics")).text
+            #expect(metrics.contains(#"ember_cluster_impaired_nodes{cause="disk_slow"} 1"#))
         }
     }
 

@@ -31,6 +31,7 @@ import WireCodec
         func whenLoaded(_ answer: @escaping @Sendable () -> Void) { answer() }
         func accept(_ stream: InboundDataStream) { service.accept(stream) }
         var writingSince: Instant? { nil }
+        var diskActivity: KeyDiskActivity { KeyDiskActivity() }
         var foundKeys: FoundKeys? { service.foundKeys }
     }
 

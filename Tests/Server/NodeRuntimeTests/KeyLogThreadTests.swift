@@ -197,6 +197,7 @@ import WireCodec
                 isAsExpected =
                     disk.waitingFlushCount.load(ordering: .acquiring) > 0
                     && (store.replication.writingSince != nil) == (flushing == .always)
+                    && store.replication.diskActivity.flushingSince != nil
             }
             #expect(isAsExpected, "clients wait for a flush with always only")
         }

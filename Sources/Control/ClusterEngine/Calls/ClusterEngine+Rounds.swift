@@ -29,13 +29,14 @@ extension ClusterEngine {
     }
 
     mutating func end(_ round: Gather.Round, at now: Instant) {
-        let answer: EngineAnswer =
-            switch round.tally {
-            case .primaries(let merged): .primaries(merged)
-            case .reports(_, let answers): .reports(answers)
-            case .confirmations: .lagging(round.silentMembers)
-            case .levels(let seen, let levels): .levels(survey(of: levels, seen: seen))
-            }
+        let answer: EngineAnswer
+        switch round.tally {
+        case .primaries(let merged): answer = .primaries(merged)
+        case .reports(_, let answers): answer = .reports(answers)
+        case .confirmations: answer = .lagging(round.silentMembers)
+        case .levels(let seen, let levels): answer = .levels(survey(of: levels, seen: seen))
+        case .clocks(let offsets): return controllers.clocks.ended(with: offsets)
+        }
         for caller in round.callers { outbox.answer(caller, .success(answer)) }
         if round.isPeriodic, case .levels(let survey) = answer { raiseLevel(by: survey, at: now) }
     }

@@ -33,6 +33,8 @@ struct Gather: Sendable {
         case confirmations
         /// - Parameter seen: The applied index when the round began.
         case levels(seen: Revision, [NodeID: Int] = [:])
+        /// The leader reads the clocks of members from their reports.
+        case clocks(ClockSurvey.Offsets)
     }
 
     /// The answer of one node.
@@ -151,6 +153,14 @@ extension Gather.Round {
         return silent.compactMap { if case .member(let node) = $0 { node } else { nil } }.sorted()
     }
 
+    /// The node has read its clock between the request and now.
+    private func clockOffset(
+        of report: NodeReport, from wallTime: Int64, at now: Instant
+    ) -> ClosedRange<Int64> {
+        let least = report.wallTime - wallTime
+        return least...least + max(0, begunAt.duration(to: now).wholeMilliseconds)
+    }
+
     fileprivate mutating func add(
         _ reply: Gather.Reply, to request: UInt64, from node: NodeID, at now: Instant
     ) {
@@ -163,17 +173,17 @@ extension Gather.Round {
             merged.merge(answer)
             tally = .primaries(merged)
         case (.reports(let addresses, var answers), .report(let report, let wallTime)):
-            // The node has read its clock between the request and now.
-            let least = report.wallTime - wallTime
-            let roundTrip = max(0, begunAt.duration(to: now).wholeMilliseconds)
-            answers[position] = ReportAnswer(
-                node: node, report: report, clockOffset: least...least + roundTrip)
+            let offset = clockOffset(of: report, from: wallTime, at: now)
+            answers[position] = ReportAnswer(node: node, report: report, clockOffset: offset)
             tally = .reports(of: addresses, answers)
+        case (.clocks(var offsets), .report(let report, let wallTime)):
+            offsets[node] = clockOffset(of: report, from: wallTime, at: now)
+            tally = .clocks(offsets)
         case (.confirmations, .confirmation): break
         case (.levels(let seen, var levels), .level(let peer)):
             levels[node] = peer.level
             tally = .levels(seen: seen, levels)
-        case (.primaries, _), (.reports, _), (.confirmations, _), (.levels, _): return
+        case (.primaries, _), (.reports, _), (.confirmations, _), (.levels, _), (.clocks, _): return
         }
         awaited.remove(target)
         absent.remove(target)

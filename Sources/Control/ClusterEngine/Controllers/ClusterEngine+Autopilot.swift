@@ -27,6 +27,7 @@ extension ClusterEngine {
         let candidates = state.nodes.map { node in
             var candidate = candidate(node, at: now)
             candidate.maintenance = maintenances[node.id]
+            candidate.isImpaired = state.impairments[node.id]?.slowsConsensus == true
             return candidate
         }
         return VoterPlan(

@@ -16,6 +16,8 @@ extension ClusterEngine {
         decideFailovers(at: now)
         keepVoters(at: now)
         guard !calls.hasEngineChange else { return }
+        if diagnoseMembers(at: now) { return }
+        resignIfImpaired(at: now)
         watchLevels(at: now)
         attendArrivals(at: now)
         if followRumors(at: now) || separateAddresses(at: now) || releaseQuarantine(at: now)

@@ -31,7 +31,7 @@ extension ClusterEngine {
         return dataPath.isMemoryFull ? .memoryFull : nil
     }
 
-    private func observedOutage(of shard: Shard, at now: Instant) -> Outage.Kind? {
+    func observedOutage(of shard: Shard, at now: Instant) -> Outage.Kind? {
         if let report = granter.report(of: shard.id), report.isGranted,
             report.key.primarySince == shard.primarySince, granter.latestEnd(of: shard.id) > now
         {

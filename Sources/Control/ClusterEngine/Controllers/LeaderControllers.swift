@@ -6,6 +6,10 @@ import EmberCluster
 struct LeaderControllers: Sendable {
     var autopilot = Autopilot()
     var jobs: JobController
+    var health = HealthJudge()
+    var clocks = ClockSurvey()
+    /// An impaired leader does not try to hand leadership over before this instant.
+    var nextResignation = Instant.zero
     var arrivals = ArrivalReminders()
     var failovers: FailoverController
     var outages = OutageWatch()

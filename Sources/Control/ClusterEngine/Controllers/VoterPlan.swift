@@ -35,6 +35,8 @@ package struct VoterPlan: Equatable, Sendable {
         var isLeaving = false
         /// Nil unless an open maintenance covers it.
         var maintenance: Maintenance.Status?
+        /// Its disk, processor or network would slow down commits.
+        var isImpaired = false
     }
 
     enum Step: Equatable, Sendable {
@@ -180,8 +182,9 @@ private struct VoterChoice {
     // MARK: Choice
 
     /// Takes from the pool until `count` are chosen: the well before the failed, the preferred
-    /// first, then whoever's zone and shard are taken least, then whose role has no majority yet,
-    /// then who is a member already, then the oldest.
+    /// first, then whoever's zone is taken least, then the unimpaired, then whoever's shard is
+    /// taken least, then whose role has no majority yet, then who is a member already, then the
+    /// oldest.
     ///
     /// Primaries or replicas may have the majority, so most failovers move no vote.
     private func spread(
@@ -197,6 +200,7 @@ private struct VoterChoice {
                     isShrinking && candidate.maintenance == .granted ? 1 : 0,
                     candidate.preference == .prefer ? 0 : 1,
                     chosen.count { $0.zone == candidate.zone },
+                    candidate.isImpaired ? 1 : 0,
                     chosen.count { $0.shard == candidate.shard },
                     chosen.count { $0.isReplica == candidate.isReplica } > target / 2 ? 1 : 0,
                     isVoter(candidate) ? 0 : current.learners.contains(candidate.id) ? 1 : 2,

@@ -10,10 +10,12 @@ struct TimedSettings: Sendable {
     private let given: EngineSettings
     private var lease: Duration?
     private(set) var inForce: EngineSettings
+    private(set) var healthLimits: HealthLimits
 
     init(_ settings: EngineSettings) {
         given = settings
         inForce = settings
+        healthLimits = HealthLimits(lease: settings.leaseLength)
     }
 
     /// - Returns: Whether the length is new.
@@ -21,6 +23,7 @@ struct TimedSettings: Sendable {
         guard length != lease else { return false }
         lease = length
         inForce = given.following(lease: length)
+        healthLimits = HealthLimits(lease: length)
         return true
     }
 }

@@ -67,6 +67,7 @@ extension ClusterEngine {
         controllers = LeaderControllers(settings: settings)
         evidence.forgetStreamEnds()
         disk.restart()
+        meter = HealthMeter()
         raft = RaftCore(
             id: local.raftID, recovered: RecoveredState(snapshot: local.identity.origin),
             settings: settings.raft, at: now, using: &random)

@@ -107,6 +107,19 @@ package struct ClusterView: Sendable {
         shard.inSync.contains(InSyncMember(node: replica, boot: boot(of: replica, in: shard)))
     }
 
+    /// Nil if the member is healthy or down. This node does not wait for the log to list its own
+    /// overdue fsync, because the log may be on the same disk.
+    package func impairment(of node: NodeID) -> Impairment? {
+        if let listed = state.impairments[node] { return health(of: node).isPresent ? listed : nil }
+        guard node == selfID, let age = condition.overdueFsync else { return nil }
+        var own = Impairment(of: node, .fsyncOverdue, noticedAt: 0)
+        own.measured = Int(age.wholeMilliseconds)
+        return own
+    }
+
+    /// Those of all members, ascending by id.
+    package var impairments: [Impairment] { state.nodes.compactMap { impairment(of: $0.id) } }
+
     /// Members that are known to be gone. Other nodes may use their addresses now.
     package var absentMembers: Set<NodeID> {
         Set(members.lazy.filter(\.isAbsent).map(\.id))

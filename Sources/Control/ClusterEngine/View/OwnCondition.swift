@@ -8,6 +8,8 @@ package struct OwnCondition: Hashable, Sendable {
     package var writingSince: Instant?
     /// The write has taken so long that this node should not lead.
     package var isDiskHanging = false
+    /// The age of an fsync that is overdue, whether or not clients wait for it.
+    package var overdueFsync: Duration?
     /// A thread of the data path that has not answered for ``EngineSettings/threadTimeout``.
     package var stuckThread: WatchedThread?
     /// The addresses that this node asks for a leader, while it knows none.

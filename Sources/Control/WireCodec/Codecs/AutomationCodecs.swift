@@ -7,8 +7,8 @@ package import EmberCluster
 //                    candidates, signed varint time; then, if one of them is not the default,
 //                    u8 cause, 1 if acknowledged
 // Outage             shard, varint primary since, u8 kind, signed varint time
-// AutomationChange   u8 kind: 0 pause, 1 resume, 2 skip, 3 acknowledge, 4 report, 5 specify; then
-//                    its subject
+// AutomationChange   u8 kind: 0 pause, 1 resume, 2 skip, 3 acknowledge, 4 report, 5 specify,
+//                    6 diagnose; then its subject
 
 /// Text that names a client. A client's address is short.
 private let clientByteLimit = 4_096
@@ -117,6 +117,9 @@ extension AutomationChange: WireCodable {
             writer.uint8(scope.rawValue)
         case .skip(let skipped): writer.kind(2, skipped)
         case .acknowledge(let id): writer.kind(3, varint: id)
+        case .diagnose(let impairments, let clocks):
+            writer.kind(6, list: impairments)
+            writer.list(clocks)
         case .report(let outages): writer.kind(4, list: outages)
         case .specify(let spec):
             writer.uint8(5)
@@ -135,6 +138,10 @@ extension AutomationChange: WireCodable {
         case 3: self = .acknowledge(try reader.counter("failover"))
         case 4: self = .report(try reader.list("outages", limit: ClusterState.nodeLimit))
         case 5: self = .specify(try reader.optional("spec"))
+        case 6:
+            self = .diagnose(
+                try reader.list("impairments", limit: ClusterState.nodeLimit),
+                clocks: try reader.list("clocks", limit: ClusterState.nodeLimit))
         case 7:
             self = .noteFailures(
                 try reader.list("failing nodes", limit: ClusterState.nodeLimit),

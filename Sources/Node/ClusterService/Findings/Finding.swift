@@ -35,6 +35,9 @@ package struct Finding: Hashable, Sendable {
         case failoverBlocked = "failover_blocked"
         /// A member is suspect or dead, or has been stopped. Only `info` under a maintenance.
         case nodeDown = "node_down"
+        /// A member is alive but cannot do its job, because of its disk, its CPU or its network, or
+        /// because it cannot stay in sync. The evidence has the cause and the measured value.
+        case nodeImpaired = "node_impaired"
         /// The autopilot has removed a lost node, and no new node has taken its place, or its zone
         /// has no node left. It ends when one joins, or when you remove the lost node for good.
         case nodeMissing = "node_missing"
@@ -131,7 +134,7 @@ package struct Finding: Hashable, Sendable {
         var needsReports: Bool {
             [
                 .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .noCredentials,
-                .nodeCheckFailed, .clockSkew, .mixedVersions,
+                .nodeCheckFailed, .mixedVersions,
                 .reportsMissing, .leaseTooShort, .leaseAtRisk,
             ].contains(self)
         }
@@ -148,9 +151,9 @@ package struct Finding: Hashable, Sendable {
             case .noLeader, .secondLeader, .slotsUnassigned, .slotsUnserved, .writesRefused,
                 .failoverBlocked, .notFormed, .archiveDiverged:
                 .critical
-            case .nodeDown, .nodeMissing, .restoreUnfinished, .lowFailureTolerance,
-                .noPromotableReplica,
-                .replicaBehind, .replicasMissing, .mixedTLS, .specBlocked, .stepsAdvised,
+            case .nodeDown, .restoreUnfinished, .lowFailureTolerance, .noPromotableReplica,
+                .replicaBehind, .replicasMissing, .mixedTLS, .nodeImpaired, .specBlocked,
+                .stepsAdvised, .nodeMissing,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
                 .clockSkew, .leaseTooShort, .leaseAtRisk, .domainDown, .maintenanceExpired,

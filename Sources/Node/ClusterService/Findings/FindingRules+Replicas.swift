@@ -77,6 +77,11 @@ extension FindingRules {
                 .part(of: [(.nodeDown, subject)])
         }
         let evidence = "\(name(id)) is not in sync with its primary"
+        if let cause = view.impairment(of: id).map(nodeImpaired) {
+            return Finding(
+                .replicaBehind, of: subject, evidence, remedy: cause.remedy, cause.commands
+            ).part(of: [(.nodeImpaired, subject)], adding: "it is not in sync with its primary")
+        }
         let finding = Finding(
             .replicaBehind, of: subject, evidence,
             remedy: "wait while it copies the keys; if it does not, check its link to the primary",
@@ -94,6 +99,7 @@ extension FindingRules {
         for shard in serving where !spares.isEmpty {
             guard
                 summary.shardsLackingReplicas.contains(shard.id)
+                    || shard.replicas.contains(where: { state.impairments[$0] != nil })
                     || FailoverPreview(shard, in: view).successor == nil
             else { continue }
             let primary = state.nodes[shard.primary].map { [table.site(of: $0)] } ?? []
@@ -161,7 +167,7 @@ extension FindingRules {
             }
             return Array(ready.dropFirst(max(1, summary.wantedReplicaCount)))
         }.filter { view.health(of: $0) == .alive }.compactMap { state.nodes[$0] }
-            .filter { !$0.isLeaving }
+            .filter { !$0.isLeaving && state.impairments[$0.id] == nil }
     }
 
     /// - Parameter node: Nil for a node that must be added first.

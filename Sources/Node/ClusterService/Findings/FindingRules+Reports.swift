@@ -6,8 +6,6 @@ import EmberCluster
 import GossipProtocol
 
 extension FindingRules {
-    /// In milliseconds. NTP keeps clocks a hundred times closer.
-    private static let skewLimit: Int64 = 1_000
     /// In milliseconds. Checks fail for a moment at each start and each change of roles.
     private static let checkGrace: Int64 = 5_000
 
@@ -32,17 +30,24 @@ extension FindingRules {
         // On this node's clock, if the other one is wrong.
         let offset = answer.clockOffset.lowerBound
         let begin = min(failure.since, answer.report.wallTime)
-        let since = max(0, min(wallTime, abs(offset) > Self.skewLimit ? begin - offset : begin))
+        let since = max(
+            0, min(wallTime, abs(offset) > ClockSkew.tolerance ? begin - offset : begin))
         let evidence = "\(name(node)): \(failure.message)"
         let shard = state.nodes[node].flatMap { state.shards[$0.shard] }
         // A replica has the keys of its primary, so it is as full.
         let primary = shard.flatMap { $0.primary == node ? nil : "node:\($0.primary)" }
         switch HostCondition.Name(rawValue: failure.check) {
         case .diskSpace:
+            // The replicas of a primary have the same keys, so a handover would gain little.
+            let offer = primary == nil ? drainOffer(for: node) : replacementOffer(for: node)
+            let isFull = view.impairment(of: node)?.cause == .diskFull
             return Finding(
                 .diskNearlyFull, of: subject, since: since, evidence,
-                remedy: "make room on its disk, or drain it", [Self.drain(node)]
-            ).part(of: primary == nil ? refusal(.diskFull, in: shard?.id) : [])
+                remedy: "make room on its disk" + (offer.map { ", or \($0.remedy)" } ?? ""),
+                offer?.commands ?? [Self.showChecks(of: node)]
+            ).part(
+                of: (primary == nil ? refusal(.diskFull, in: shard?.id) : [])
+                    + (isFull ? [(.nodeImpaired, subject)] : []))
         case .memory:
             let (remedy, commands) = relief(of: "the keys")
             return Finding(
@@ -100,25 +105,6 @@ extension FindingRules {
                 ]
             )
         ]
-    }
-
-    /// The median decides which clock is wrong, so all nodes name the same one. A slow answer
-    /// proves no skew: the whole range of its offset must be beyond the limit.
-    var clockSkew: [Finding] {
-        guard let answers, answers.count > 1 else { return [] }
-        let offsets = answers.map(\.clockOffset).sorted { $0.lowerBound < $1.lowerBound }
-        let median = offsets[offsets.count / 2]
-        return answers.compactMap { answer in
-            let ahead = answer.clockOffset.lowerBound - median.upperBound
-            let behind = median.lowerBound - answer.clockOffset.upperBound
-            guard max(ahead, behind) > Self.skewLimit else { return nil }
-            return Finding(
-                .clockSkew, of: "node:\(answer.node)",
-                "the clock of \(name(answer.node)) is at least \(max(ahead, behind) / 1_000) s "
-                    + (ahead > behind ? "ahead of" : "behind") + " the others",
-                remedy: "synchronise the clock of its machine with NTP",
-                [.shell("timedatectl set-ntp true")])
-        }
     }
 
     var mixedVersions: [Finding] {

@@ -56,6 +56,7 @@ package struct FindingRules: Sendable {
         case .writesRefused: summary.readOnlyShards.compactMap(writesRefused)
         case .failoverBlocked: state.shards.compactMap(failoverBlocked)
         case .nodeDown: state.nodes.compactMap(nodeDown)
+        case .nodeImpaired: view.impairments.map(nodeImpaired)
         case .nodeMissing: state.missingNodes.map(nodeMissing)
         case .domainDown: domainsDown
         case .underMaintenance: underMaintenance
@@ -83,7 +84,7 @@ package struct FindingRules: Sendable {
         case .leaseTooShort: leaseTooShort
         case .leaseAtRisk: leaseAtRisk
         case .noCredentials: noCredentials
-        case .clockSkew: clockSkew
+        case .clockSkew: state.clockSkews.compactMap(clockSkew)
         case .mixedVersions: mixedVersions
         case .reportsMissing: reportsMissing
         }

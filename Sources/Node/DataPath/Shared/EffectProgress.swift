@@ -31,6 +31,7 @@ package final class EffectProgress: Sendable {
     private let admission = Atomic<Int>(DiskAdmission.unlimited.rawValue)
     private let admitted = Atomic<UInt64>(unlimited)
     private let loads = Atomic<Bool>(false)
+    private let isLinkStalled = Atomic<Bool>(false)
     private let listeners = Mutex<[@Sendable () -> Void]>([])
     private let sent = Atomic<UInt64>(unlimited)
     private let sender = Mutex(Sender())
@@ -111,6 +112,14 @@ package final class EffectProgress: Sendable {
 
     /// - Parameter offset: ``unlimited`` while no replica keeps up.
     package func noteSent(through offset: UInt64) { sent.store(offset, ordering: .releasing) }
+
+    // MARK: Following
+
+    /// Whether this node is a replica whose link to its primary makes no progress.
+    package var isReplicationStalled: Bool { isLinkStalled.load(ordering: .relaxed) }
+
+    /// Sets ``isReplicationStalled``.
+    package func replication(isStalled: Bool) { isLinkStalled.store(isStalled, ordering: .relaxed) }
 
     // MARK: Back pressure
 

@@ -16,6 +16,7 @@ struct ClusterCondition {
         case slotsServed = "slots_served"
         case writesAccepted = "writes_accepted"
         case nodesAlive = "nodes_alive"
+        case nodesUnimpaired = "nodes_unimpaired"
         case toleratesFailure = "tolerates_failure"
         case replicasInSync = "replicas_in_sync"
         case replicasComplete = "replicas_complete"
@@ -63,6 +64,7 @@ struct ClusterCondition {
         case .slotsServed: return ([.slotsUnserved], "every slot is served")
         case .writesAccepted: return ([.writesRefused], "no shard refuses writes")
         case .nodesAlive: return ([.nodeDown], "all \(view.state.nodes.count) nodes are alive")
+        case .nodesUnimpaired: return ([.nodeImpaired], "no node is impaired")
         case .toleratesFailure:
             return ([.lowFailureTolerance], "\(summary.failureTolerance) voters may be lost")
         case .replicasInSync:

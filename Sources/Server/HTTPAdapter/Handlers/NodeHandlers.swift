@@ -152,6 +152,7 @@ extension NodeDocument {
         host_label = node.host
         is_leaving = node.isLeaving
         maintenance_id = maintenance?.description
+        impairment = view.impairment(of: node.id).map { ImpairmentDocument($0) }
     }
 }
 

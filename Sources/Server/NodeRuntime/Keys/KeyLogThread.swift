@@ -1,3 +1,4 @@
+import ClusterEngine
 import ClusterService
 import DataPath
 import DurableLog
@@ -15,6 +16,7 @@ import Synchronization
 protocol KeyDisk: KeyPersistence, StoreDisk, KeyDiskPort {
     /// When the write or flush began that clients wait for; nil if there is none.
     var writingSince: Instant? { get }
+    var activity: KeyDiskActivity { get }
     /// Implements ``DriverStream/KeyLogReader``.
     func readStream(of history: History, from offset: UInt64, byteLimit: Int) async -> [UInt8]?
     /// Returns when the disk has everything that fits.
@@ -61,7 +63,7 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
     private let isRewriteAllowed = Atomic<Bool>(false)
     /// In nanoseconds of the node's clock; 0: none is under way.
     private let writeBegan = Atomic<Int64>(0)
-    /// The same for a flush that clients wait for.
+    /// The same for a flush.
     private let flushBegan = Atomic<Int64>(0)
     private let isFlushPlanned = Atomic<Bool>(false)
     /// The last estimate of a new base.
@@ -193,9 +195,7 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
         isFlushPlanned.store(false, ordering: .sequentiallyConsistent)
         device.withLock { _ in
             guard let flush = beginFlush() else { return }
-            if flushing == .always {
-                flushBegan.store(NodeClock.now().nanoseconds, ordering: .relaxed)
-            }
+            flushBegan.store(NodeClock.now().nanoseconds, ordering: .relaxed)
             complete(flush)
             flushBegan.store(0, ordering: .relaxed)
         }
@@ -232,9 +232,16 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
 
     var writingSince: Instant? {
         let write = writeBegan.load(ordering: .relaxed)
-        let flush = flushBegan.load(ordering: .relaxed)
+        let flush = flushing == .always ? flushBegan.load(ordering: .relaxed) : 0
         guard write != 0 || flush != 0 else { return nil }
         return [write, flush].filter { $0 != 0 }.min().map(Instant.init(nanoseconds:))
+    }
+
+    var activity: KeyDiskActivity {
+        let flush = flushBegan.load(ordering: .relaxed)
+        return KeyDiskActivity(
+            flushingSince: flush == 0 ? nil : Instant(nanoseconds: flush),
+            writtenByteCount: writtenByteCount.load(ordering: .relaxed))
     }
 
     // MARK: KeyPersistence

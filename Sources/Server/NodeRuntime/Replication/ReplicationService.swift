@@ -1,3 +1,4 @@
+package import ClusterEngine
 package import ClusterService
 package import DataPath
 package import EmberCluster
@@ -24,6 +25,8 @@ package protocol DataSide: Sendable {
     func accept(_ stream: InboundDataStream)
     /// When the write or flush began that clients wait for; nil if there is none.
     var writingSince: Instant? { get }
+    /// Idle if the keys are in memory only.
+    var diskActivity: KeyDiskActivity { get }
     /// See ``AssignmentPorts/foundKeys``.
     var foundKeys: FoundKeys? { get }
 }
@@ -188,6 +191,10 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     package var foundKeys: FoundKeys? { found.withLock { $0 } }
 
     package var writingSince: Instant? { keyDisk.withLock { $0 }?.writingSince }
+
+    package var diskActivity: KeyDiskActivity {
+        keyDisk.withLock { $0 }?.activity ?? KeyDiskActivity()
+    }
 
     /// Counters of the migrations from this node.
     package var migrationMetrics: MigrationMetrics { migrated.withLock { $0 } }

@@ -223,6 +223,7 @@ extension World {
         process.isTurnDue = false
         let ports = SimPorts(world: self, node: node, process: process)
         reportKeyDisk(of: node, process)
+        process.engine.replication(isStalled: process.published.effects.isReplicationStalled)
         let turn = process.engine.takeTurn(
             whileThreadsUse: ports.topologyInUse, offset: ports.streamOffset,
             at: node.clock.now(at: time))

@@ -217,8 +217,10 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
         flushedSizes = flushingSizes
     }
 
-    /// When the flush began that clients wait for.
-    var flushBegin: Int64? { flushing == .always ? flush?.begin : nil }
+    /// When the flush began that is under way.
+    var flushBegin: Int64? { flush?.begin }
+
+    var writtenByteCount: UInt64 { state.written }
 
     /// The process ends in order.
     func stop() {

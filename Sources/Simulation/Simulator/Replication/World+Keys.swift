@@ -88,8 +88,14 @@ extension World {
         guard let keyDisk = process.keyDisk else { return }
         let hang = node.keyHang.flatMap { $0.contains(time) ? $0.lowerBound : nil }
         let now = node.clock.now(at: time)
+        let instant = { [time] (moment: Int64) in now.advanced(by: .nanoseconds(moment - time)) }
+        let awaitedFlush = keyDisk.flushing == .always ? keyDisk.flushBegin : nil
         process.engine.keysAreWritten(
-            since: (hang ?? keyDisk.flushBegin).map { now.advanced(by: .nanoseconds($0 - time)) },
+            since: (hang ?? awaitedFlush).map(instant),
             isFull: process.published.effects.refusesWrites)
+        process.engine.keyDisk(
+            KeyDiskActivity(
+                flushingSince: keyDisk.flushBegin.map(instant),
+                writtenByteCount: keyDisk.writtenByteCount))
     }
 }

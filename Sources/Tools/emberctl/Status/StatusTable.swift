@@ -77,6 +77,9 @@ struct StatusTable {
     /// The most urgent of the things that are true of the node.
     private func state(of node: NodeDocument) -> StyledText {
         guard node.health == "alive" else { return node.styledHealth }
+        if let cause = node.impairment?.cause {
+            return StyledText(cause.split(separator: "_").joined(separator: " "), .yellow)
+        }
         let primary = status.shards.first { $0.id == node.shard_id }?.primary_id
         if let link = primary.flatMap({ usage[$0] })?.replicas.first(where: {
             $0.node_id == node.id

@@ -85,9 +85,7 @@ struct Provocation {
         case .leaseTooShort, .leaseAtRisk: fail([code.rawValue], for: 0)
         // The stub is open from its start.
         case .noCredentials: break
-        case .clockSkew:
-            report(of: 1, clockOffset: 1_500...1_510)
-            return (peer, false)
+        case .clockSkew, .nodeImpaired: return (diagnosePrimary(), false)
         case .mixedVersions: report(of: 1) { $0.release = "1.2.4" }
         case .reportsMissing: cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }
         }
@@ -96,6 +94,15 @@ struct Provocation {
 
     private func loseKeys(_ code: Finding.Code) -> String {
         code == .keysFlushed ? Exchanges.flushKeys(cluster) : Exchanges.emptySlots(cluster)
+    }
+
+    /// - Returns: The subject of the first node, which has a replica to hand over to.
+    private func diagnosePrimary() -> String {
+        var slow = Impairment(of: nodes[0], .diskSlow, noticedAt: StubCluster.created)
+        slow.measured = 80
+        let skew = ClockSkew(of: nodes[0], milliseconds: 1_500)
+        cluster.apply(.automate(.diagnose([slow], clocks: [skew])))
+        return "node:\(nodes[0])"
     }
 
     private func loseZone() {
@@ -113,14 +120,12 @@ struct Provocation {
 
     /// Changes what the member at this position reports.
     func report(
-        of position: Int, clockOffset: ClosedRange<Int64> = 0...1,
-        _ change: (inout NodeReport) -> Void = { _ in }
+        of position: Int, _ change: (inout NodeReport) -> Void = { _ in }
     ) {
         let address = StubCluster.address(position)
         var report = StubCluster.answer(from: address).report
-        report.wallTime += clockOffset.lowerBound
         change(&report)
-        let answer = ReportAnswer(node: nodes[position], report: report, clockOffset: clockOffset)
+        let answer = ReportAnswer(node: nodes[position], report: report, clockOffset: 0...1)
         cluster.follow { $0.reports[address] = answer }
     }
 

@@ -17,7 +17,7 @@ enum ClusterMetrics {
         writeNode(view, holdsLease: service.holdsLease, checks: service.readiness, to: &page)
         let writing = view.condition.writingSince?.duration(to: now) ?? .zero
         page.gauge(
-            "ember_disk_write_age_seconds", "Age of the oldest unfinished write of the log.",
+            "ember_disk_write_age_seconds", "Age of the oldest unfinished write or fsync.",
             Double(writing.wholeMilliseconds) / 1e3)
         page.gauge(
             "ember_node_lease_remaining_seconds", "For how long this node may serve its slots.",
@@ -63,6 +63,11 @@ enum ClusterMetrics {
         page.family("ember_cluster_nodes", .gauge, "Members of the cluster by health.")
         for health in MemberHealth.allCases {
             page.sample(["health": health.name], summary.nodeCount(health))
+        }
+        page.family("ember_cluster_impaired_nodes", .gauge, "Impaired members by cause.")
+        let impairments = view.impairments
+        for cause in Impairment.Cause.allCases {
+            page.sample(["cause": cause.name], impairments.count { $0.cause == cause })
         }
         page.family("ember_cluster_shards", .gauge, "Shards by whether they serve slots.")
         page.sample(["state": "serving"], summary.servingShards)

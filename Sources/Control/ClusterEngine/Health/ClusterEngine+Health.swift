@@ -1,0 +1,109 @@
+// Each node measures itself, and reports its symptoms to the leader (DESIGN D34).
+
+import EmberCluster
+import GossipProtocol
+import RaftConsensus
+import WireCodec
+
+extension ClusterEngine {
+    var healthLimits: HealthLimits { timedSettings.healthLimits }
+
+    /// Says what the writer of the key files is doing.
+    package mutating func keyDisk(_ activity: KeyDiskActivity) { disk.keys(activity) }
+
+    /// Says whether this node is a replica whose link to its primary makes no progress.
+    package mutating func replication(isStalled: Bool) {
+        dataPath.replication(isStalled: isStalled)
+    }
+
+    /// Call this at the end of each turn.
+    mutating func measureHealth(at now: Instant) {
+        guard !isSilent, !local.isAdopting, !local.hasLeft, !dataPath.isLoading else { return }
+        let limits = healthLimits
+        let sample = HealthMeter.Sample(
+            isDiskFull: disk.isFull || disk.isFullForKeys, blockedSince: disk.keysSince,
+            pendingSince: disk.pendingSince, keyDisk: disk.activity,
+            isReplicationStalled: dataPath.isReplicationStalled || dataPath.stuck == .data)
+        meter.take(sample, limits, at: now)
+        if meter.wantsMoreSamples(limits, at: now) {
+            clock.wake(by: now.advanced(by: EngineClock.busyInterval))
+        }
+        meter.expectTurn(by: max(nextDeadline, now))
+    }
+
+    /// A healthy node sends nothing. The first report without a symptom withdraws the last one.
+    mutating func reportHealth(at now: Instant) {
+        let limits = healthLimits
+        let former = meter.report
+        let wasOverdue = overdueFsync != nil
+        let primarySince = ownShard.flatMap { $0.primary == local.id ? nil : $0.primarySince }
+        guard meter.endInterval(following: primarySince ?? 0, limits) else { return }
+        if !wasOverdue, let age = overdueFsync { outbox.log(.fsyncOverdue(for: age)) }
+        let isListed = state.impairments[local.id] != nil && meter.hasFullWindow
+        guard isListed || limits.hasSymptom(meter.report) || limits.hasSymptom(former), let leader
+        else { return }
+        if raft.isLeader {
+            healthReported(meter.report, by: peerIdentity, at: now)
+        } else {
+            outbox.ask(.health(meter.report), as: 0, to: address(of: leader))
+        }
+    }
+
+    /// The age of this node's fsync, if it is overdue. The node shows this by itself, because the
+    /// log may be on the same disk.
+    var overdueFsync: Duration? {
+        let age = meter.report.fsyncAge
+        let isOverdue = age >= healthLimits.threshold(of: .fsyncOverdue) && !disk.isFull
+        return isOverdue ? .milliseconds(age) : nil
+    }
+
+    private var ownShard: Shard? { state.nodes[local.id].flatMap { state.shards[$0.shard] } }
+
+    // MARK: Packet loss
+
+    mutating func measureLinks(at now: Instant) {
+        guard meter.links.expirePings(healthLimits, at: now), !local.hasLeft else { return }
+        let peers = measuredPeers
+        // Each packet to a suspect must carry the accusation, so only gossip talks to it.
+        let suspects = peers.filter { !isAlive($0) }
+        for ping in meter.links.beginRound(to: peers, skipping: suspects, healthLimits, at: now) {
+            sendBare(.ping(sequence: ping.sequence, target: ping.peer), to: ping.peer)
+        }
+    }
+
+    /// The links that replication uses, and then those to the members with the next ids. So only a
+    /// few nodes measure their link to a lossy one, however large the cluster is.
+    private var measuredPeers: [NodeID] {
+        let partners = ownShard.map { $0.primary == local.id ? $0.replicas : [$0.primary] } ?? []
+        let others = state.nodes.map(\.id).filter { !partners.contains($0) }
+        let ring = others.filter { $0 > local.id } + others.filter { $0 < local.id }
+        let present = (partners + ring).filter { gossip.health(of: $0)?.isPresent == true }
+        return Array(present.prefix(HealthReport.linkLimit))
+    }
+
+    /// Notes the answer to a ping, and answers an extra ping.
+    ///
+    /// - Returns: Whether gossip has no use for the packet.
+    mutating func takeMeasurement(_ packet: GossipPacket) -> Bool {
+        switch packet.body {
+        case .ack(let sequence):
+            meter.links.answered(sequence, by: packet.sender)
+            return LossMeter.isExtra(sequence) && packet.rumors.isEmpty
+        case .ping(let sequence, let target):
+            guard LossMeter.isExtra(sequence), target == local.id, isAlive(packet.sender) else {
+                return false
+            }
+            sendBare(.ack(sequence: sequence), to: packet.sender)
+            return true
+        case .pingRequest, .nack, .gossip: return false
+        }
+    }
+
+    /// A rumor is sent only a few times, and these packets would spend them all on one peer.
+    private mutating func sendBare(_ body: GossipPacket.Body, to node: NodeID) {
+        guard let address = state.nodes[node]?.address, address != .none else { return }
+        let packet = GossipPacket(
+            sender: local.id, boot: local.boot, topologyHint: .none, body: body, rumors: [])
+        outbox.add(.datagram(packet, to: address))
+    }
+}

@@ -1,0 +1,94 @@
+// The leader records in the log which members are impaired, and whose clocks are wrong (DESIGN
+// D34).
+
+import EmberCluster
+import GossipProtocol
+import RaftConsensus
+import WireCodec
+
+extension ClusterEngine {
+    /// A former leader drops the report. The sender's next one goes to the new leader.
+    mutating func healthReported(_ report: HealthReport, by peer: PeerIdentity, at now: Instant) {
+        guard raft.isLeader, state.nodes[peer.node] != nil else { return }
+        controllers.health.heard(report, from: peer.node, boot: peer.boot, at: now)
+    }
+
+    /// - Returns: Whether an entry was proposed.
+    mutating func diagnoseMembers(at now: Instant) -> Bool {
+        surveyClocks(at: now)
+        let clocks = controllers.clocks.judge(state)
+        var impairments = state.impairments
+        if controllers.health.hasReports || !impairments.isEmpty {
+            impairments = controllers.health.judge(healthSituation(at: now), at: now)
+        }
+        guard impairments != state.impairments || clocks != state.clockSkews else { return false }
+        proposeInternally(
+            .automate(.diagnose(impairments.elements, clocks: clocks.elements)), at: now)
+        return true
+    }
+
+    private func healthSituation(at now: Instant) -> HealthJudge.Situation {
+        var situation = HealthJudge.Situation(
+            state: state, limits: healthLimits, wallTime: clock.wallTime(at: now))
+        for node in state.nodes {
+            guard let report = gossip.report(of: node.id), !report.health.isPresent else {
+                continue
+            }
+            situation.downSince[node.id] = report.since
+        }
+        for shard in state.shards
+        where !isAlive(shard.primary) || observedOutage(of: shard, at: now) == .unserved {
+            situation.unserved.insert(shard.id)
+        }
+        return situation
+    }
+
+    private mutating func surveyClocks(at now: Instant) {
+        guard state.nodes.count > 1 || !state.clockSkews.isEmpty,
+            controllers.clocks.isDue(nodeCount: state.nodes.count, at: now)
+        else { return }
+        let id = local.nextRequestID()
+        let others = state.nodes.filter { $0.id != local.id && isAlive($0.id) }
+        for node in others { outbox.ask(.report, as: id, to: node.address) }
+        gather.begin(
+            Gather.Round(
+                id: id, tally: .clocks([local.id: 0...0]),
+                awaited: Set(others.map { .member($0.id) }), callers: [], begunAt: now,
+                timeout: ClockSurvey.timeout))
+        endRounds(at: now)
+    }
+
+    /// All leases depend on the leader, so an impaired one hands leadership to a healthy voter.
+    /// An attempt stops proposals for an election timeout, so there is one in a window at most.
+    mutating func resignIfImpaired(at now: Instant) {
+        guard state.impairments[local.id]?.slowsConsensus == true, raft.transferTarget == nil,
+            controllers.nextResignation <= now
+        else { return }
+        let heirs = state.nodes.filter { node in
+            let id = RaftID(node.raftID)
+            return raft.configuration.isVoter(id) && state.impairments[node.id] == nil
+                && isAlive(node.id) && state.nodesUnderMaintenance[node.id] == nil
+                && raft.peerStatus(of: id)?.match == raft.lastIndex
+        }
+        guard let heir = heirs.randomElement(using: &random) else { return }
+        controllers.nextResignation = now.advanced(by: healthLimits.window)
+        outbox.log(.handingOver(to: heir.id))
+        try? raft.transferLeadership(to: RaftID(heir.raftID), at: now)
+    }
+
+    /// Emits an event for each impairment that an entry has added, changed or removed.
+    mutating func logImpairments(after former: OrderedTable<Impairment>) {
+        for impairment in state.impairments where former[impairment.id] != impairment {
+            outbox.log(.memberImpaired(impairment))
+        }
+        for impairment in former where state.impairments[impairment.id] == nil {
+            outbox.log(.impairmentEnded(impairment.id))
+        }
+    }
+}
+
+extension Impairment {
+    /// Whether another node would be a better voter. The log has a reserve on a full disk, and Raft
+    /// itself reacts when that is used up.
+    var slowsConsensus: Bool { !isWidespread && cause != .outOfSync && cause != .diskFull }
+}

@@ -1,0 +1,176 @@
+import EmberCluster
+
+/// Decides on the leader which members are impaired (DESIGN D34).
+///
+///     healthy → impaired    a value has been at its threshold for the confirmation time
+///     impaired → healthy    the member has reported no symptom of it for the recovery time
+///     impaired → down       gossip has held it for dead for a window
+///
+/// Only nodes with a symptom, and those that the log lists, send reports. Without a report the log
+/// stays as it is, so a new leader clears nothing before it has evidence.
+struct HealthJudge: Sendable {
+    /// What the leader knows besides the reports.
+    struct Situation: Sendable {
+        let state: ClusterState
+        let limits: HealthLimits
+        /// The members that are dead or stopped, and since when.
+        var downSince: [NodeID: Instant] = [:]
+        /// Shards whose primary does not serve, so that no replica could follow it.
+        var unserved: Set<ShardID> = []
+        /// Milliseconds since 1970.
+        var wallTime: Int64 = 0
+    }
+
+    private struct Member: Identifiable, Sendable {
+        let id: NodeID
+        var boot: Boot
+        var report: HealthReport
+        var heardAt: Instant
+        /// Since when its reports have differed from the log, and whether they show a cause.
+        var change: (isImpaired: Bool, since: Instant)?
+        /// When the other nodes were last about as badly off.
+        var widespreadAt: Instant?
+        /// When its primary last was the reason that it could not follow.
+        var excusedAt: Instant?
+    }
+
+    private var members = OrderedTable<Member>()
+
+    var hasReports: Bool { !members.isEmpty }
+
+    mutating func heard(_ report: HealthReport, from node: NodeID, boot: Boot, at now: Instant) {
+        var member = members[node] ?? Member(id: node, boot: boot, report: report, heardAt: now)
+        member.boot = boot
+        member.report = report
+        member.heardAt = now
+        members[node] = member
+    }
+
+    /// The impairments that the log should have.
+    mutating func judge(_ situation: Situation, at now: Instant) -> OrderedTable<Impairment> {
+        let oldest = now.advanced(by: .zero - situation.limits.window)
+        members.removeAll { $0.heardAt < oldest || situation.downSince[$0.id] != nil }
+        var impairments = situation.state.impairments
+        impairments.removeAll { situation.downSince[$0.id] ?? now < oldest }
+        let common = Impairment.Cause.allCases.filter { isCommon($0, situation) }
+        for var member in members {
+            guard let node = situation.state.nodes[member.id],
+                let shard = situation.state.shards[node.shard]
+            else { continue }
+            if isPrimaryAtFault(in: shard, situation) { member.excusedAt = now }
+            let known = impairments[member.id]
+            let found = impairment(of: member, in: shard, situation, excusedAfter: oldest)
+            let clear = found.flatMap {
+                $0.measured >= situation.limits.threshold(of: $0.cause) ? $0.cause : nil
+            }
+            // When a common fault ends, the last node to recover must not seem to stand out.
+            let staysWidespread =
+                known?.isWidespread == true && (clear == nil || member.widespreadAt == nil)
+            let isShared = clear.map {
+                common.contains($0) || affectsOthers($0, than: member.id, in: shard, situation)
+            }
+            if staysWidespread || isShared == true { member.widespreadAt = now }
+            var next = Self.confirm(found, over: known, of: &member, situation.limits, at: now)
+            next?.isWidespread = member.widespreadAt.map { $0 >= oldest } ?? false
+            impairments[member.id] = next
+            members[member.id] = member
+        }
+        return impairments
+    }
+
+    /// A record changes only with its cause, so a value that varies makes no entries.
+    private static func confirm(
+        _ found: Impairment?, over known: Impairment?, of member: inout Member,
+        _ limits: HealthLimits, at now: Instant
+    ) -> Impairment? {
+        guard found?.cause != known?.cause else {
+            member.change = nil
+            return known
+        }
+        let isImpaired = found != nil
+        let since = member.change.flatMap { $0.isImpaired == isImpaired ? $0.since : nil } ?? now
+        member.change = (isImpaired, since)
+        let delay = isImpaired ? limits.confirmationTime : HealthLimits.recoveryTime
+        return since.duration(to: now) >= delay ? found : known
+    }
+
+    // MARK: One member
+
+    /// The first cause that the report shows. For the cause in the log, a symptom is enough.
+    private func impairment(
+        of member: Member, in shard: Shard, _ situation: Situation, excusedAfter oldest: Instant
+    ) -> Impairment? {
+        let limits = situation.limits
+        let report = member.report
+        for cause in Impairment.Cause.allCases {
+            let isKnown = situation.state.impairments[member.id]?.cause == cause
+            var found = Impairment(of: member.id, cause, noticedAt: situation.wallTime)
+            found.measured = report[cause]
+            switch cause {
+            case .packetLoss where hasBadLinkToPrimary(member, in: shard, limits):
+                found.measured = report.loss(to: shard.primary)
+                found.peers = [shard.primary]
+            case .packetLoss: found.peers = report.links.map(\.peer)
+            case .outOfSync:
+                let isListed = shard.inSync.contains(
+                    InSyncMember(node: member.id, boot: member.boot))
+                let isExcused = member.excusedAt.map { $0 >= oldest } ?? false
+                guard member.id != shard.primary, report.primarySince == shard.primarySince,
+                    isKnown || !isListed && !isExcused
+                else { continue }
+                found.peers = [shard.primary]
+            case .diskFull, .fsyncOverdue, .diskSlow, .cpuStarved: break
+            }
+            if found.measured >= limits.threshold(of: cause) { return found }
+            if isKnown, limits.isSymptom(found.measured, of: cause) { return found }
+        }
+        return nil
+    }
+
+    /// Whether both ends report loss on this link, and each has a good link to another node. That
+    /// counts against the replica, because it is the end that can be replaced without a pause.
+    private func hasBadLinkToPrimary(
+        _ member: Member, in shard: Shard, _ limits: HealthLimits
+    ) -> Bool {
+        guard let primary = members[shard.primary]?.report else { return false }
+        return limits.isSymptom(primary.loss(to: member.id), of: .packetLoss)
+            && !hasSymptom(shard.primary, like: .packetLoss, limits)
+            && !hasSymptom(member.id, like: .packetLoss, limits)
+    }
+
+    private func isPrimaryAtFault(in shard: Shard, _ situation: Situation) -> Bool {
+        situation.unserved.contains(shard.id)
+            || hasSymptom(shard.primary, like: .cpuStarved, situation.limits)
+            || hasSymptom(shard.primary, like: .packetLoss, situation.limits)
+    }
+
+    // MARK: Comparison
+
+    /// Whether most members that are alive have the symptom.
+    private func isCommon(_ cause: Impairment.Cause, _ situation: Situation) -> Bool {
+        let count = members.count { hasSymptom($0.id, like: cause, situation.limits) }
+        return count > 1 && count * 2 > situation.state.nodes.count - situation.downSince.count
+    }
+
+    /// Whether all other members of the shard have the symptom. They have the same writes, so this
+    /// also finds a common fault that idle nodes do not notice.
+    private func affectsOthers(
+        _ cause: Impairment.Cause, than node: NodeID, in shard: Shard, _ situation: Situation
+    ) -> Bool {
+        let others = (shard.replicas + (cause == .outOfSync ? [] : [shard.primary]))
+            .filter { $0 != node && situation.downSince[$0] == nil }
+        return !others.isEmpty
+            && others.allSatisfy { hasSymptom($0, like: cause, situation.limits) }
+    }
+
+    private func hasSymptom(
+        _ node: NodeID, like cause: Impairment.Cause, _ limits: HealthLimits
+    ) -> Bool {
+        guard let report = members[node]?.report else { return false }
+        // The same bad disk shows as either, depending on the role and the persistence.
+        let ofDisk: [Impairment.Cause] = [.fsyncOverdue, .diskSlow]
+        return (ofDisk.contains(cause) ? ofDisk : [cause]).contains {
+            limits.isSymptom(report[$0], of: $0)
+        }
+    }
+}

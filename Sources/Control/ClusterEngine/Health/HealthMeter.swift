@@ -1,0 +1,132 @@
+// What a node measures about its own disk, processor and replication (DESIGN D34). The control
+// thread takes a sample in each of its turns, so the threads of clients pay nothing for it.
+
+package import EmberCluster
+
+/// What the writer of the key files is doing, whether or not clients wait for it.
+package struct KeyDiskActivity: Hashable, Sendable {
+    /// When the fsync began that is under way; nil if none is.
+    package var flushingSince: Instant?
+    /// All bytes that this process has written.
+    package var writtenByteCount: UInt64
+
+    package init(flushingSince: Instant? = nil, writtenByteCount: UInt64 = 0) {
+        self.flushingSince = flushingSince
+        self.writtenByteCount = writtenByteCount
+    }
+}
+
+/// Turns samples into one ``HealthReport`` for each interval.
+///
+/// An interval ends at the first check after its time. So a process that is frozen once has one bad
+/// interval, however long the freeze lasts.
+struct HealthMeter: Sendable {
+    /// The state of the node at one moment.
+    struct Sample: Sendable {
+        var isDiskFull = false
+        /// Start of the write or fsync that clients wait for.
+        var blockedSince: Instant?
+        /// Start of the oldest unfinished write or fsync of any file.
+        var pendingSince: Instant?
+        var keyDisk = KeyDiskActivity()
+        var isReplicationStalled = false
+    }
+
+    /// The time that one cause has cost.
+    private struct Share: Sendable {
+        var lost = Duration.zero
+        private var recent = RecentValues()
+
+        /// - Returns: The median, in percent.
+        mutating func endInterval(of length: Duration) -> Int {
+            recent.add(min(100, Int(lost / length * 100)))
+            lost = .zero
+            return recent.median
+        }
+    }
+
+    /// A disk that takes so many bytes a second is busy, and not slow.
+    private static let busyDiskRate = 4e6
+
+    var links = LossMeter()
+    /// As of the last interval.
+    private(set) var report = HealthReport()
+    private var full = Share()
+    private var slowWrites = Share()
+    private var starved = Share()
+    private var stalled = Share()
+    private var fsyncAges = RecentValues()
+    private var longestFsync = Duration.zero
+    private var intervalCount = 0
+    private var intervalStart: (at: Instant, writtenByteCount: UInt64)?
+    private var last: (at: Instant, writtenByteCount: UInt64)?
+    private var nextTurn: Instant?
+    /// Time up to here has been counted as a stall or as a slow write.
+    private var countedUntil = Instant.zero
+
+    // MARK: Inputs
+
+    /// The engine has asked for a tick at this instant.
+    mutating func expectTurn(by deadline: Instant) { nextTurn = deadline }
+
+    /// The engine has a turn.
+    mutating func take(_ sample: Sample, _ limits: HealthLimits, at now: Instant) {
+        let gap = max(.zero, last?.at.duration(to: now) ?? .zero)
+        last = (now, sample.keyDisk.writtenByteCount)
+        if intervalStart == nil { intervalStart = last }
+        if let due = nextTurn.take(), due < now, due.duration(to: now) >= limits.stallMin {
+            starved.lost += due.duration(to: now)
+            // A write that the stall has interrupted says nothing about the disk.
+            countedUntil = now
+        }
+        if sample.isDiskFull { full.lost += gap }
+        if sample.isReplicationStalled { stalled.lost += gap }
+        if let start = sample.pendingSince {
+            longestFsync = max(longestFsync, start.duration(to: now))
+        }
+        guard let start = sample.blockedSince else { return }
+        let isFsync = start == sample.keyDisk.flushingSince
+        // A write that hangs is a single event, so only its beginning counts.
+        let end = min(now, start.advanced(by: limits.interval))
+        guard end > countedUntil,
+            start.duration(to: now) >= (isFsync ? limits.slowFsyncMin : limits.slowWriteMin)
+        else { return }
+        slowWrites.lost += max(start, countedUntil).duration(to: end)
+        countedUntil = end
+    }
+
+    /// Renews ``report`` if an interval is over.
+    ///
+    /// - Parameter primarySince: Names the primary that this node follows; 0 if it follows none.
+    /// - Returns: Whether there is a new report.
+    mutating func endInterval(following primarySince: Revision, _ limits: HealthLimits) -> Bool {
+        guard let start = intervalStart, let last else { return false }
+        let length = start.at.duration(to: last.at)
+        guard length >= limits.interval else { return false }
+        intervalStart = last
+        intervalCount += 1
+        let written = Double(last.writtenByteCount) - Double(start.writtenByteCount)
+        if written >= Self.busyDiskRate * (length / .seconds(1)) { slowWrites.lost = .zero }
+        if primarySince == 0 || primarySince != report.primarySince { stalled = Share() }
+        fsyncAges.add(Int(exchange(&longestFsync, with: .zero).wholeMilliseconds))
+        report.diskFullShare = full.endInterval(of: length)
+        report.fsyncAge = fsyncAges.median
+        report.slowWriteShare = slowWrites.endInterval(of: length)
+        report.starvedShare = starved.endInterval(of: length)
+        report.stalledShare = stalled.endInterval(of: length)
+        report.primarySince = primarySince
+        report.links = links.endInterval()
+        return true
+    }
+
+    // MARK: Queries
+
+    /// Until then, a report without symptoms is no evidence of health.
+    var hasFullWindow: Bool { intervalCount >= RecentValues.count }
+
+    /// An idle node sleeps through most of a stall or a slow write. After it has seen one, it takes
+    /// samples more often.
+    func wantsMoreSamples(_ limits: HealthLimits, at now: Instant) -> Bool {
+        countedUntil != .zero && now < countedUntil.advanced(by: limits.interval)
+    }
+}

@@ -1,0 +1,112 @@
+import EmberCluster
+
+/// Measures packet loss on the links to a few peers (DESIGN D34).
+///
+/// Gossip sends too few pings for that, so they are only the trigger: one without an answer earns a
+/// round of extra pings. Each of those that is lost earns two more rounds. So the rounds die out on
+/// a good network, and go on while more than about 4 % of their pings are lost.
+///
+/// A ping counts as lost only if the peer has answered a later one. A peer that is dead or cut off
+/// answers none, and a slow one answers all of them in their order.
+struct LossMeter: Sendable {
+    struct Ping: Sendable {
+        let peer: NodeID
+        let sequence: UInt64
+        fileprivate let sentAt: Instant
+    }
+
+    private struct Link: Identifiable, Sendable {
+        let id: NodeID
+        var lastAnswered: UInt64 = 0
+        var answeredCount = 0
+        var lostCount = 0
+        var recent = RecentValues()
+    }
+
+    /// The sequence numbers of gossip stay far below this one.
+    private static let firstSequence: UInt64 = 1 << 63
+    /// For each link.
+    private static let pingsPerRound = 5
+    private static let roundsPerInterval = 5
+    /// So many rounds follow the last loss, at most.
+    private static let earnedRoundLimit = 8
+
+    private var links = OrderedTable<Link>()
+    private var unanswered: [Ping] = []
+    private var sequence = Self.firstSequence
+    private var earnedRounds = 0
+    private var nextRound = Instant.zero
+
+    /// Whether the ping with this number is of a round, and not of gossip.
+    static func isExtra(_ sequence: UInt64) -> Bool { sequence >= firstSequence }
+
+    mutating func gossipPinged(_ peer: NodeID, sequence: UInt64, at now: Instant) {
+        unanswered.append(Ping(peer: peer, sequence: sequence, sentAt: now))
+    }
+
+    /// Ignores an answer that is late or repeated, or that a helper has passed on.
+    mutating func answered(_ sequence: UInt64, by peer: NodeID) {
+        guard let index = unanswered.firstIndex(where: { $0.sequence == sequence }),
+            unanswered[index].peer == peer
+        else { return }
+        unanswered.remove(at: index)
+        guard Self.isExtra(sequence) else { return }
+        links.update(peer) { link in
+            link.answeredCount += 1
+            link.lastAnswered = max(link.lastAnswered, sequence)
+        }
+    }
+
+    /// Counts the pings whose time is over.
+    ///
+    /// - Returns: Whether a round is due.
+    mutating func expirePings(_ limits: HealthLimits, at now: Instant) -> Bool {
+        for ping in exchange(&unanswered, with: []) {
+            let age = ping.sentAt.duration(to: now)
+            if age < limits.pingTimeout {
+                unanswered.append(ping)
+            } else if !Self.isExtra(ping.sequence) {
+                earnedRounds = max(earnedRounds, 1)
+            } else if ping.sequence < links[ping.peer]?.lastAnswered ?? 0 {
+                links.update(ping.peer) { $0.lostCount += 1 }
+                earnedRounds = min(earnedRounds + 2, Self.earnedRoundLimit)
+            } else if age < limits.interval {
+                unanswered.append(ping)
+            }
+        }
+        return earnedRounds > 0 && nextRound <= now
+    }
+
+    /// - Parameters:
+    ///   - peers: The other ends of the links to measure. Other links are forgotten.
+    ///   - skipped: Those of them that get no pings in this round.
+    /// - Returns: The pings to send.
+    mutating func beginRound(
+        to peers: [NodeID], skipping skipped: [NodeID], _ limits: HealthLimits, at now: Instant
+    ) -> [Ping] {
+        earnedRounds -= 1
+        nextRound = now.advanced(by: limits.interval / Self.roundsPerInterval)
+        links = OrderedTable(peers.map { links[$0] ?? Link(id: $0) })
+        var pings: [Ping] = []
+        for peer in peers where !skipped.contains(peer) {
+            for _ in 0..<Self.pingsPerRound {
+                sequence += 1
+                pings.append(Ping(peer: peer, sequence: sequence, sentAt: now))
+            }
+        }
+        unanswered += pings
+        return pings
+    }
+
+    /// - Returns: The median loss of each link.
+    mutating func endInterval() -> [HealthReport.Link] {
+        links.updateAll { link in
+            // One lost ping is a large share of a few, and may be chance.
+            let count = link.lostCount + link.answeredCount
+            link.recent.add(link.lostCount > 1 ? link.lostCount * 100 / count : 0)
+            link.lostCount = 0
+            link.answeredCount = 0
+        }
+        return links.map { HealthReport.Link(to: $0.id, loss: $0.recent.median) }
+    }
+}

@@ -1,0 +1,70 @@
+package import EmberCluster
+
+// Impairment    node, u8 cause, signed varint time, bool is widespread, varint measured, list of
+//               peers
+// ClockSkew     node, signed varint milliseconds
+// HealthReport  varints: disk full, fsync age, slow writes, starved, stalled, primary since; list
+//               of links (peer, varint loss)
+
+extension Impairment: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(id)
+        writer.uint8(cause.rawValue)
+        writer.signedVarint(noticedAt)
+        writer.bool(isWidespread)
+        writer.varint(UInt64(clamping: measured))
+        writer.list(peers)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            of: try reader.value(), try reader.choice("cause"),
+            noticedAt: try reader.signedVarint("time"))
+        isWidespread = try reader.bool("is widespread")
+        measured = Int(try reader.counter("measured"))
+        peers = try reader.list("peers", limit: HealthReport.linkLimit)
+    }
+}
+
+extension ClockSkew: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(id)
+        writer.signedVarint(milliseconds)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(of: try reader.value(), milliseconds: try reader.signedVarint("skew"))
+    }
+}
+
+extension HealthReport: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        for value in [diskFullShare, fsyncAge, slowWriteShare, starvedShare, stalledShare] {
+            writer.varint(UInt64(clamping: value))
+        }
+        writer.varint(primarySince)
+        writer.list(links)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init()
+        diskFullShare = try reader.number("disk full", limit: 100)
+        fsyncAge = Int(try reader.counter("fsync age"))
+        slowWriteShare = try reader.number("slow writes", limit: 100)
+        starvedShare = try reader.number("starved", limit: 100)
+        stalledShare = try reader.number("stalled", limit: 100)
+        primarySince = try reader.counter("primary since")
+        links = try reader.list("links", limit: Self.linkLimit)
+    }
+}
+
+extension HealthReport.Link: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(peer)
+        writer.varint(UInt64(clamping: loss))
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(to: try reader.value(), loss: try reader.number("loss", limit: 100))
+    }
+}

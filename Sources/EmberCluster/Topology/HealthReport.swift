@@ -1,0 +1,48 @@
+/// What a node has measured about itself in the last few seconds (DESIGN D34). Shares are in
+/// percent of the time.
+package struct HealthReport: Hashable, Sendable {
+    /// The link to one peer.
+    package struct Link: Hashable, Sendable {
+        package let peer: NodeID
+        /// Percent of the pings that got no answer.
+        package let loss: Int
+
+        package init(to peer: NodeID, loss: Int) {
+            self.peer = peer
+            self.loss = loss
+        }
+    }
+
+    /// Two links show which end loses the packets. A third still does if two peers are at fault.
+    package static let linkLimit = 3
+
+    package var diskFullShare = 0
+    /// Age of the oldest unfinished write or fsync, in milliseconds.
+    package var fsyncAge = 0
+    package var slowWriteShare = 0
+    package var starvedShare = 0
+    /// At most ``linkLimit``.
+    package var links: [Link] = []
+    /// The share in which a replica's link to its primary made no progress.
+    package var stalledShare = 0
+    /// ``Shard/primarySince`` of that primary; 0 if the node is no replica.
+    package var primarySince: Revision = 0
+
+    package init() {}
+
+    /// The value of ``Impairment/measured``. For packet loss it is that of the best link, because
+    /// the loss on a worse one may be the fault of its other end.
+    package subscript(cause: Impairment.Cause) -> Int {
+        switch cause {
+        case .diskFull: diskFullShare
+        case .fsyncOverdue: fsyncAge
+        case .diskSlow: slowWriteShare
+        case .cpuStarved: starvedShare
+        case .packetLoss: links.map(\.loss).min() ?? 0
+        case .outOfSync: stalledShare
+        }
+    }
+
+    /// 0 if the link is not measured.
+    package func loss(to peer: NodeID) -> Int { links.first { $0.peer == peer }?.loss ?? 0 }
+}

@@ -1,0 +1,91 @@
+// The rules about members that are alive but impaired, or have a wrong clock. The leader has
+// judged them (DESIGN D34); these rules only name the remedies.
+
+import ClusterEngine
+import EmberCluster
+import GossipProtocol
+
+extension FindingRules {
+    /// A way to take work off a node.
+    typealias Offer = (remedy: String, commands: [Finding.Command])
+
+    func nodeImpaired(_ impairment: Impairment) -> Finding {
+        let node = impairment.id
+        let isReplica = state.role(of: node) == .replica
+        var evidence = "\(name(node)) \(impairment.evidence)"
+        var offer = isReplica ? replacementOffer(for: node) : handoverOffer(for: node)
+        if impairment.isWidespread {
+            evidence += "; other nodes have the same problem, so moving its work would not help"
+            offer = nil
+        }
+        let stopsWrites = !isReplica && impairment.cause == .diskFull
+        return Finding(
+            .nodeImpaired, of: "node:\(node)", since: state.impairments[node]?.noticedAt, evidence,
+            remedy: impairment.cause.repair + (offer.map { ", or \($0.remedy)" } ?? ""),
+            offer?.commands ?? [Self.showChecks(of: node)]
+        ).part(of: stopsWrites ? refusal(.diskFull, in: state.nodes[node]?.shard) : [])
+    }
+
+    func clockSkew(_ skew: ClockSkew) -> Finding? {
+        guard view.health(of: skew.id).isPresent else { return nil }
+        return Finding(
+            .clockSkew, of: "node:\(skew.id)",
+            "the clock of \(name(skew.id)) is about \((skew.milliseconds.magnitude + 500) / 1_000) s "
+                + (skew.milliseconds > 0 ? "ahead of" : "behind") + " the others",
+            remedy: "synchronise the clock of its machine with NTP",
+            [.shell("timedatectl set-ntp true")])
+    }
+
+    static func showChecks(of node: NodeID) -> Finding.Command {
+        .request(method: "GET", path: "/readyz?verbose", to: node)
+    }
+
+    /// Nil unless the node is a replica of a shard with slots.
+    func replacementOffer(for node: NodeID) -> Offer? {
+        guard let shard = servingShards.first(where: { $0.replicas.contains(node) }) else {
+            return nil
+        }
+        guard state.shapingSpec != nil else {
+            let commands = replicaOffer(to: shard, among: spareOffers).commands
+            return ("give its shard another replica, and then remove this one", commands)
+        }
+        if state.nodes[node]?.isLeaving == true {
+            return ("see what the plan needs to replace it", [Self.showPlan])
+        }
+        let leave = Finding.Command.request(
+            method: "PATCH", path: "/v1/nodes/\(node)", body: #"{"is_leaving": true}"#)
+        return ("mark it as leaving, so that a spare replaces it", [leave])
+    }
+
+    /// Nil unless the node serves slots that another shard could take.
+    func drainOffer(for node: NodeID) -> Offer? {
+        let serving = servingShards
+        guard serving.count > 1, serving.contains(where: { $0.primary == node }) else { return nil }
+        return ("drain it", [Self.drain(node)])
+    }
+
+    /// Nil unless the node serves slots, and a healthy replica could take over.
+    private func handoverOffer(for node: NodeID) -> Offer? {
+        guard let shard = servingShards.first(where: { $0.primary == node }),
+            let successor = FailoverPreview(shard, in: view).successor,
+            view.isInSync(successor, in: shard), state.impairments[successor] == nil
+        else { return nil }
+        let handover = Finding.Command.request(
+            method: "POST", path: "/v1/failovers?wait=60s",
+            body: #"{"shard_id": "\#(shard.id)", "mode": "graceful"}"#)
+        return ("hand its shard over to \(name(successor))", [handover])
+    }
+}
+
+extension Impairment.Cause {
+    /// What ends the cause, as a clause.
+    fileprivate var repair: String {
+        switch self {
+        case .diskFull: "make room on its disk"
+        case .fsyncOverdue, .diskSlow: "check its disk for errors, throttling and other writers"
+        case .cpuStarved: "check its machine for a CPU limit, swapping and other processes"
+        case .packetLoss: "check the network between these nodes"
+        case .outOfSync: "check that it reaches its primary and has room for a copy of the keys"
+        }
+    }
+}

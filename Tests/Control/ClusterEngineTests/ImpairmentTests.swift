@@ -1,0 +1,123 @@
+@testable import ClusterEngine
+import EmberCluster
+import Testing
+import WireCodec
+
+/// Members that are alive but cannot do their job (DESIGN D34), through real engines.
+@Suite struct ImpairmentTests {
+    /// Node 0 is the primary, node 1 its replica, and nodes 2 and 3 are spares.
+    private func replicated(isInSync: Bool = true) throws -> VirtualCluster {
+        try FailoverTests().replicated(seed: 1, isInSync: isInSync)
+    }
+
+    private func impairments(_ cluster: VirtualCluster) -> [Impairment] {
+        cluster.state(2)?.impairments.elements ?? []
+    }
+
+    /// Each record that the log has had.
+    private func history(_ cluster: VirtualCluster) -> [Impairment] {
+        cluster.events.compactMap {
+            if $0.node == 2, case .memberImpaired(let record) = $0.event { record } else { nil }
+        }
+    }
+
+    private func fsync(of node: Int, hangs: Bool, in cluster: VirtualCluster) {
+        let activity = KeyDiskActivity(flushingSince: hangs ? cluster.now : nil)
+        cluster.nodes[node].engine?.keyDisk(activity)
+    }
+
+    @Test func `a restart and a short cut make no reports`() throws {
+        let cluster = try replicated()
+        var reportCount = 0
+        cluster.filter = { message, _ in
+            if case .request(_, .health) = message { reportCount += 1 }
+            return true
+        }
+        cluster.kill(0)
+        cluster.run(for: .seconds(6))
+        cluster.start(0)
+        cluster.cuts = [[1, 3], [2, 3]]
+        cluster.run(for: .seconds(6))
+        cluster.cuts = []
+        cluster.run(for: .seconds(10))
+        #expect(reportCount == 0 && history(cluster) == [])
+        #expect(cluster.state(2)?.clockSkews.isEmpty == true)
+    }
+
+    @Test func `an impaired leader resigns, and the next one keeps the record`() throws {
+        let cluster = try replicated()
+        let leader = try #require(cluster.leaders.first)
+        fsync(of: leader, hangs: true, in: cluster)
+        #expect(cluster.run(for: .seconds(8)) { !impairments(cluster).isEmpty })
+        #expect(!cluster.run(for: .seconds(20)) { impairments(cluster).isEmpty })
+        #expect(cluster.leaders.count == 1 && cluster.leaders != [leader])
+        fsync(of: leader, hangs: false, in: cluster)
+        #expect(cluster.run(for: .seconds(12)) { impairments(cluster).isEmpty })
+        #expect(history(cluster).map(\.cause) == [.fsyncOverdue])
+    }
+
+    @Test func `a fault of the whole shard is widespread from its beginning to its end`() throws {
+        let cluster = try replicated()
+        for hangs in [true, false] {
+            fsync(of: hangs ? 0 : 1, hangs: hangs, in: cluster)
+            cluster.run(for: .seconds(1))
+            fsync(of: hangs ? 1 : 0, hangs: hangs, in: cluster)
+            cluster.run(for: .seconds(15))
+        }
+        #expect(history(cluster).map(\.isWidespread) == [true, true])
+        #expect(impairments(cluster) == [])
+    }
+
+    @Test(arguments: [3, 6], 1...3 as ClosedRange<UInt64>)
+    func `only the lossy node is impaired`(count: Int, seed: UInt64) {
+        let cluster = VirtualCluster.bootstrapped(count, seed: seed)
+        cluster.loss = { _, to in to == 1 ? 30 : 0 }
+        #expect(cluster.run(for: .seconds(10)) { !impairments(cluster).isEmpty })
+        cluster.run(for: .seconds(20))
+        #expect(history(cluster).map(\.id) == [cluster.id(1)])
+        #expect(impairments(cluster).map(\.cause) == [.packetLoss])
+        #expect(impairments(cluster).first?.isWidespread == false)
+    }
+
+    @Test func `a lossy link within a shard counts against the replica`() throws {
+        let cluster = try replicated()
+        cluster.loss = { from, to in Set([from, to]) == [0, 1] ? 30 : 0 }
+        cluster.run(for: .seconds(20))
+        #expect(history(cluster).map(\.id) == [cluster.id(1)])
+        #expect(impairments(cluster).first?.peers == [cluster.id(0)])
+    }
+
+    @Test(arguments: [true, false])
+    func `a stalled replica is impaired only if its primary serves`(serves: Bool) throws {
+        let cluster = try replicated(isInSync: false)
+        if !serves { cluster.kill(0) }
+        cluster.nodes[1].engine?.replication(isStalled: true)
+        cluster.run(for: .seconds(serves ? 8 : 20))
+        #expect(history(cluster).map(\.cause) == (serves ? [.outOfSync] : []))
+    }
+
+    @Test func `a spare with a full disk is impaired until it is down`() throws {
+        let cluster = try replicated()
+        cluster.nodes[3].engine?.keysAreWritten(since: nil, isFull: true)
+        #expect(cluster.run(for: .seconds(8)) { impairments(cluster).first?.cause == .diskFull })
+        cluster.kill(3)
+        #expect(cluster.run(for: .seconds(20)) { impairments(cluster).isEmpty })
+    }
+
+    @Test func `a slow answer is no skew, and the majority's clock is right`() throws {
+        let cluster = try replicated()
+        var state = try #require(cluster.state(0))
+        func judge(_ offsets: ClosedRange<Int64>...) -> [Int64] {
+            var survey = ClockSurvey()
+            survey.ended(
+                with: Dictionary(uniqueKeysWithValues: zip(state.nodes.map(\.id), offsets)))
+            state.clockSkews = survey.judge(state)
+            return state.clockSkews.map(\.milliseconds)
+        }
+        #expect(judge(0...0, -1_400...(-200), 0...1, 0...1) == [])
+        #expect(judge(0...0, 5_000...5_001, 5_000...5_001, 5_000...5_001) == [-5_000])
+        #expect(judge(0...0, 5_100...5_101, 5_100...5_101, 5_100...5_101) == [-5_000])
+        #expect(judge(0...0, 0...1) == [-5_000])
+        #expect(judge(0...0, 0...1, 0...1) == [])
+    }
+}

@@ -1,0 +1,51 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import GossipProtocol
+import Testing
+
+@Suite struct ImpairmentFindingTests {
+    /// Node 3 is the replica of node 1.
+    private func draft(_ id: NodeID, _ cause: Impairment.Cause) -> ViewDraft {
+        var draft = ViewDraft.replicated
+        draft.synchronize()
+        let impairment = Impairment(of: id, cause, noticedAt: 5)
+        draft.apply(.automate(.diagnose([impairment], clocks: [])))
+        return draft
+    }
+
+    private func findings(_ view: ClusterView) -> [Finding] {
+        FindingRules(view, ClusterSummary(view), wallTime: 10).findings(.nodeImpaired)
+    }
+
+    @Test func `a primary is offered a handover, and a replica its replacement`() {
+        #expect(findings(draft(node(1), .diskSlow).view).first?.remedy.contains("hand its") == true)
+        var replica = draft(node(3), .diskFull)
+        replica.apply(.automate(.specify(ClusterSpec(replicasPerShard: 1))))
+        let leave = Finding.Command.request(
+            method: "PATCH", path: "/v1/nodes/\(node(3))", body: #"{"is_leaving": true}"#)
+        #expect(findings(replica.view).map(\.commands) == [[leave]])
+        replica.health[3] = .dead
+        #expect(findings(replica.view) == [])
+    }
+
+    @Test func `a node shows its overdue fsync without the log`() {
+        var view = ViewDraft.three.view
+        view.condition.overdueFsync = .seconds(3)
+        #expect(findings(view).first?.evidence.hasSuffix("after 3000 ms") == true)
+        #expect(ClusterSummary(view).health == .degraded)
+    }
+
+    @Test func `the log forgets removed members, and has no primary that is out of sync`() {
+        #expect(draft(node(1), .outOfSync).state.impairments.isEmpty)
+        var replica = draft(node(3), .outOfSync)
+        #expect(replica.state.impairments.count == 1)
+        replica.apply(.removeNode(node(3)))
+        #expect(replica.state.impairments.isEmpty)
+    }
+
+    @Test func `an impaired member ranks below one that the operator does not prefer`() {
+        let rank = SuccessorRank(of: node(3), in: draft(node(3), .cpuStarved).state)
+        #expect(SuccessorRank(promotion: .preferNot) < rank)
+    }
+}
