@@ -75,7 +75,7 @@ package enum EngineEvent: Equatable, Sendable {
     case otherLeaderWasFirst(NodeID)
     /// This binary does not know the cluster's level, so this process must end.
     case levelUnknown(FeatureLevel)
-    /// The autopilot hands leadership on, because the leader is impaired or is not to vote any more.
+    /// The leader hands leadership on, because it is impaired or is not to vote any more.
     case handingOver(to: NodeID)
     case leaveFinished
     case applied(ClusterCommand, ApplyOutcome, index: LogIndex)

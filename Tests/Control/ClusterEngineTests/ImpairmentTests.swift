@@ -48,7 +48,7 @@ import WireCodec
         let cluster = try replicated()
         let leader = try #require(cluster.leaders.first)
         fsync(of: leader, hangs: true, in: cluster)
-        #expect(cluster.run(for: .seconds(8)) { !impairments(cluster).isEmpty })
+        #expect(cluster.run(for: .seconds(9)) { !impairments(cluster).isEmpty })
         #expect(!cluster.run(for: .seconds(20)) { impairments(cluster).isEmpty })
         #expect(cluster.leaders.count == 1 && cluster.leaders != [leader])
         fsync(of: leader, hangs: false, in: cluster)

@@ -28,9 +28,10 @@ extension FindingRules {
 
     func clockSkew(_ skew: ClockSkew) -> Finding? {
         guard view.health(of: skew.id).isPresent else { return nil }
+        let seconds = (skew.milliseconds.magnitude + 500) / 1_000
         return Finding(
             .clockSkew, of: "node:\(skew.id)",
-            "the clock of \(name(skew.id)) is about \((skew.milliseconds.magnitude + 500) / 1_000) s "
+            "the clock of \(name(skew.id)) is about \(seconds) s "
                 + (skew.milliseconds > 0 ? "ahead of" : "behind") + " the others",
             remedy: "synchronise the clock of its machine with NTP",
             [.shell("timedatectl set-ntp true")])

@@ -32,6 +32,8 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
     /// another store's copy.
     private(set) var flushedTime: Int64
     private var copyCount = 0
+    /// The time of the last write that has blocked its thread.
+    private(set) var slowWrite: Range<Int64>?
     /// The size of each file when the last completed flush began; nil before the first one.
     private(set) var flushedSizes: [String: Int]?
     private var flushingSizes: [String: Int] = [:]
@@ -149,6 +151,9 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
         guard node.writeLatency > 0, let process else { return }
         let isPrimary = process.replicator.assignment?.isPrimary == true
         world.stall(isPrimary ? .io : .data, of: node, for: node.writeLatency)
+        // The other thread may write meanwhile. In the runtime it would wait for the lock.
+        guard slowWrite?.contains(world.time) != true else { return }
+        slowWrite = world.time..<world.time + node.writeLatency
     }
 
     func requestRewriteStep() {
