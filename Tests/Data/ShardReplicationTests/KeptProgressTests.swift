@@ -137,6 +137,18 @@ import WireCodec
         #expect(member.quiescedReport?.isComplete == !isGraceful)
     }
 
+    @Test func `a replica is stalled while its link is silent or missing`() {
+        let disk = HeldDisk()
+        let world = shard(disk)
+        let member = ShardMember(world.nodes[1].replicator)
+        pass(world)
+        #expect(!member.isStalled(at: world.now))
+        #expect(member.isStalled(at: world.now.advanced(by: .seconds(2))))
+        world.cutAll()
+        #expect(member.isStalled(at: world.now))
+        #expect(!ShardMember(world.nodes[0].replicator).isStalled(at: world.now))
+    }
+
     @Test func `a primary whose log was cut does not overwrite a replica that has more`() {
         let world = ShardWorld(nodes: 3)
         world.lead(0, since: 1)
