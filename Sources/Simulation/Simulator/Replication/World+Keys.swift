@@ -86,12 +86,13 @@ extension World {
     /// Reports the key disk's state to the engine, as the runtime does before each turn.
     func reportKeyDisk(of node: SimNode, _ process: SimProcess) {
         guard let keyDisk = process.keyDisk else { return }
-        let write = [node.keyHang, keyDisk.slowWrite].compactMap(\.self).first { $0.contains(time) }
+        let hang = node.keyHang.flatMap { $0.contains(time) ? $0.lowerBound : nil }
+        let write = keyDisk.slowWrite.flatMap { $0.contains(time) ? $0.lowerBound : nil }
         let now = node.clock.now(at: time)
         let instant = { [time] (moment: Int64) in now.advanced(by: .nanoseconds(moment - time)) }
         let awaitedFlush = keyDisk.flushing == .always ? keyDisk.flushBegin : nil
         process.engine.keysAreWritten(
-            since: (write?.lowerBound ?? awaitedFlush).map(instant),
+            since: (hang ?? write ?? awaitedFlush).map(instant),
             isFull: process.published.effects.refusesWrites)
         process.engine.keyDisk(
             KeyDiskActivity(
