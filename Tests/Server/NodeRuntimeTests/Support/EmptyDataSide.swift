@@ -47,5 +47,6 @@ final class EmptyDataSide: DataSide {
     func probe(_ answer: @escaping @Sendable () -> Void) { answer() }
     func accept(_ stream: InboundDataStream) { closeSocket(stream.socket) }
     var writingSince: Instant? { nil }
+    var diskActivity: KeyDiskActivity { KeyDiskActivity() }
     var foundKeys: FoundKeys? { FoundKeys() }
 }
