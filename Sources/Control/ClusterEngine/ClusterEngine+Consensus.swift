@@ -175,7 +175,7 @@ extension ClusterEngine {
         stateMachine.endBatch()
         gossip.setTopologyHint(stateMachine.topologyHint, at: now)
         addresses.list(state.nodes)
-        restartWaits.keep(state.nodes)
+        evidence.restartWaits.keep(state.nodes)
         endDecidedPause(at: now)
         outbox.invalidateView()
         clock.wake(at: now)

@@ -32,7 +32,7 @@ extension ClusterEngine {
         followAddress(of: peer, at: now)
         acquaint(with: peer, at: now)
         if message.isOfMember, isOutdated(peer) || hasDied(peer) { return }
-        restartWaits.heard(peer, among: state.nodes)
+        evidence.restartWaits.heard(peer, among: state.nodes)
         switch message {
         case .hello: break
         case .raft(let from, let to, let body):

@@ -39,7 +39,6 @@ package struct ClusterEngine: Sendable {
 
     var gossip: GossipCore
     var addresses = AddressBook()
-    var restartWaits = RestartWaits()
     var joiner = Joiner()
     var founders: FounderPoll
     var clones = CloneWatch()

@@ -36,7 +36,7 @@ extension ClusterEngine {
         if controllers.failovers.isDeciding(shard.id, since: shard.primarySince) {
             view.state = state
             let members = [shard.primary] + shard.replicas
-            view.restartWait = members.compactMap { restartWaits[$0] }.max() ?? .zero
+            view.restartWait = members.compactMap { evidence.restartWaits[$0] }.max() ?? .zero
         }
         view.missingSince = missingSince(of: shard)
         view.closing = evidence.closings[shard.id]

@@ -8,6 +8,8 @@ struct FailoverEvidence: Sendable {
     private(set) var closings: [ShardID: CatchUpRule.Closing] = [:]
     /// When this process last saw a member join the in-sync set of each shard.
     private(set) var joinings: [ShardID: Instant] = [:]
+    /// How long a failover waits for each member to restart.
+    var restartWaits = RestartWaits()
 
     /// The witness of the shard's primary reports where the stream ended when the primary died.
     mutating func streamEnded(at end: StreamPosition, in shard: Shard) {

@@ -55,7 +55,7 @@ extension ClusterEngine {
         stateMachine.restart(in: local.cluster)
         recovery = LogRecovery()
         addresses = AddressBook()
-        restartWaits = RestartWaits()
+        evidence.restartWaits = RestartWaits()
         follower = LogFollower()
         guide = LeaderGuide()
         splitBrain = SplitBrainGuard(isForced: false)
