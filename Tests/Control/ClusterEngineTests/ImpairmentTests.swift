@@ -79,6 +79,25 @@ import WireCodec
         #expect(impairments(cluster).first?.isWidespread == false)
     }
 
+    @Test func `a link that is not measured yet does not clear a lossy node`() throws {
+        let cluster = try replicated()
+        let limits = HealthLimits(lease: .milliseconds(1_500))
+        var meter = LossMeter()
+        var now = Instant.zero
+        var losses: [Int] = []
+        for nodes in [[1, 2], [1, 2], [1, 2], [1, 3]] {
+            let peers = nodes.map { cluster.id($0) }
+            let pings = meter.beginRound(to: peers, skipping: [], limits, at: now)
+            for (index, ping) in pings.enumerated() where index % 5 >= 2 {
+                meter.answered(ping.sequence, by: ping.peer)
+            }
+            now = now.advanced(by: limits.interval)
+            _ = meter.expirePings(limits, at: now)
+            losses = meter.endInterval().map(\.loss)
+        }
+        #expect(losses == [40, 40])
+    }
+
     @Test func `a lossy link within a shard counts against the replica`() throws {
         let cluster = try replicated()
         cluster.loss = { from, to in Set([from, to]) == [0, 1] ? 30 : 0 }

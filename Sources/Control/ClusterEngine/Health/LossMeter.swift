@@ -20,7 +20,7 @@ struct LossMeter: Sendable {
         var lastAnswered: UInt64 = 0
         var answeredCount = 0
         var lostCount = 0
-        var recent = RecentValues()
+        var recent: RecentValues
     }
 
     /// The sequence numbers of gossip stay far below this one.
@@ -86,7 +86,9 @@ struct LossMeter: Sendable {
     ) -> [Ping] {
         earnedRounds -= 1
         nextRound = now.advanced(by: limits.interval / Self.roundsPerInterval)
-        links = OrderedTable(peers.map { links[$0] ?? Link(id: $0) })
+        // A new link starts like the best one. Without a history it would clear a lossy node.
+        let best = links.map(\.recent).min { $0.median < $1.median } ?? RecentValues()
+        links = OrderedTable(peers.map { links[$0] ?? Link(id: $0, recent: best) })
         var pings: [Ping] = []
         for peer in peers where !skipped.contains(peer) {
             for _ in 0..<Self.pingsPerRound {
