@@ -333,7 +333,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "DurableLog",
             "ClusterEngine", "ClusterService", "NodeDriver", "BusSecurity", "NodeRuntime",
             "RESPCodec", "Keyspace", "ShardReplication", "SlotMigration", "KeyStorage", "KeyImport",
-            "RESPAdapter", nioCore, nioPosix, logging, "DataPath",
+            "RESPAdapter", nioCore, nioPosix, logging, "DataPath", "HostSystem",
         ]),
     Layer.server.tests(
         "ContractTests",
@@ -424,7 +424,7 @@ let checks: [Target] = [
             "DurableLog", "ClusterEngine", "Simulator", "BusSecurity", "HostSystem", "JSONCoding",
             "KeyImport", "Keyspace", "ShardReplication", "SlotMigration", "WireSpecimens",
             "RDBSpecimens", "LuaSandbox", "DataPath", "CommandGrammar", "RDBFormat",
-            "KeyArchive", "ArchiveReplay", "ArchiveKit",
+            "KeyArchive", "ArchiveReplay", "ArchiveKit", "TestKit",
         ], path: "Tests/Fuzzing", swiftSettings: strict),
     .testTarget(
         name: "FuzzingTests",

@@ -37,8 +37,9 @@ struct Child {
         _ target: any FuzzTarget.Type, _ progress: UnsafeMutablePointer<Progress>,
         until end: UInt64
     ) -> Never {
-        // An allocation beyond this fails, and with it the process.
-        var limit = rlimit(rlim_cur: 2 << 30, rlim_max: 2 << 30)
+        // An allocation beyond this fails, and with it the process. A node that it starts needs
+        // more address space, for its threads.
+        var limit = rlimit(rlim_cur: 2 << 30, rlim_max: rlim_t(NodeProcess.addressSpaceLimit))
         if !Sanitizer.isEnabled { setrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit) }
         while progress.pointee.current < end {
             alarm(target.timeLimit * Sanitizer.slowdown)

@@ -36,6 +36,11 @@ extension ClusterEngine {
     /// Needs no turn: the next tick draws the consequences.
     package mutating func threadAnswered(_ thread: WatchedThread) { dataPath.answered(by: thread) }
 
+    /// Call this before each tick. It calls `read` only while a probe has no answer.
+    package mutating func sampleThreads(at now: Instant, _ read: () -> [ThreadSample]) {
+        dataPath.sampleThreads(timeout: settings.threadTimeout, at: now, read)
+    }
+
     mutating func watchThreads(at now: Instant) {
         if let event = dataPath.check(timeout: settings.threadTimeout, at: now) {
             outbox.log(event)

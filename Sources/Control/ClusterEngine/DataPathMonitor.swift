@@ -35,6 +35,7 @@ struct DataPathMonitor: Sendable {
     private var topologyInUse: TopologyVersion?
     /// For each probe that has no answer yet, how long it has waited while the process ran.
     private var waits: [WatchedThread: Duration] = [:]
+    private var progress = ThreadProgress()
     private var nextProbe = Instant.zero
     private var checkedAt = Instant.zero
     /// As of the last check.
@@ -74,6 +75,16 @@ struct DataPathMonitor: Sendable {
     }
 
     mutating func answered(by thread: WatchedThread) { waits[thread] = nil }
+
+    /// A probe's wait counts only for as long as some thread has made no progress.
+    mutating func sampleThreads(timeout: Duration, at now: Instant, _ read: () -> [ThreadSample]) {
+        guard !waits.isEmpty, progress.isSampleDue(at: now),
+            let stall = progress.add(read(), timeout: timeout, at: now)
+        else { return }
+        // The next check adds all the time since the last one.
+        let limit = stall - checkedAt.duration(to: now)
+        waits = waits.mapValues { min($0, limit) }
+    }
 
     /// - Returns: The event for the log, if ``stuck`` has changed.
     mutating func check(timeout: Duration, at now: Instant) -> EngineEvent? {

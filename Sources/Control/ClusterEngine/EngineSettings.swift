@@ -76,7 +76,7 @@ package struct EngineSettings: Sendable {
     package var concurrentJoinLimit = 8
 
     /// How long a thread of the data path may be stuck before a primary leaves its shard to a
-    /// replica in sync. Default 5 s. Lower: a long command such as `KEYS` causes a failover.
+    /// replica in sync. Default 5 s. Lower: a short stall of the disk causes a failover.
     /// Higher: the clients of a stuck primary wait longer.
     package var threadTimeout: Duration = .seconds(5)
 

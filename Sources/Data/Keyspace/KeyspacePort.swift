@@ -59,6 +59,10 @@ public struct KeyspaceCall {
 
     /// Whether the command comes from another store or from the disk. Such a call has no time.
     var isEffect: Bool { time == .min }
+
+    /// False if another server has executed the command already. Sizes differ between stores, and
+    /// one that follows another must not refuse its writes.
+    var hasWorkLimit: Bool { !isEffect && !isImported }
 }
 
 /// Tells the sender of `FLUSHALL` or `FLUSHDB` what the command has done. The reply does not.

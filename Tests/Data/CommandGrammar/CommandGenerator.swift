@@ -13,6 +13,8 @@ package struct CommandGenerator {
     package var mutationInterval: Int? = 12
     /// The repetitions in a row are up to so many times longer, until a request has 10,000 words.
     package var repetitionFactor = 1
+    /// If set, each repetition has exactly this length, and repeats one draw.
+    package var repetitionCount: Int?
 
     private var random: SplitMix64
     private let families: [CommandFamily]
@@ -79,6 +81,7 @@ package struct CommandGenerator {
         case .sequence(let parts): for part in parts { emit(part) }
         case .choice(let options): emit(options[below(options.count)])
         case .repetition(let body, let limit, let kind):
+            if let repetitionCount { return emit(body, times: repetitionCount, kind) }
             let most = max(limit, min(limit * repetitionFactor, 10_000 - words.count))
             let count = kind == .asBefore ? lastCount : 1 + below(most)
             if kind == .announced { append(Array("\(count)".utf8)) }
@@ -97,6 +100,15 @@ package struct CommandGenerator {
         case .tag: append(Array(tag.utf8))
         case .payload: append(payloads[below(payloads.count)])
         }
+    }
+
+    private mutating func emit(_ body: Pattern, times count: Int, _ kind: Pattern.Count) {
+        if kind == .announced { append(Array("\(count)".utf8)) }
+        endWord()
+        let start = words.count
+        emit(body)
+        endWord()
+        words += repeatElement(Array(words[start...]), count: count - 1).joined()
     }
 
     private mutating func integer(in range: ClosedRange<Int64>) -> Int64 {

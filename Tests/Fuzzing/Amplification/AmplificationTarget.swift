@@ -15,12 +15,14 @@ import Keyspace
 ///
 /// A unit that is undone leaves the keys as they were. At the end the store is copied, and its keys
 /// and fields expire. Each of the two may write 256 times the memory of the keys.
+///
+/// If `EMBER_NODE` names a program, some cases are a ``WorkCase`` on a real node instead.
 enum AmplificationTarget: FuzzTarget {
     static let name = "sizes"
-    static let casesPerSecond = 1.4
+    static let casesPerSecond = 0.7
     static let summary = "commands, transactions and scripts with long names, counts and values"
     static let memoryLimit = 1_024
-    static let timeLimit: UInt32 = _isDebugAssertConfiguration() ? 900 : 120
+    static let timeLimit: UInt32 = _isDebugAssertConfiguration() ? 900 : 240
     static let weight = 2
     /// A build for debugging is fifty times slower, so it runs only the beginning of a case.
     private static let unitCount = _isDebugAssertConfiguration() ? 4 : 24
@@ -40,6 +42,9 @@ enum AmplificationTarget: FuzzTarget {
         """
 
     static func run(_ random: inout SplitMix64) throws(Flaw) {
+        if random.chance(15), let program = getenv("EMBER_NODE") {
+            return try WorkCase.run(String(cString: program), seed: random.next())
+        }
         let node = MeasuredNode(&random)
         var requests = LargeRequests(&random)
         for _ in 0..<unitCount {
@@ -57,14 +62,14 @@ enum AmplificationTarget: FuzzTarget {
         try checkExpiry(of: node)
     }
 
-    private static func transaction(_ commands: [Request], _ rounds: Int) -> [Request] {
+    static func transaction(_ commands: [Request], _ rounds: Int) -> [Request] {
         let byteCount = commands.reduce(1) { $0 + $1.byteCount }
         let count = min(rounds, max(1, (4 << 20) / byteCount))
         return [Request(words: "MULTI")] + repeatElement(commands, count: count).joined()
             + [Request(words: "EXEC")]
     }
 
-    private static func script(_ commands: [Request], _ rounds: Int) -> Request {
+    static func script(_ commands: [Request], _ rounds: Int) -> Request {
         var request = Request(words: "EVAL", source, "1", LargeRequests.tag, "\(rounds)")
         for command in commands { request += Request(words: "\(command.count)") + command }
         return request
@@ -129,7 +134,7 @@ struct Cost {
     var memory = 0
     var nanoseconds = 0
 
-    fileprivate func check(against bars: Cost, _ what: String) throws(Flaw) {
+    func check(against bars: Cost, _ what: String) throws(Flaw) {
         let kinds: [(String, KeyPath<Cost, Int>)] = [
             ("bytes of effects", \.effects), ("bytes of reply", \.reply),
             ("bytes of memory", \.memory), ("ns", \.nanoseconds),

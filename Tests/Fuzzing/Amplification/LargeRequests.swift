@@ -70,11 +70,16 @@ struct LargeRequests {
         let count = isLong ? random.pick([100, 1_000, 30_000, 1_000_000]) : 0
         let name = word + repeatElement(UInt8(ascii: "n"), count: count)
         names[word] = name
-        if isKey { kinds[name] = String(text.dropFirst(Self.tag.count).filter(\.isLetter)) }
+        if isKey { kinds[name] = Self.kind(ofKey: word) }
         return name
     }
 
     // MARK: Values
+
+    /// The kind of value that a key of the grammar asks for.
+    static func kind(ofKey key: [UInt8]) -> String {
+        String(decoding: key.dropFirst(tag.count), as: UTF8.self).filter(\.isLetter)
+    }
 
     /// Builds each value under a short key and renames it, which is cheap for a client too.
     mutating func fillKeys(of request: Request, in node: MeasuredNode) {
@@ -93,6 +98,17 @@ struct LargeRequests {
     private mutating func commands(filling key: [UInt8], as kind: String) -> [Request] {
         let (count, padding) = random.pick([(8_000, 0), (300, 2_000), (2, 1_000_000)])
         let members = (0..<count).map { name("m\($0)") + repeatElement(UInt8(48), count: padding) }
+        return Self.commands(
+            filling: key, as: kind, with: members, padding: padding, group: name("g"),
+            consumer: name("c0"))
+    }
+
+    /// - Parameter delay: Milliseconds before the first field of a hash expires.
+    static func commands(
+        filling key: [UInt8], as kind: String, with members: Request, padding: Int = 0,
+        group: [UInt8] = Array("g".utf8), consumer: [UInt8] = Array("c0".utf8), delay: Int = 1
+    ) -> [Request] {
+        let count = members.count
         func command(_ name: String, _ arguments: Request) -> Request {
             Request(words: name) + [key] + arguments
         }
@@ -107,7 +123,7 @@ struct LargeRequests {
             return [command("GEOADD", members.flatMap { Request(words: "13.4", "38.1") + [$0] })]
         case "hash":
             return members.enumerated().map { number, member in
-                let lifetime = "\(1 + number % Self.lifetimeMilliseconds)"
+                let lifetime = "\(delay + number % Self.lifetimeMilliseconds)"
                 return command(
                     "HSETEX", Request(words: "PX", lifetime, "FIELDS", "1") + [member, []])
             }
@@ -116,13 +132,13 @@ struct LargeRequests {
             let entries = members.map {
                 command("XADD", Request(words: "1-*") + [field, padding == 2_000 ? [] : $0])
             }
-            return entries + groups(of: key, reading: count / 2)
+            return entries + groups(of: key, group, consumer, reading: count / 2)
         }
     }
 
-    private mutating func groups(of key: [UInt8], reading count: Int) -> [Request] {
-        let group = name("g")
-        let consumer = name("c0")
+    private static func groups(
+        of key: [UInt8], _ group: [UInt8], _ consumer: [UInt8], reading count: Int
+    ) -> [Request] {
         let create: Request = Request(words: "XGROUP", "CREATE") + [key, group, Array("0".utf8)]
         var read = Request(words: "XREADGROUP", "COUNT", "\(count)", "GROUP")
         read += [group, consumer, Array("STREAMS".utf8), key, Array(">".utf8)]

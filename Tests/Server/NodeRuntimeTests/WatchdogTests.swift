@@ -3,8 +3,10 @@ import ClusterService
 import DataPath
 import EmberCluster
 import Glibc
+import HostSystem
 import Keyspace
 import NIOCore
+import NIOPosix
 import RESPAdapter
 import Synchronization
 import TestKit
@@ -19,6 +21,28 @@ import Testing
 
         /// Blocks the thread.
         func wait() { while !isOpen.load(ordering: .relaxed) { usleep(1_000) } }
+    }
+
+    @Test func `samples show that a thread computes, and that it is free again`() async throws {
+        let loop = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let meter = ThreadMeter()
+        let threads = SampledThreads()
+        let latch = Latch()
+        threads.add(reading: meter.read) { loop.next().execute($0) }
+        loop.next().execute {
+            meter.attach()
+            while !latch.isOpen.load(ordering: .relaxed) {}
+            ThreadMeter.current?.countStep()
+        }
+        #expect(!threads.sample()[0].isOccupied)
+        try await eventually("it computes") {
+            threads.sample()[0].processorTime > .milliseconds(20)
+        }
+        #expect(threads.sample()[0].isOccupied)
+        latch.isOpen.store(true, ordering: .relaxed)
+        try await eventually("it is free") { !threads.sample()[0].isOccupied }
+        #expect(meter.read().stepCount == 1)
+        try await loop.shutdownGracefully()
     }
 
     @Test(arguments: WatchedThread.allCases)

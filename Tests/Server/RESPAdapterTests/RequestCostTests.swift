@@ -76,6 +76,16 @@ import Testing
         }
     }
 
+    @Test func `fast commands count as slow if a transaction names very many fields`() async throws
+    {
+        try await withNode(configure: { $0.transactionTimeLimit = .zero }) { _, client in
+            let command = "HDEL k" + String(repeating: " f", count: 1_000)
+            #expect(try await exec([command, command], on: client) == "*2\r\n:0\r\n:0\r\n")
+            let reply = try await exec(Array(repeating: command, count: 70), on: client)
+            #expect(reply.hasPrefix("-EXECABORT") && reply.contains("has taken too long"))
+        }
+    }
+
     @Test func `a transaction whose slow write is overdue is undone`() async throws {
         try await withNode(configure: { $0.transactionTimeLimit = .zero }) { _, client in
             let reply = try await exec(["SET k 1", "CLIENT SETNAME n", "COPY k {k}2"], on: client)

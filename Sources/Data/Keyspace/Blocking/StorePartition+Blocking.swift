@@ -236,7 +236,7 @@ extension StorePartition {
         return find(queue.key.bytes, in: slot, now: time, isRead: true).entry?.type
     }
 
-    /// - Returns: The size of the reply, or 0 if its data has left the store.
+    /// - Returns: The work in bytes: the size of the reply, or 0 if its data has left the store.
     private mutating func run(
         _ request: Waiter.Request, of waiter: Waiter, at time: Int64, using reply: inout ReplyWriter
     ) -> Int {
@@ -269,7 +269,8 @@ extension StorePartition {
             while waiters.ready.count > readyCount {
                 waiters.ready.removeLast().queue.isReady = false
             }
-            return 0
+            // It reads its options again for each key that changes, and they may be many.
+            return 16 * request.keys.lowerBound
         }
         dequeue(waiter)
         waiter.state = .served(Array(reply.bytes))

@@ -243,6 +243,7 @@ package struct EffectReader: ~Copyable {
         _ body: UnsafeRawBufferPointer, over slots: SlotSet
     ) -> (units: [UInt8], removesAll: Bool) {
         var parts: [(slot: HashSlot, keyspace: KeyspaceKind, commands: [UInt8])] = []
+        var indices: [HashSlot: Int] = [:]
         var removesAll = false
         var cursor = Cursor()
         while case let start = cursor.position, let effect = next(in: body, &cursor) {
@@ -253,14 +254,16 @@ package struct EffectReader: ~Copyable {
             case .selection: continue
             case .flush(nil):
                 parts = []
+                indices = [:]
                 removesAll = true
                 continue
             }
             guard slots.contains(slot) else { continue }
             let bytes = body[start..<cursor.position]
-            if let index = parts.firstIndex(where: { $0.slot == slot }) {
+            if let index = indices[slot] {
                 parts[index].commands += bytes
             } else {
+                indices[slot] = parts.count
                 parts.append((slot, cursor.database == nil ? .slots : .databases, Array(bytes)))
             }
         }

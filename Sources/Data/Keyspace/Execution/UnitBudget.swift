@@ -19,6 +19,9 @@ package struct UnitBudget: Sendable {
     /// Lower: scripts that fill a store must be split. Higher: more memory, and longer holds on
     /// replicas.
     package static let effectByteLimit = 256 << 20
+    /// The bytes that one command may read where its work is a product, such as members times
+    /// keys. That takes a second or two. Lower: large unions must be split. Higher: longer stalls.
+    static let workLimit = 1 << 30
     /// Effects wait in memory several times over, so they follow the memory limit down to this.
     private static let smallStoreByteCount = 32 << 20
     /// The effects of a small request may be so much larger than the request.
@@ -120,9 +123,14 @@ extension ReplyWriter {
     }
 }
 
+extension Entry {
+    /// The work of reading the whole value, in bytes. An element counts as 64 more than it has.
+    func work(elementCount: Int) -> Int { byteCount + 64 * elementCount }
+}
+
 /// Limits the work of a request that names keys more than once, and reads them each time.
 struct RepeatedKeys {
-    /// Takes some tenths of a second. An element counts as 64 bytes more than it has.
+    /// Takes some tenths of a second.
     private static let byteLimit = 64 << 20
 
     private var seen: Set<UnsafeMutableRawPointer> = []
@@ -133,7 +141,7 @@ struct RepeatedKeys {
     var isExcessive: Bool { repeatedByteCount > max(Self.byteLimit, distinctByteCount) }
 
     mutating func add(_ entry: Entry, elementCount: Int) {
-        let byteCount = entry.byteCount + 64 * elementCount
+        let byteCount = entry.work(elementCount: elementCount)
         if seen.insert(entry.base).inserted {
             distinctByteCount += byteCount
         } else {

@@ -14,26 +14,37 @@ package final class WatchedKey: @unchecked Sendable {
     fileprivate let hash: UInt32
     package let key: [UInt8]
     /// Whether a change of a stream's groups counts. As in Redis, it does not for `WATCH`.
-    fileprivate var seesGroups = false
+    fileprivate let seesGroups: Bool
     fileprivate var isChanged = false
-    /// Its position among the watches with the same slot and hash; nil when it is not in the table.
+    /// Its position in its list; nil when it is not in the table.
     fileprivate var position: Int?
     /// Whether the key was stored but had expired when the watch began. Its removal is then no
     /// change.
     fileprivate var wasExpired: Bool
 
     fileprivate init(
-        _ key: UnsafeRawBufferPointer, hash: UInt32, slot: HashSlot, wasExpired: Bool
+        _ key: UnsafeRawBufferPointer, hash: UInt32, slot: HashSlot, wasExpired: Bool,
+        seesGroups: Bool
     ) {
         self.slot = slot
         self.hash = hash
         self.key = Array(key)
         self.wasExpired = wasExpired
+        self.seesGroups = seesGroups
     }
+
+    fileprivate var list: WatchList { WatchList(hash: hash, seesGroups: seesGroups) }
 
     fileprivate func isKey(_ other: UnsafeRawBufferPointer, in otherSlot: HashSlot) -> Bool {
         slot == otherSlot && key.withUnsafeBytes { $0.hasSameBytes(as: other) }
     }
+}
+
+/// Names a list of the watches in a slot. Those that see groups have their own, because otherwise
+/// each read of a consumer group would visit all watches of its stream, and remove none.
+private struct WatchList: Hashable {
+    let hash: UInt32
+    let seesGroups: Bool
 }
 
 /// The watched keys of one partition, by slot and by the hash of the key. A watch is added and
@@ -44,7 +55,7 @@ package final class WatchedKey: @unchecked Sendable {
 struct WatchedKeys {
     private static let sweepMinimum = 64
 
-    private var slots: [HashSlot: [UInt32: [WatchedKey]]] = [:]
+    private var slots: [HashSlot: [WatchList: [WatchedKey]]] = [:]
     private(set) var count = 0
     private var sweepCount = sweepMinimum
     /// The watches that a script has changed, as they were before. Nil outside of a script.
@@ -54,7 +65,7 @@ struct WatchedKeys {
 
     mutating func insert(_ watched: WatchedKey) {
         if count >= sweepCount { sweep() }
-        update(watched.slot, watched.hash) { list in
+        update(watched.slot, watched.list) { list in
             watched.position = list.count
             list.append(watched)
         }
@@ -63,18 +74,26 @@ struct WatchedKeys {
     /// Does nothing when the key has changed: it is not in the table any more.
     mutating func remove(_ watched: WatchedKey) {
         guard let position = watched.position else { return }
-        update(watched.slot, watched.hash) { Self.remove(at: position, from: &$0) }
+        update(watched.slot, watched.list) { Self.remove(at: position, from: &$0) }
     }
 
     /// Somebody has written or removed the key.
     mutating func change(
         _ key: UnsafeRawBufferPointer, hash: UInt32, in slot: HashSlot, isRemoved: Bool
     ) {
-        guard slots[slot]?[hash] != nil else { return }
+        guard slots[slot] != nil else { return }
+        change(key, WatchList(hash: hash, seesGroups: false), in: slot, isRemoved: isRemoved)
+        change(key, WatchList(hash: hash, seesGroups: true), in: slot, isRemoved: isRemoved)
+    }
+
+    private mutating func change(
+        _ key: UnsafeRawBufferPointer, _ name: WatchList, in slot: HashSlot, isRemoved: Bool
+    ) {
+        guard slots[slot]?[name] != nil else { return }
         var touched: [(watched: WatchedKey, wasExpired: Bool)] = []
         let keepsJournal = journal != nil
         defer { journal?.append(contentsOf: touched) }
-        removeAll(slot, hash) { watched in
+        removeAll(slot, name) { watched in
             guard watched.isKey(key, in: slot) else { return false }
             if keepsJournal { touched.append((watched, watched.wasExpired)) }
             if isRemoved, watched.wasExpired {
@@ -88,9 +107,10 @@ struct WatchedKeys {
 
     /// Somebody has changed the groups of the stream. No journal undoes that.
     mutating func changeGroups(of key: UnsafeRawBufferPointer, hash: UInt32, in slot: HashSlot) {
-        guard slots[slot]?[hash] != nil else { return }
-        removeAll(slot, hash) { watched in
-            watched.isChanged = watched.seesGroups && watched.isKey(key, in: slot)
+        let name = WatchList(hash: hash, seesGroups: true)
+        guard slots[slot]?[name] != nil else { return }
+        removeAll(slot, name) { watched in
+            watched.isChanged = watched.isKey(key, in: slot)
             return watched.isChanged
         }
     }
@@ -131,15 +151,15 @@ struct WatchedKeys {
     }
 
     private mutating func removeAll(where isRemoved: (inout WatchedKey) -> Bool) {
-        for (slot, hashes) in slots.mapValues({ Array($0.keys) }) {
-            for hash in hashes { removeAll(slot, hash, where: isRemoved) }
+        for (slot, names) in slots.mapValues({ Array($0.keys) }) {
+            for name in names { removeAll(slot, name, where: isRemoved) }
         }
     }
 
     private mutating func removeAll(
-        _ slot: HashSlot, _ hash: UInt32, where isRemoved: (inout WatchedKey) -> Bool
+        _ slot: HashSlot, _ name: WatchList, where isRemoved: (inout WatchedKey) -> Bool
     ) {
-        update(slot, hash) { list in
+        update(slot, name) { list in
             for position in (0..<list.count).reversed() where isRemoved(&list[position]) {
                 Self.remove(at: position, from: &list)
             }
@@ -155,14 +175,14 @@ struct WatchedKeys {
 
     /// Changes one list in place, and keeps no empty one.
     private mutating func update(
-        _ slot: HashSlot, _ hash: UInt32, _ body: (inout [WatchedKey]) -> Void
+        _ slot: HashSlot, _ name: WatchList, _ body: (inout [WatchedKey]) -> Void
     ) {
-        var list = slots[slot]?.removeValue(forKey: hash) ?? []
+        var list = slots[slot]?.removeValue(forKey: name) ?? []
         count -= list.count
         body(&list)
         count += list.count
         if !list.isEmpty {
-            slots[slot, default: [:]][hash] = list
+            slots[slot, default: [:]][name] = list
         } else if slots[slot]?.isEmpty == true {
             slots[slot] = nil
         }
@@ -175,12 +195,13 @@ extension StorePartition {
 
     /// Remembers the key as it is now.
     mutating func watch(
-        _ key: UnsafeRawBufferPointer, in slot: HashSlot, now: Int64
+        _ key: UnsafeRawBufferPointer, in slot: HashSlot, now: Int64, seesGroups: Bool = false
     ) -> WatchedKey {
         let hash = hash(of: key)
         let watched = WatchedKey(
             key, hash: hash, slot: slot,
-            wasExpired: hasExpiredEntry(key, hash: hash, in: slot, now: now))
+            wasExpired: hasExpiredEntry(key, hash: hash, in: slot, now: now), seesGroups: seesGroups
+        )
         watches.insert(watched)
         return watched
     }
@@ -189,9 +210,7 @@ extension StorePartition {
     mutating func watchWhole(
         _ key: UnsafeRawBufferPointer, in slot: HashSlot, now: Int64
     ) -> WatchedKey {
-        let watched = watch(key, in: slot, now: now)
-        watched.seesGroups = true
-        return watched
+        watch(key, in: slot, now: now, seesGroups: true)
     }
 
     /// Whether nobody has changed the key since it was watched, and it has not expired since.

@@ -388,8 +388,9 @@ package final class KeyRestorer {
             parser = RequestParser(limits: EffectReader.limits)
             return nil
         }
-        let call = KeyspaceCall(
+        var call = KeyspaceCall(
             id, frame, slot: slot, now: now, diskByteLimit: present.diskByteLimit)
+        call.isImported = true
         return (call, byteCount)
     }
 

@@ -40,6 +40,7 @@ package final class ServingState: Sendable {
     /// The messages of Pub/Sub to and from other nodes.
     package let messages = MessageRelay()
     package let scripts = ScriptRegistry()
+    package let threads = SampledThreads()
     /// Which topology each I/O thread uses.
     package let readers: TopologyReaders
 

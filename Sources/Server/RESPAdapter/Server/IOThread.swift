@@ -89,6 +89,7 @@ final class IOThread: @unchecked Sendable {
     /// Kept here, because each use of a global constant checks whether it is initialised.
     let commands = ServerCommand.table
     private let server: ServerContext
+    private let meter = ThreadMeter()
 
     /// Empty between two callbacks of NIO, so that no connection ever sees the bytes of another. A
     /// batch has exclusive access, and passes it to its commands.
@@ -144,6 +145,7 @@ final class IOThread: @unchecked Sendable {
     /// - Parameter progress: Number of bytes of this batch so far; 0 before its first command.
     @inline(__always)
     func refresh(at progress: Int = 0) {
+        meter.countStep()
         // A commit measures the free space again, before more writes are admitted.
         if server.serving.effects.isCommitDue { server.persistence?.commit() }
         if !gate.refreshLease(server.serving, at: progress, clock: NodeClock.now) {
@@ -204,6 +206,7 @@ final class IOThread: @unchecked Sendable {
     }
 
     /// Makes this thread follow the topology, and report it, even if no client sends commands.
+    /// The watchdog checks the thread from now on.
     func followTopology() {
         let reader = server.serving.readers.add { [weak self] in
             guard let thread = self else { return }
@@ -213,7 +216,9 @@ final class IOThread: @unchecked Sendable {
                 thread.pushes.dropMovedChannels(thread.gate)
             }
         }
+        server.serving.threads.add(reading: meter.read) { [eventLoop] in eventLoop.execute($0) }
         eventLoop.execute {
+            self.meter.attach()
             self.gate.report(as: reader)
             self.acknowledgeRound()
         }

@@ -96,6 +96,7 @@ package final class RESPServer: Sendable {
                 context, group: group, executors: threads.map(\.executor), listeners: listeners)
         } catch {
             context.serving.readers.removeAll()
+            context.serving.threads.removeAll()
             try? await group.shutdownGracefully()
             let endpoint = NodeAddress.authority(settings.host, ports[listeners.count].number)
             throw RESPServerError(
@@ -189,6 +190,7 @@ package final class RESPServer: Sendable {
         deadline.cancel()
         for executor in executors { executor.close() }
         context.serving.readers.removeAll()
+        context.serving.threads.removeAll()
         try? await group.shutdownGracefully()
     }
 

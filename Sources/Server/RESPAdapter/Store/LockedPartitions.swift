@@ -94,6 +94,9 @@ package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
     /// A script may hold the partition for seconds. An I/O thread answers `-BUSY` meanwhile.
     @inline(never)
     private func waitForLock(_ index: Int) {
+        let meter = ThreadMeter.current
+        meter?.beginWait()
+        defer { meter?.endWait() }
         guard let thread = IOThread.current else { return locks[index].lock {} }
         thread.timingLockWait { locks[index].lock { thread.busy.poll(on: thread) } }
     }

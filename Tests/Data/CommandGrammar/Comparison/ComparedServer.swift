@@ -76,7 +76,7 @@ package final class ServerConnection: ComparedServer {
         throw ComparisonFailure(description: "a server does not serve its slots")
     }
 
-    private func write(_ requests: [Request]) throws {
+    package static func encode(_ requests: [Request]) -> [UInt8] {
         var bytes: [UInt8] = []
         for request in requests {
             bytes += "*\(request.count)\r\n".utf8
@@ -86,7 +86,11 @@ package final class ServerConnection: ComparedServer {
                 bytes += [0x0D, 0x0A]
             }
         }
-        var rest = bytes[...]
+        return bytes
+    }
+
+    private func write(_ requests: [Request]) throws {
+        var rest = Self.encode(requests)[...]
         while !rest.isEmpty {
             let count = rest.withUnsafeBytes {
                 send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))

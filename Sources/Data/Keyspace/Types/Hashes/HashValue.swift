@@ -37,6 +37,11 @@ final class HashObject: ValueObject {
         if expiries!.count == 0 { expiries = nil }
     }
 
+    @inline(__always)
+    func field(_ name: UnsafeRawBufferPointer) -> Element? {
+        fields.value(of: name).map { Element(name, value: $0, expiry: expiries?.when(name)) }
+    }
+
     func remove(_ name: UnsafeRawBufferPointer) -> Bool {
         setExpiry(of: name, to: nil)
         return fields.remove(name)
@@ -148,6 +153,16 @@ extension PartitionView {
         case .overflow: convert(&hash, to: HashObject(packed, seed: context.seed))
         }
         return setField(field, of: &hash)
+    }
+
+    /// Turns a packed hash into a table before a write that names very many fields.
+    @inline(__always)
+    mutating func prepare(_ hash: inout Entry, forFields count: Int) {
+        guard count > PackedHash.searchLimit, count > context.limits.hashEntries, !hash.isObject
+        else { return }
+        convert(&hash, to: HashObject(PackedHash(hash.value), seed: context.seed))
+        // The write may change nothing else.
+        countMemory(of: hash)
     }
 
     /// The hash must have the field.

@@ -58,6 +58,13 @@ struct HashView {
         return field
     }
 
+    /// A temporary table of the fields of a packed hash, for many searches.
+    func makeTable(seed: HashSeed) -> HashObject {
+        let table = HashObject(packed, seed: seed)
+        packed.forEach { if !isLive($0.expiry) { _ = table.remove($0.name) } }
+        return table
+    }
+
     /// Whether the hash still stores this field, although it has expired.
     func hasExpiredField(_ name: UnsafeRawBufferPointer) -> Bool {
         !isLive(entry.isObject ? object.expiries?.when(name) : packed.find(name).field?.expiry)
@@ -103,10 +110,7 @@ struct HashView {
 
     @inline(__always)
     private func storedField(_ name: UnsafeRawBufferPointer) -> Element? {
-        guard entry.isObject else { return packed.find(name).field }
-        let object = object
-        guard let value = object.fields.value(of: name) else { return nil }
-        return Element(name, value: value, expiry: object.expiries?.when(name))
+        entry.isObject ? object.field(name) : packed.find(name).field
     }
 }
 

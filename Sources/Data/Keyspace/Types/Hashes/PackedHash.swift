@@ -18,6 +18,9 @@ struct PackedHash {
         case overflow
     }
 
+    /// Each search walks the hash. A request that names more fields than this uses a table.
+    static let searchLimit = 1_024
+
     private let bytes: UnsafeRawBufferPointer
 
     init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }

@@ -22,11 +22,10 @@ extension PartitionView {
             let request = reply.parse(try FieldRequest(call, .plain))
         else { return }
         reply.array(request.count)
-        for position in request.names {
-            let field = namedField(of: lookup.entry, call, at: position)
+        forEachField(of: lookup.entry, call, at: request.names) { field in
             guard let when = field?.expiry else {
                 reply.integer((field == nil ? FieldStatus.missing : .persistent).rawValue)
-                continue
+                return
             }
             // Redis rounds these up, unlike the times of keys.
             let milliseconds = isAbsolute ? when : when &- call.time
@@ -173,7 +172,10 @@ extension PartitionView {
             var field = Element(frame[position], value: frame[position + 1])
             if change == .keep { field.expiry = namedField(of: hash, call, at: position)?.expiry }
             if case .set(let when) = change { field.expiry = when }
-            if hash == nil { hash = createHash(call, for: field) }
+            if hash == nil {
+                hash = createHash(call, for: field)
+                prepare(&hash!, forFields: request.count)
+            }
             setField(field, of: &hash!)
         }
         didChange(hash!)
@@ -208,13 +210,18 @@ extension PartitionView {
     }
 
     /// Removes those of the named fields that have expired. The hash has a live field, so it stays.
+    /// Every write to an existing hash begins with this step.
     @inline(__always)
     mutating func removeExpired(
         _ names: StrideTo<Int>, of entry: Entry, _ call: KeyspaceCall
     ) -> Entry {
-        let view = HashView(entry, now: call.time)
-        guard view.mayHaveExpiries else { return entry }
         var hash = entry
+        // A stride is counted one by one.
+        if call.arguments.count > PackedHash.searchLimit {
+            prepare(&hash, forFields: names.count { _ in true })
+        }
+        let view = HashView(hash, now: call.time)
+        guard view.mayHaveExpiries else { return hash }
         var expired: [UInt8] = []
         for position in names where view.hasExpiredField(call.arguments[position]) {
             Pack.append(call.arguments[position], to: &expired)

@@ -19,6 +19,7 @@ extension PartitionView {
         let names = stride(from: 2, to: frame.count, by: 2)
         guard let found = findHash(call, writing: names, into: &reply) else { return }
         var hash = found ?? createHash(call, for: Element(frame[2], value: frame[3]))
+        prepare(&hash, forFields: frame.count / 2 - 1)
         var added = 0
         for position in names
         where setField(Element(frame[position], value: frame[position + 1]), of: &hash) {
@@ -108,6 +109,21 @@ extension PartitionView {
         return HashView(hash, now: call.time).field(call.arguments[position])
     }
 
+    /// The same for several positions. A field is valid only during the call of `body`.
+    @inline(__always)
+    func forEachField(
+        of hash: Entry?, _ call: KeyspaceCall, at positions: some Sequence<Int>,
+        _ body: (Element?) -> Void
+    ) {
+        guard call.arguments.count > PackedHash.searchLimit, let hash, !hash.isObject else {
+            for position in positions { body(namedField(of: hash, call, at: position)) }
+            return
+        }
+        withExtendedLifetime(HashView(hash, now: call.time).makeTable(seed: context.seed)) {
+            for position in positions { body($0.field(call.arguments[position])) }
+        }
+    }
+
     private mutating func setNamedField(
         of found: Entry?, _ call: KeyspaceCall, to value: UnsafeRawBufferPointer, expiry: Int64?
     ) {
@@ -123,8 +139,8 @@ extension PartitionView {
     mutating func hget(_ call: KeyspaceCall, asArray: Bool, into reply: inout ReplyWriter) {
         guard let lookup = find(call, 1, as: .hash, into: &reply) else { return }
         if asArray { reply.array(call.arguments.count - 2) }
-        for position in 2..<call.arguments.count {
-            if let field = namedField(of: lookup.entry, call, at: position) {
+        forEachField(of: lookup.entry, call, at: 2..<call.arguments.count) { field in
+            if let field {
                 reply.bulk(field.value)
             } else {
                 reply.null()

@@ -16,8 +16,15 @@ extension PartitionView {
         do {
             var editor = try editor(at: lookup, call)
             var isChanged = lookup.entry == nil
+            // Each search walks a sparse value. So a long request remembers what it has raised.
+            let isLong = call.arguments.count > 64
+            var raised = isLong ? [UInt8](repeating: 0, count: HyperLogLog.registerCount) : []
             for position in 2..<call.arguments.count {
                 let register = HyperLogLog.register(for: call.arguments[position])
+                if isLong {
+                    guard register.value > raised[register.index] else { continue }
+                    raised[register.index] = register.value
+                }
                 if try editor.raise(register) { isChanged = true }
             }
             if isChanged {

@@ -104,11 +104,19 @@ private struct SortedElements {
     }
 }
 
-extension PartitionView {
-    /// The limit for the patterns of one `SORT`: the bytes of the names that they make and of the
-    /// weights that they find, and 64 more for each lookup. A short request can ask for any amount.
-    private static let patternCostLimit = 1 << 30
+/// The state of the lookups that the patterns of one `SORT` make.
+private struct PatternLookups {
+    static let refusal = ArgumentError(
+        "ERR the patterns of SORT would read too much; sort fewer elements")
 
+    /// Memory for the name of a key.
+    var name: [UInt8] = []
+    /// The work that is left, in bytes. Names, weights and packed hashes count, because a short
+    /// request can ask for any amount of them.
+    var room = UnitBudget.workLimit
+}
+
+extension PartitionView {
     /// `SORT key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] [STORE
     /// destination]`, and `SORT_RO`.
     mutating func sort(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
@@ -122,11 +130,15 @@ extension PartitionView {
         }
         guard let elements = reply.parse(try ordered(source, options, call)) else { return }
         guard let destination = options.destination else {
+            let mark = reply.count
             reply.array(elements.count * max(1, options.gets.count))
-            return forEachResult(of: elements, options, call) { value in
+            let isWithinLimit = forEachResult(of: elements, options, call) { value in
                 if let value { reply.bulk(value) } else { reply.null() }
                 return !reply.hasOverflowed
             }
+            guard !isWithinLimit else { return }
+            reply.truncate(to: mark)
+            return reply.reject(PatternLookups.refusal)
         }
         store(elements, options, call, at: destination, into: &reply)
     }
@@ -137,13 +149,12 @@ extension PartitionView {
     ) throws(ArgumentError) -> SortedElements {
         let isSet = source?.type == .set
         var elements = SortedElements(of: source)
-        var room = Self.patternCostLimit
-        var name: [UInt8] = []
+        var lookups = PatternLookups()
         func weight(of element: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
             guard let pattern = options.weights else { return element }
-            guard room >= 0 else { return nil }
-            let weight = value(of: pattern, for: element, call, name: &name)
-            room -= pattern.cost(for: element) + (weight?.count ?? 0)
+            guard lookups.room >= 0 else { return nil }
+            let weight = value(of: pattern, for: element, call, &lookups)
+            lookups.room -= pattern.cost(for: element) + (weight?.count ?? 0)
             return weight
         }
         // The order of a set differs between stores, so a stored result is always sorted. Redis
@@ -159,38 +170,42 @@ extension PartitionView {
         if options.isDescending, sorts || !isSet { elements.reverse() }
         elements.keep(from: options.offset, count: options.count)
         elements.forEach { element in
-            for pattern in options.gets { room -= pattern.cost(for: element) }
-            return room >= 0
+            for pattern in options.gets { lookups.room -= pattern.cost(for: element) }
+            return lookups.room >= 0
         }
-        guard room >= 0 else {
-            throw ArgumentError("ERR the patterns of SORT would read too much; sort fewer elements")
-        }
+        guard lookups.room >= 0 else { throw PatternLookups.refusal }
         return elements
     }
 
     /// Visits what each `GET` finds for each element, or else the elements, while `body` is true.
+    ///
+    /// - Returns: False if the lookups have read too much, and were stopped.
+    @discardableResult
     private mutating func forEachResult(
         of elements: SortedElements, _ options: SortOptions, _ call: KeyspaceCall,
         _ body: (UnsafeRawBufferPointer?) -> Bool
-    ) {
-        var name: [UInt8] = []
+    ) -> Bool {
+        var lookups = PatternLookups()
         elements.forEach { element in
             guard !options.gets.isEmpty else { return body(element) }
-            return options.gets.allSatisfy { body(value(of: $0, for: element, call, name: &name)) }
+            return options.gets.allSatisfy { pattern in
+                let found = value(of: pattern, for: element, call, &lookups)
+                return lookups.room >= 0 && body(found)
+            }
         }
+        return lookups.room >= 0
     }
 
     /// The string or the field that a pattern names for an element. Valid until a key changes.
-    ///
-    /// - Parameter name: Memory for the name of the key.
     private mutating func value(
         of pattern: SortPattern, for element: UnsafeRawBufferPointer, _ call: KeyspaceCall,
-        name: inout [UInt8]
+        _ lookups: inout PatternLookups
     ) -> UnsafeRawBufferPointer? {
         if pattern.isElement { return element }
-        guard pattern.makeKey(for: element, in: &name),
-            let entry = name.withUnsafeBytes({ read($0, call) })
+        guard pattern.makeKey(for: element, in: &lookups.name),
+            let entry = lookups.name.withUnsafeBytes({ read($0, call) })
         else { return nil }
+        if entry.type == .hash, !entry.isObject { lookups.room -= entry.valueCount }
         guard let field = pattern.field else { return entry.type == .string ? entry.value : nil }
         return entry.type == .hash ? HashView(entry, now: call.time).field(field)?.value : nil
     }
@@ -207,10 +222,11 @@ extension PartitionView {
         var byteCount = 0
         if !isOwnEffect {
             // Patterns can repeat a large value, so the list is measured before it is built.
-            forEachResult(of: elements, options, call) { value in
+            let isWithinLimit = forEachResult(of: elements, options, call) { value in
                 byteCount += (value?.count ?? 0) + 16
                 return true
             }
+            guard isWithinLimit else { return reply.reject(PatternLookups.refusal) }
             // An effect has at least as many bytes of items as of the key.
             let effectByteCount =
                 byteCount + min(byteCount, key.count * (byteCount >> 18)) + 2 * key.count

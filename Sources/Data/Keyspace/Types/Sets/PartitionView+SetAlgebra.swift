@@ -5,6 +5,25 @@ import RESPCodec
 
 enum SetOperation {
     case union, intersection, difference
+
+    /// Throws if the operation would read too much. `COPY` makes a large input at almost no cost,
+    /// so the memory of a node is no bound. The two largest inputs are free, so that any result can
+    /// be computed in steps.
+    ///
+    /// - Parameter inputs: In the order of the request, with nil for a missing key.
+    func checkWork(on inputs: [(entry: Entry?, count: Int)]) throws(ArgumentError) {
+        var work = inputs.map { $0.entry?.work(elementCount: $0.count) ?? 0 }
+        switch self {
+        case .union: break
+        case .intersection:
+            // Each member of the smallest input is searched for in all others.
+            let smallest = inputs.indices.min { inputs[$0].count < inputs[$1].count } ?? 0
+            work = work.map { _ in work[smallest] }
+        case .difference: work = work.map { min($0, work[0]) }
+        }
+        guard work.sorted().dropLast(2).reduce(0, +) > UnitBudget.workLimit else { return }
+        throw ArgumentError("ERR the keys have too many members; combine fewer keys at a time")
+    }
 }
 
 extension PartitionView {
@@ -12,7 +31,8 @@ extension PartitionView {
     mutating func combineSets(
         _ call: KeyspaceCall, _ operation: SetOperation, into reply: inout ReplyWriter
     ) {
-        guard let sets = findSets(call, 1..<call.arguments.count, into: &reply) else { return }
+        guard let sets = findSets(call, 1..<call.arguments.count, for: operation, into: &reply)
+        else { return }
         guard operation == .intersection else {
             let result = combine(sets, operation)
             reply.set(result.count)
@@ -29,7 +49,8 @@ extension PartitionView {
     mutating func storeSets(
         _ call: KeyspaceCall, _ operation: SetOperation, into reply: inout ReplyWriter
     ) {
-        guard let sets = findSets(call, 2..<call.arguments.count, into: &reply) else { return }
+        guard let sets = findSets(call, 2..<call.arguments.count, for: operation, into: &reply)
+        else { return }
         var result = combine(sets, operation)
         let count = result.count
         let name: StaticString =
@@ -63,13 +84,14 @@ extension PartitionView {
             }
             limit = asked == 0 ? .max : Int(asked)
         }
-        guard let sets = findSets(call, keys, into: &reply) else { return }
+        guard let sets = findSets(call, keys, for: .intersection, into: &reply) else { return }
         reply.integer(min(limit, intersect(sets, limit: limit) { _ in }))
     }
 
     /// The sets at these positions, with nil for missing keys. Nil after an error.
     private mutating func findSets(
-        _ call: KeyspaceCall, _ positions: Range<Int>, into reply: inout ReplyWriter
+        _ call: KeyspaceCall, _ positions: Range<Int>, for operation: SetOperation,
+        into reply: inout ReplyWriter
     ) -> [Entry?]? {
         var sets: [Entry?] = []
         for position in positions {
@@ -78,7 +100,12 @@ extension PartitionView {
             }
             sets.append(lookup.entry)
         }
-        return sets
+        guard sets.count > 2, call.hasWorkLimit else { return sets }
+        var seen = Set<UnsafeMutableRawPointer?>()
+        let inputs = sets.filter { seen.insert($0?.base).inserted }.map {
+            (entry: $0, count: $0.map(setCount) ?? 0)
+        }
+        return reply.parse(try operation.checkWork(on: inputs)) == nil ? nil : sets
     }
 
     private func combine(_ sets: [Entry?], _ operation: SetOperation) -> SetBuilder {

@@ -9,7 +9,7 @@ import RESPCodec
 
 /// An input: a sorted set, a set whose members have the score 1, or a missing key.
 private struct Operand {
-    private let entry: Entry?
+    let entry: Entry?
     let count: Int
     var weight = 1.0
 
@@ -103,6 +103,19 @@ private struct Combination {
                 throw .syntax
             }
         }
+    }
+
+    func checkWork() throws(ArgumentError) {
+        var repeats = RepeatedKeys()
+        for operand in operands {
+            if let entry = operand.entry { repeats.add(entry, elementCount: operand.count) }
+        }
+        // Each mention of a key has its own weight, so a short request could take minutes.
+        guard !repeats.isExcessive else {
+            throw ArgumentError(
+                "ERR the repeated keys have too many members; name each once, with WEIGHTS")
+        }
+        try operation.checkWork(on: operands.map { ($0.entry, $0.count) })
     }
 
     /// Calls `body` with each common member for as long as it returns true.
@@ -217,21 +230,14 @@ extension PartitionView {
         }
         guard keyCount <= frame.count - first else { throw .syntax }
         var request = Combination(operation: operation, operands: [])
-        var repeats = RepeatedKeys()
         for position in first..<first + Int(keyCount) {
             let entry = findSource(call, position).entry
             guard entry == nil || entry?.type == .sortedSet || entry?.type == .set else {
                 throw .wrongType
             }
-            let operand = Operand(entry)
-            request.operands.append(operand)
-            if keyCount > 2, let entry { repeats.add(entry, elementCount: operand.count) }
+            request.operands.append(Operand(entry))
         }
-        // Each mention of a key has its own weight, so a short request could take minutes.
-        guard !repeats.isExcessive else {
-            throw ArgumentError(
-                "ERR the repeated keys have too many members; name each once, with WEIGHTS")
-        }
+        if keyCount > 2, call.hasWorkLimit { try request.checkWork() }
         try request.readOptions(frame, from: first + Int(keyCount), for: output)
         // The sort of the standard library is stable.
         if operation != .difference { request.operands.sort { $0.count < $1.count } }

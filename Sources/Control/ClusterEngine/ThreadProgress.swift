@@ -1,0 +1,73 @@
+// A long command is not a hang (DESIGN D5). A failover would not help its client, who could send
+// the same command to the successor. So while a probe has no answer, the watchdog checks what each
+// thread of the data path is doing.
+
+import EmberCluster
+
+/// The state of one thread of the data path at one moment.
+package struct ThreadSample: Sendable {
+    /// Since the start of the thread.
+    package var processorTime = Duration.zero
+    /// Grows with each batch of commands, each slow command, and each lock that it has waited for.
+    package var stepCount: UInt64 = 0
+    /// Whether it waits for a partition. It polls meanwhile, which takes processor time.
+    package var isWaiting = false
+    /// Whether it has not returned to its event loop since the previous sample.
+    package var isOccupied = false
+
+    package init() {}
+}
+
+/// Finds out from samples for how long the threads have made no progress.
+///
+/// A thread makes progress if it finishes steps or uses the processor. While an occupied thread
+/// uses the processor, time does not count for the others, because they may need its locks.
+struct ThreadProgress: Sendable {
+    /// An endless loop uses the processor too. So a step may take at most so many timeouts.
+    private static let stepTimeoutFactor = 24
+    /// A thread computes if it gets more than one part in so many of a processor.
+    private static let processorShareDivisor = 50
+    private static let sampleInterval = Duration.milliseconds(100)
+
+    private struct Record {
+        let sample: ThreadSample
+        var timeInStep = Duration.zero
+        var timeWithoutProgress = Duration.zero
+    }
+
+    private var records: [Record] = []
+    private var sampledAt = Instant.zero
+
+    func isSampleDue(at now: Instant) -> Bool { sampledAt.duration(to: now) >= Self.sampleInterval }
+
+    /// - Parameter samples: One for each thread, always in the same order.
+    /// - Returns: The longest time that a thread has been without progress. Nil if the samples do
+    ///   not explain why a probe has no answer.
+    mutating func add(_ samples: [ThreadSample], timeout: Duration, at now: Instant) -> Duration? {
+        let gap = min(sampledAt.duration(to: now), DataPathMonitor.pauseMin)
+        sampledAt = now
+        guard samples.count == records.count else {
+            records = samples.map { Record(sample: $0) }
+            return nil
+        }
+        func isComputing(_ last: Record, _ sample: ThreadSample) -> Bool {
+            let used = sample.processorTime - last.sample.processorTime
+            return sample.isOccupied && !sample.isWaiting && used * Self.processorShareDivisor > gap
+        }
+        let lost = zip(records, samples).contains(where: isComputing) ? .zero : gap
+        records = zip(records, samples).map { last, sample in
+            var record = Record(sample: sample)
+            guard sample.isOccupied, sample.stepCount == last.sample.stepCount else {
+                return record
+            }
+            record.timeInStep = last.timeInStep + gap
+            if !isComputing(last, sample) {
+                record.timeWithoutProgress = last.timeWithoutProgress + lost
+            }
+            return record
+        }
+        let stepTimeLimit = timeout * Self.stepTimeoutFactor
+        guard records.allSatisfy({ $0.timeInStep < stepTimeLimit }) else { return nil }
+        return records.filter(\.sample.isOccupied).map(\.timeWithoutProgress).max()
+    }
+}
