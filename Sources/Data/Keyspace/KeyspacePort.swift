@@ -27,6 +27,8 @@ public struct KeyspaceCall {
     public var flushReport: Unmanaged<FlushReport>?
     /// Whether a script has sent the command.
     public var isScripted: Bool
+    /// Whether an import or a restore executes the command.
+    public var isImported: Bool
     /// The disk has room for fewer bytes than this. It concerns commands that store more than their
     /// request has; the caller checks the size of the request itself.
     public let diskByteLimit: Int
@@ -48,6 +50,7 @@ public struct KeyspaceCall {
         tracker = Tracker()
         flushReport = nil
         isScripted = false
+        isImported = false
         self.diskByteLimit = diskByteLimit
     }
 

@@ -30,7 +30,8 @@ struct DocumentedRequests {
             let words = name.split(separator: "|").map { Array($0.utf8) }
             let arguments = command["arguments"]?.elements ?? []
             // A command with arguments has more forms to try.
-            commands += repeatElement((words, arguments), count: arguments.isEmpty ? 1 : 4)
+            let row = (name: words, arguments: arguments)
+            commands += repeatElement(row, count: arguments.isEmpty ? 1 : 4)
         }
     }
 
