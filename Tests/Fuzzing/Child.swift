@@ -39,7 +39,7 @@ struct Child {
     ) -> Never {
         // An allocation beyond this fails, and with it the process. A node that it starts needs
         // more address space, for its threads.
-        var limit = rlimit(rlim_cur: 2 << 30, rlim_max: rlim_t(NodeProcess.addressSpaceLimit))
+        var limit = rlimit(rlim_cur: 2 << 30, rlim_max: rlim_t(MeasuredProcess.addressSpaceLimit))
         if !Sanitizer.isEnabled { setrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit) }
         while progress.pointee.current < end {
             alarm(target.timeLimit * Sanitizer.slowdown)

@@ -13,14 +13,14 @@ struct WorkCase {
     /// The largest packed sets, hashes and HyperLogLogs at the default limits, and a large value.
     private static let elementCounts = [128, 512, 512, 1_500, 50_000]
 
-    private let node: NodeProcess
+    private let node: MeasuredProcess
     private var random: SplitMix64
     /// The keys that others are copied from.
     private var originals: Set<[UInt8]> = []
 
     static func run(_ program: String, seed: UInt64) throws(Flaw) {
         do {
-            var work = WorkCase(node: try NodeProcess(program), random: SplitMix64(seed: seed))
+            var work = WorkCase(node: try MeasuredProcess(program), random: SplitMix64(seed: seed))
             if work.random.chance(60) { try work.runOnKeys() } else { try work.runWithoutKeys() }
         } catch {
             throw Flaw("\(error)")

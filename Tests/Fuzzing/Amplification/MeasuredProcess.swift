@@ -3,7 +3,7 @@ import Foundation
 import TestKit
 
 /// A real node with all slots and no memory limit, whose processor time is measured.
-final class NodeProcess {
+final class MeasuredProcess {
     static let addressSpaceLimit = 8 << 30
 
     private static let options = [
