@@ -24,12 +24,16 @@ final class MeasuredProcess {
     init(_ program: String) throws {
         directory = try TemporaryDirectory()
         port = UInt16(try Ports.base(for: 1))
+        // Users need a protected bus.
+        try directory.write(Array(UUID().uuidString.utf8), to: "secret")
+        chmod(directory("secret"), 0o600)
         // The node must not outlive a case that crashes or takes too long.
         process.executableURL = URL(filePath: "/usr/bin/setpriv")
         process.arguments =
             [
                 "--pdeathsig", "KILL", "prlimit", "--as=\(Self.addressSpaceLimit)", program,
                 "--data-dir", directory("data"), "--port", "\(port)",
+                "--cluster-secret-file", directory("secret"),
             ] + Self.options
         process.environment = ProcessInfo.processInfo.environment.filter {
             !$0.key.hasPrefix("EMBER_")
@@ -37,10 +41,10 @@ final class MeasuredProcess {
         process.standardOutput = FileHandle.nullDevice
         process.standardError = FileHandle.nullDevice
         try process.run()
-        while process.isRunning, (try? send([Self.user]))?.first?.isError != false {
-            usleep(20_000)
-        }
+        while process.isRunning, (try? connect()) == nil { usleep(20_000) }
         try connect().takeAllSlots {}
+        let reply = try send([Self.user])[0]
+        if reply.isError { throw Flaw("the node refuses the user: \(reply)") }
     }
 
     deinit {
