@@ -7,7 +7,7 @@ final class MeasuredProcess {
     static let addressSpaceLimit = 8 << 30
 
     private static let options = [
-        "--persistence", "none", "--witness", "no", "--lease-ms", "60000",
+        "--persistence", "none", "--witness", "no", "--lease-ms", "7500",
         "--election-timeout-ms", "300", "--heartbeat-interval-ms", "100",
         "--script-time-limit-ms", "1000", "--client-buffer-mb", "32",
     ]
@@ -41,8 +41,12 @@ final class MeasuredProcess {
         process.standardOutput = FileHandle.nullDevice
         process.standardError = FileHandle.nullDevice
         try process.run()
-        while process.isRunning, (try? connect()) == nil { usleep(20_000) }
-        try connect().takeAllSlots {}
+        let claim = Request(words: "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+        for _ in 0..<1_000 {
+            if (try? send([claim]))?.first?.isError == false { break }
+            usleep(20_000)
+        }
+        try connect().waitUntilServing()
         let reply = try send([Self.user])[0]
         if reply.isError { throw Flaw("the node refuses the user: \(reply)") }
     }

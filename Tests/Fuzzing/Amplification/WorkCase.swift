@@ -33,7 +33,7 @@ struct WorkCase {
         for _ in 0..<Self.unitCount {
             let usesCopies = random.chance(30)
             var request = drawRequest(
-                repeating: usesCopies ? 3_000 : random.pick([1_000, 300_000, 300_000]),
+                repeating: usesCopies ? 3_000 : random.pick([1_000, 250_000, 500_000, 500_000]),
                 keys: usesCopies)
             let count = usesCopies && random.chance(70) ? 50_000 : random.pick(Self.elementCounts)
             let keys = try fillKeys(of: &request, elementCount: count, usingCopies: usesCopies)
