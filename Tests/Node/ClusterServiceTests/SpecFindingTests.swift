@@ -103,6 +103,17 @@ struct SpecFindingTests {
         #expect(found.first?.remedy == "raise replicas_per_shard in the spec")
     }
 
+    @Test func `no replacement is promised in a dead shard, or after the repair wait`() {
+        var draft = cluster(replicas: [1, 1, 1])
+        for number in [3, 5, 6] { draft.health[number] = .dead }
+        let rules = FindingRules(
+            draft.view, ClusterSummary(draft.view), wallTime: 0,
+            instant: Instant.zero.advanced(by: .seconds(86_400)))
+        let remedies = rules.findings(.nodeDown).map(\.remedy)
+        #expect(remedies.count { $0.hasSuffix("until its shard has a primary again") } == 2)
+        #expect(remedies.count { $0.hasSuffix("shows what the autopilot can do") } == 1)
+    }
+
     @Test func `without replicas no remedy promises a replacement, or names a replica`() async {
         var draft = cluster(replicas: [1, 0, 0], wanted: 0)
         draft.health[3] = .dead
@@ -110,7 +121,7 @@ struct SpecFindingTests {
         let rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 0)
         let remedies = rules.findings(.nodeDown).map(\.remedy)
         #expect(remedies.count == 2)
-        #expect(remedies.contains { $0.hasSuffix("the plan cannot replace it") })
+        #expect(remedies.contains { $0.hasSuffix("the cluster cannot replace it") })
         #expect(remedies.contains { $0.contains("the plan for the spec removes it") })
 
         let elsewhere = cluster(replicas: [0, 0, 0], wanted: 0) {

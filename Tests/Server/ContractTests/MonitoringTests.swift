@@ -19,28 +19,6 @@ import Testing
         try await problems(api, "code=\(code.rawValue)").compactMap { $0["subject"]?.string }
     }
 
-    /// Sends the requests among the commands of a finding. The API must understand each.
-    private func runCommands(of finding: JSONValue, _ api: RunningAPI) async throws {
-        let form = /curl -s (?:-X (\w+) )?'http:\/\/[^\/]+([^']+)'(?: --json '([^']+)')?/
-        let lines = (finding["commands"]?.strings ?? []).filter { $0.hasPrefix("curl") }
-        let requests = finding["requests"]?.array ?? []
-        #expect(requests.count == lines.count)
-        for (line, request) in zip(lines, requests) {
-            let parts = try #require(line.wholeMatch(of: form), "\(line)")
-            #expect(request["method"]?.string == String(parts.1 ?? "GET"))
-            #expect(request["path"]?.string == String(parts.2))
-            #expect(request["body"]?.string == parts.3.map(String.init))
-            let filled = line.replacing("HOST:PORT", with: "127.0.0.1:7003")
-                .replacing("wait=60s", with: "wait=0s")
-            let match = try #require(filled.wholeMatch(of: form), "\(line)")
-            let reply = try await api.send(
-                Request(
-                    method: String(match.1 ?? "GET"), target: String(match.2),
-                    fields: ["Content-Type": "application/json"], body: match.3.map(String.init)))
-            #expect(![400, 404, 405, 500].contains(reply.status), "\(line): \(reply.text)")
-        }
-    }
-
     @Test(arguments: Finding.Code.allCases)
     func `a finding appears with its cause, and the API takes its commands`(code: Finding.Code)
         async throws
@@ -55,7 +33,7 @@ import Testing
             // This cluster has slots, so a node that waits for its role is only a warning.
             let severity = code == .notFormed ? .warning : code.severity
             #expect(finding["severity"]?.string == severity.rawValue)
-            try await runCommands(of: finding, api)
+            try await api.runCommands(of: finding)
             let after = try await subjects(api, code)
             #expect(!isFixed || !after.contains(subject))
         }
@@ -137,7 +115,7 @@ import Testing
             let found = try await problems(api, "code=no_promotable_replica")
             let offers = found.filter { $0["commands"]?.strings.count == 1 }
             #expect(found.count == 3 && offers.count == 1)
-            try await runCommands(of: try #require(offers.first), api)
+            try await api.runCommands(of: try #require(offers.first))
             #expect(api.cluster.published.view.state.role(of: nodes[3]) == .replica)
         }
     }
@@ -154,7 +132,7 @@ import Testing
             }
             let found = try await problems(api, "code=replica_in_primary_zone")
             #expect(found.count == 2)
-            try await runCommands(of: try #require(found.first), api)
+            try await api.runCommands(of: try #require(found.first))
             #expect(try await subjects(api, .replicaInPrimaryZone) == [])
             #expect(api.cluster.published.view.state.shards.map(\.replicas.count) == [1, 1])
         }

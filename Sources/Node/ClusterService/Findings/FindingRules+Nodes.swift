@@ -39,9 +39,18 @@ extension FindingRules {
                 method: "GET", path: "/v1/maintenances/\(maintenance)")
             return ("it counts as failed only when its maintenance is over", [show])
         }
-        guard let spec = state.shapingSpec, let shard = state.shards[node.shard] else {
+        guard let shard = state.shards[node.shard] else { return ("it has no shard", []) }
+        let hasSlots = !state.slots.slots(of: shard.id).isEmpty
+        if hasSlots, shard.replicas.isEmpty {
+            return ("no other node has its keys, so the cluster cannot replace it", [])
+        }
+        if hasSlots, !view.health(of: shard.primary).isPresent {
+            return ("it cannot be replaced or removed until its shard has a primary again", [])
+        }
+        guard let spec = state.shapingSpec else {
             let removal = Finding.Command.request(method: "DELETE", path: "/v1/nodes/\(node.id)")
-            return ("remove it only if it is lost for good", [removal])
+            let isRemovable = state.removalBlockers(of: node).isEmpty
+            return ("remove it only if it is lost for good", isRemovable ? [removal] : [])
         }
         if state.isSpare(node.id), state.isNeededAsVoter(node.id) {
             let remedy =
@@ -49,9 +58,10 @@ extension FindingRules {
                 + "cluster would have fewer voters without it"
             return (remedy, [Self.addNode])
         }
-        let hasSlots = !state.slots.slots(of: shard.id).isEmpty
-        if hasSlots, shard.replicas.isEmpty {
-            return ("no other node has its keys, so the plan cannot replace it", [])
+        if let since = healthChange(of: node.id),
+            wallTime - since > spec.repairWait.wholeMilliseconds
+        {
+            return ("the plan for the spec shows what the autopilot can do", [Self.showPlan])
         }
         // The planner removes a member that its shard needs only when a successor is in sync.
         let isNeeded = hasSlots && shard.replicas.count <= summary.wantedReplicaCount

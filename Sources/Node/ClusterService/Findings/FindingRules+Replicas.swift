@@ -144,6 +144,8 @@ extension FindingRules {
     /// A replica of a shard that has no member in the zone, so that both shards gain or lose
     /// nothing by an exchange.
     private func exchangePartner(outside zone: String) -> (replica: NodeID, shard: Shard)? {
+        // Both shards would refuse writes until their new replicas are in sync.
+        guard !state.settings.requiresReplicas else { return nil }
         for shard in state.shards {
             guard let replica = shard.replicas.first(where: { view.health(of: $0) == .alive }),
                 (shard.replicas + [shard.primary]).allSatisfy({ state.nodes[$0]?.zone != zone })
@@ -155,7 +157,9 @@ extension FindingRules {
 
     /// Primaries without slots or replicas, and replicas whose shard keeps enough that are in sync.
     private func spareNodes(besides serving: [Shard]) -> [ClusterNode] {
-        let owners = Set(serving.map(\.id))
+        // A former owner has the only keys of slots that are unassigned now.
+        let formerOwners = state.generations.formerOwners(besides: state.slots).map(\.shard)
+        let owners = Set(serving.map(\.id) + formerOwners)
         return state.shards.flatMap { shard -> [NodeID] in
             guard owners.contains(shard.id) else {
                 let isIdle = shard.replicas.isEmpty && state.migration(to: [shard.id]) == nil

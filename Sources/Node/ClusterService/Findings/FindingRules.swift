@@ -43,7 +43,23 @@ package struct FindingRules: Sendable {
     package var all: [Finding] { Finding.Code.allCases.flatMap(findings) }
 
     package func findings(_ code: Finding.Code) -> [Finding] {
-        code.isDismissible ? undismissed(observed(code)) : observed(code)
+        let found = code.isDismissible ? undismissed(observed(code)) : observed(code)
+        return acceptsChanges ? found : found.map(withoutChanges)
+    }
+
+    private var acceptsChanges: Bool { view.raft.leader != nil && state.seal == nil }
+
+    /// The same finding without the commands that need the log.
+    private func withoutChanges(_ finding: Finding) -> Finding {
+        var finding = finding
+        finding.commands.removeAll { command in
+            switch command {
+            case .request(let method, _, _, let node): method != "GET" && node == nil
+            case .restore: true
+            case .shell: false
+            }
+        }
+        return finding
     }
 
     private func observed(_ code: Finding.Code) -> [Finding] {
@@ -289,12 +305,18 @@ package struct FindingRules: Sendable {
             let remedy = "bootstrap the cluster, and name all its nodes"
             return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [bootstrap])]
         }
-        let ranges = free.ranges.map {
+        // Any other shard would serve the slots without their keys, which is refused.
+        let held = state.generations.formerOwners(besides: state.slots).filter { run in
+            state.shards[run.shard].map { view.health(of: $0.primary).isPresent } ?? false
+        }
+        let target = held.first?.shard ?? smallest.id
+        let slots = held.isEmpty ? free : SlotSet(held.filter { $0.shard == target }.map(\.range))
+        let ranges = slots.ranges.map {
             #"{"start": \#($0.start.rawValue), "end": \#($0.end.rawValue)}"#
         }.joined(separator: ", ")
         let assignment = Finding.Command.request(
             method: "PUT", path: "/v1/slots/assignments",
-            body: #"{"assignments": [{"shard_id": "\#(smallest.id)", "slots": [\#(ranges)]}]}"#)
+            body: #"{"assignments": [{"shard_id": "\#(target)", "slots": [\#(ranges)]}]}"#)
         let remedy =
             "assign them to the shard that has their keys, or else to the one with the fewest slots"
         return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [assignment])]
@@ -310,13 +332,17 @@ package struct FindingRules: Sendable {
         let primary = name(shard.primary)
         let preview = Finding.Command.request(
             method: "GET", path: "/v1/shards/\(shard.id)/failover_preview")
+        let members = Finding.Command.request(method: "GET", path: "/v1/nodes")
+        let hasSuccessor = FailoverPreview(shard, in: view).successor != nil
+        let canFailOver = hasSuccessor && acceptsChanges
         if service == .suspect {
             return Finding(
                 .slotsUnserved, of: subject,
                 "\(slots) may not be served: "
                     + (view.raft.leader == nil
                         ? "no leader renews the lease of \(primary)" : "\(primary) is suspect"),
-                remedy: "check the network of the primary and of the voters", [preview]
+                remedy: "check the network of the primary and of the voters",
+                [canFailOver ? preview : members]
             ).lowered(to: .warning, if: true)
                 .part(of: view.health(of: shard.primary) == .alive ? [(.noLeader, cluster)] : [])
         }
@@ -324,7 +350,6 @@ package struct FindingRules: Sendable {
         let failover = Finding.Command.request(
             method: "POST", path: "/v1/failovers?wait=60s",
             body: #"{"shard_id": "\#(shard.id)", "mode": "forced"}"#)
-        let hasSuccessor = FailoverPreview(shard, in: view).successor != nil
         return Finding(
             .slotsUnserved, of: subject,
             since: isAlive ? state.outage(of: shard)?.noticedAt : healthChange(of: shard.primary),
@@ -334,7 +359,7 @@ package struct FindingRules: Sendable {
                 + (hasSuccessor ? ", or let a replica take over" : "; no replica can take over")
                 + (isAlive || hasSuccessor || !state.archive.isOn
                     ? "" : "; if its disk is lost, see 'A shard is lost' in the manual"),
-            [hasSuccessor ? failover : preview])
+            [canFailOver ? failover : members])
     }
 
     private func writesRefused(_ id: ShardID) -> Finding? {
