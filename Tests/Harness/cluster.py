@@ -153,7 +153,8 @@ class Cluster(Group):
 
     def member(self, shard_id, role="primary"):
         return next(self.at(node["address"]) for node in self.list("/v1/nodes", "nodes")
-                    if (node["shard_id"], node["role"]) == (shard_id, role))
+                    if node["shard_id"] == shard_id
+                    and (node["role"] == "replica") == (role == "replica"))
 
     # Requests go to the first node.
 

@@ -18,7 +18,7 @@ extension RealProcesses {
                     environment: ["NOTIFY_SOCKET": name], output: log, errors: log)
                 defer { node.destroy() }
                 var lines: [String] = []
-                for line in ["READY=1", "STATUS=primary of 0 slots", "STOPPING=1"] {
+                for line in ["READY=1", "STATUS=spare", "STOPPING=1"] {
                     if line == "STOPPING=1" { node.send(SIGTERM) }
                     try await eventually(
                         "the node sends \(line)",

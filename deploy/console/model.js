@@ -17,7 +17,7 @@ let statistics;
 
 /**
  * - `summary`: the reply of `/v1/cluster`.
- * - `nodes`, `shards`: maps by id, in the order for people. A node also has `usage`, `isSpare`,
+ * - `nodes`, `shards`: maps by id, in the order for people. A node also has `usage`,
  *   and as a replica `link`. A shard also has `members`, with the primary first, and `color`.
  * - `spares`: the nodes without slots, replicas or a primary. Each has a shard of its own.
  * - `problems`: the result of `read`.
@@ -26,10 +26,13 @@ let statistics;
  */
 export const cluster = { samples: [] };
 
+/** Slots can be moved to the empty shard of a spare. */
+const SHARDS = "/v1/shards?include_spares=true";
+
 /** Brings `cluster` up to date. Returns false until its main parts have arrived. */
 export function readCluster() {
   const list = (path, options) => read(path, { isList: true, ...options }).value;
-  const [summary, nodes, shards] = [readSummary().value, list("/v1/nodes"), list("/v1/shards")];
+  const [summary, nodes, shards] = [readSummary().value, list("/v1/nodes"), list(SHARDS)];
   // For these two the node asks all others.
   const load = read("/v1/nodes/stats", { isList: true, every: USAGE_INTERVAL, isCostly: true });
   cluster.problems = read("/v1/cluster/problems", { isList: true, gap: 1_500 });
@@ -42,10 +45,7 @@ export function readCluster() {
   cluster.summary = summary;
   cluster.nodes = joinNodes(nodes, (!load.error && cluster.samples.at(-1)?.usages) || new Map());
   cluster.shards = joinShards(shards);
-  for (const shard of cluster.shards.values()) {
-    if (shard.primary) shard.primary.isSpare = isSpare(shard);
-  }
-  cluster.spares = [...cluster.nodes.values()].filter((node) => node.isSpare);
+  cluster.spares = [...cluster.nodes.values()].filter((node) => node.role === "spare");
   return true;
 }
 
@@ -57,7 +57,7 @@ export const slotWord = () => (hasDatabases() ? "database" : "slot");
 
 export const isDown = (nodeOrShard) => ["dead", "left"].includes(nodeOrShard.health);
 
-export const isSpare = (shard) => shard.slot_count === 0 && shard.replica_ids.length === 0;
+export const isSpare = (shard) => shard.primary?.role === "spare";
 
 export const hostOf = (node) => node.host_label ?? node.host;
 

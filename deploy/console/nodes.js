@@ -47,21 +47,19 @@ const usageColumn = (title, field, format) => ({
   order: (node) => node.usage?.[field],
 });
 
-const roleOf = (node) => (node.isSpare ? "spare" : node.role);
-
 export const NODE_COLUMNS = [
   { title: "Node", cell: (node) => nodeLink(node.id), order: (node) => node.address },
   { title: "Health", cell: (node) => badge(node.health), order: (node) => node.health },
   {
     title: "Role",
     kind: "words",
-    cell: (node) => [roleOf(node), " ", nodeMarks(node)],
-    order: roleOf,
+    cell: (node) => [node.role, " ", nodeMarks(node)],
+    order: (node) => node.role,
   },
   {
     title: "Shard",
     kind: "minor",
-    cell: (node) => !node.isSpare && shardLink(node.shard_id),
+    cell: (node) => node.role !== "spare" && shardLink(node.shard_id),
     order: (node) => node.shard_id,
   },
   { title: "Zone", kind: "minor", cell: zoneTag, order: (node) => node.zone },
@@ -84,7 +82,7 @@ export function nodesPage() {
       node.shard_id,
       node.zone,
       hostOf(node),
-      roleOf(node),
+      node.role,
       node.health,
       node.is_leader ? "leader" : "",
     ].join(" ");
@@ -120,14 +118,14 @@ export function nodePage(id) {
     pageHead({
       title: node.address,
       parent: "nodes",
-      badges: [badge(node.health), badge(roleOf(node)), nodeMarks(node)],
+      badges: [badge(node.health), badge(node.role), nodeMarks(node)],
       actions: actions.map(actionButton),
     }),
     el(
       "section.card",
       facts(
         ["Shard", shardLink(node.shard_id)],
-        node.role !== "primary"
+        node.role === "replica"
           ? ["Lag", lag(node)]
           : hasDatabases()
             ? ["Serves", holdings(node.slot_count)]

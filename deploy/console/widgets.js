@@ -210,7 +210,7 @@ export const zoneTag = (node) =>
 /** How far a replica is behind its primary. */
 export function lag(node) {
   const { link } = node;
-  if (node.role === "primary") return null;
+  if (node.role !== "replica") return null;
   if (isDown(node)) return badge(node.health);
   if (!link) return muted(UNKNOWN);
   if (link.link !== "connected") return badge(link.link, "warn");

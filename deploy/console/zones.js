@@ -77,7 +77,8 @@ const host = ([name, nodes]) =>
   );
 
 function tile(node) {
-  const color = node.isSpare ? "plain" : cluster.shards.get(node.shard_id)?.color;
+  const isSpare = node.role === "spare";
+  const color = isSpare ? "plain" : cluster.shards.get(node.shard_id)?.color;
   return el(
     `div.tile.${color}${node.slot_count > 0 ? ".serving" : ""}`,
     { key: node.id },
@@ -89,7 +90,7 @@ function tile(node) {
     ),
     el(
       "div.member",
-      node.isSpare ? muted("spare") : [muted(`${node.role} of`), shardLink(node.shard_id)],
+      isSpare ? muted("spare") : [muted(`${node.role} of`), shardLink(node.shard_id)],
     ),
     capacity(node.usage),
   );

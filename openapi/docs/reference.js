@@ -11,7 +11,7 @@ const TASKS = {
   "See what is wrong": "listProblems",
   "Form a cluster": "bootstrapCluster",
   "Add a node": "addNode",
-  "Set the number of shards and replicas": "putSpec",
+  "Set the number of shards and replicas": "updateSpec",
   "Ask whether a node may stop": "startMaintenance",
   "Fail over a shard": "startFailover",
   "Balance the slots": "startRebalance",

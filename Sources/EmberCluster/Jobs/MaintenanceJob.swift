@@ -60,12 +60,15 @@ public struct MaintenanceOrder: Hashable, Sendable {
     public var endsOnRestart = true
     /// Default: ``Tolerance/none``.
     public var tolerance = Tolerance.none
+    /// Whether an admin has asked for it. See ``openLimit``.
+    public var isOfAdmin = false
 
     /// In milliseconds: a second to a day.
     public static let timeToLiveRange: ClosedRange<Int64> = 1_000...86_400_000
     /// For ``owner``, and for the name of a host or a zone.
     public static let ownerByteLimit = 255
     /// The most maintenances that wait or are granted. Their handovers need room among the jobs.
+    /// Those of admins are counted separately, so that an operator cannot lock the admins out.
     public static let openLimit = 256
 
     /// Creates the order for ``Job/Kind/maintenance(_:)``, with the defaults.
@@ -110,7 +113,7 @@ extension MaintenanceOrder: JobOrder {
         {
             return .conflictingJob(same.id)
         }
-        let open = state.openMaintenances
+        let open = state.openMaintenances.filter { $0.order.isOfAdmin == isOfAdmin }
         guard open.count >= Self.openLimit, state.openMaintenance(of: self) == nil else {
             return nil
         }

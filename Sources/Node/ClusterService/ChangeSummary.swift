@@ -101,20 +101,11 @@ extension User {
 }
 
 extension ClusterSpec {
-    /// The zones come last, because the audit cuts a long text.
+    /// The audit cuts a long text, so this has short names, and no fields without a value.
     fileprivate var summary: String {
-        list(
-            ("shards", shardCount), ("replicas_per_shard", replicasPerShard),
-            ("failure_domain", failureDomain.name), ("shape", shapeMode.name),
-            ("primaries", primariesMode.name), ("load", loadMode.name),
-            ("repair_wait_ms", repairWait.wholeMilliseconds),
-            ("hold_ms", holdTime.wholeMilliseconds), ("measure", measure.name),
-            ("threshold_percent", thresholdPercent), ("window_ms", loadWindow.wholeMilliseconds),
-            (
-                "preferred_zones",
-                preferredZones.isEmpty ? nil : preferredZones.joined(separator: ",")
-            )
-        )
+        fields.filter { !["", "null"].contains($0.value) }
+            .map { "\($0.name.split(separator: ".").last ?? "")=\($0.value)" }
+            .joined(separator: " ")
     }
 }
 

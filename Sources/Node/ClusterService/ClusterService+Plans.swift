@@ -104,6 +104,8 @@ package struct ChangePlan: Hashable, Sendable {
         case userCannotFindNodes
         /// The rules of a user allow `FLUSHALL` or `FLUSHDB`.
         case userErasesAllKeys
+        /// Clients get the rights of this user without a password.
+        case userIsOpen(String, role: AccessRole?)
     }
 
     /// What would stop an import after it has begun.
@@ -123,6 +125,8 @@ package struct ChangePlan: Hashable, Sendable {
     package var matches: Matches?
     /// Nil unless the change is a restore whose keys were counted.
     package var restore: RestorePreview?
+    /// Nil unless the change stores a spec.
+    package var changedFields: [FieldChange]?
     package var revision: Revision
 }
 
@@ -203,6 +207,7 @@ extension ClusterService {
         if !view.health(of: id).isPresent { plan.warnings.append(.nodeIsAbsent) }
         plan.addHarm(ofDissolvingShardOf: id, in: view.state)
         plan.addHarm(of: .apply(.removeNode(id)), in: view)
+        plan.addHarm(ofRemovingVoter: id, in: view)
         return plan
     }
 

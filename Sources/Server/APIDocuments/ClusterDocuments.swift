@@ -26,7 +26,7 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
     public var node_count: Int
     /// The members by health, as the answering node sees them.
     public var nodes: NodeCountsDocument
-    /// Shards without slots count too.
+    /// Spares do not count. Other shards without slots do.
     public var shard_count: Int
     /// Shards that serve at least one slot.
     public var serving_shard_count: Int

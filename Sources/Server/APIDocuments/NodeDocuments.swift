@@ -18,7 +18,7 @@ public struct NodeDocument: Codable, Hashable, Sendable {
     public var bus_port: UInt16
     /// A shard id: 40 hexadecimal digits.
     public var shard_id: String
-    /// `primary` or `replica`.
+    /// `primary`, `replica` or `spare`.
     public var role: String
     /// `alive`, `suspect`, `dead` or `left`, as gossip on the answering node sees it.
     public var health: String

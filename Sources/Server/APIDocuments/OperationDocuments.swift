@@ -204,6 +204,8 @@ public struct PlanDocument: Codable, Hashable, Sendable {
     public var matches: KeyOperationResultDocument?
     /// For a restore of keys: the keys that it would write.
     public var restore: RestorePreviewDocument?
+    /// For a change of the spec: the fields that get another value.
+    public var changed_fields: [FieldChangeDocument]?
 
     package init(
         plan: [PlanStepDocument], blockers: [BlockerDocument], warnings: [String],

@@ -65,7 +65,7 @@ public struct TopologyNodeDocument: Codable, Hashable, Sendable {
     public var bus_port: UInt16
     /// A shard id: 40 hexadecimal digits.
     public var shard_id: String
-    /// `primary` or `replica`.
+    /// `primary`, `replica` or `spare`.
     public var role: String
     /// `alive`, `suspect`, `dead` or `left`, as gossip on the answering node sees it.
     public var health: String
@@ -119,7 +119,7 @@ extension TopologyNodeDocument {
             id: node.id.description, host: node.address.host, resp_port: node.address.respPort,
             http_port: node.address.httpPort, resp_tls_port: node.tls?.resp,
             http_tls_port: node.tls?.http, bus_port: node.address.busPort,
-            shard_id: node.shard.description, role: (state.role(of: node.id) ?? .replica).rawValue,
+            shard_id: node.shard.description, role: MemberRole(of: node.id, in: state).rawValue,
             health: health, revision: node.revision)
     }
 }

@@ -45,9 +45,10 @@ struct SystemdNotifier {
         }
         let view = service.view
         let shard = view.selfNode.flatMap { view.state.shards[$0.shard] }
-        let role =
+        var role =
             shard?.primary == view.selfID
             ? "primary of \(view.state.slots(servedBy: view.selfID).count) slots" : "replica"
+        if view.state.isSpare(view.selfID) { role = "spare" }
         return role + (failing.first.map { "; \($0.message)" } ?? "")
     }
 }

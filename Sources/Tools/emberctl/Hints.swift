@@ -88,6 +88,7 @@ extension String {
         "PUT /v1/nodes/{id}/replication": "'emberctl node replicate'",
         "PUT /v1/cluster/feature_level": "'emberctl upgrade finalize'",
         "PUT /v1/cluster/spec": "'emberctl spec set'",
+        "PATCH /v1/cluster/spec": "'emberctl spec set'",
         "GET /v1/cluster/plan": "'emberctl spec plan'",
         "POST /v1/cluster/plan": "'emberctl spec apply'",
         "GET /v1/set_aside": "'emberctl set-aside list'",

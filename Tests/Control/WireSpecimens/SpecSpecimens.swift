@@ -81,6 +81,7 @@ extension Draw {
         order.timeToLive = .milliseconds(number(in: MaintenanceOrder.timeToLiveRange))
         order.endsOnRestart = bool()
         order.tolerance = anyCase()
+        order.isOfAdmin = order.owner.isEmpty
         return order
     }
 

@@ -100,4 +100,35 @@ import Testing
         let plan = try ClusterService.planRemoval(of: replicas[1], in: view)
         #expect("\(plan.blockers)".contains("with the nodes under maintenance stopped"))
     }
+
+    @Test func `one of three voters is not removed while another may be down`() throws {
+        var draft = ViewDraft(replicas: [2])
+        #expect(try ClusterService.planRemoval(of: node(3), in: draft.view).blockers == [])
+        let plan = try ClusterService.planRemoval(of: node(3), in: granting(2, in: draft).0.view)
+        #expect("\(plan.blockers)".contains("under maintenance"))
+        draft.health[2] = .dead
+        #expect(try ClusterService.planRemoval(of: node(3), in: draft.view).blockers != [])
+        #expect(try ClusterService.planRemoval(of: node(2), in: draft.view).blockers == [])
+    }
+
+    @Test(arguments: [0, 1])
+    func `a free spare is a step of the dry run, and no blocker`(replicas: Int) async throws {
+        var draft = replicas == 0 ? ViewDraft(replicas: [0, 0, 0]) : Self.six.synchronous
+        let admission = NodeAdmission(id: node(7), address: address(7), slots: SlotSet(), nonce: 1)
+        draft.apply(.addNode(admission))
+        draft.apply(.automate(.specify(ClusterSpec(replicasPerShard: replicas))))
+        let plan = try await dryRun(service(draft), request(2))
+        let addition = ChangeSummary("add_replica", of: "shard:\(shard(2))")
+        #expect(plan.steps == [.change(addition), .failOver(shard(2))] && plan.blockers == [])
+    }
+
+    @Test func `operators cannot use up the maintenances of admins`() async throws {
+        let admin = service()
+        var bob = Caller.alice
+        bob.principal = Principal(name: "bob", role: .operator)
+        let busy = admin.acting(for: bob)
+        for _ in 0..<MaintenanceOrder.openLimit { _ = try await start(busy, request(5)) }
+        await #expect(throws: ClusterError.self) { try await start(busy, request(5)) }
+        #expect(try await start(admin, request(6)).phase == "waiting")
+    }
 }

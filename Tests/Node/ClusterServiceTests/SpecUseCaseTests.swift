@@ -69,6 +69,25 @@ import Testing
         #expect(try await service.run(on: ChangeTerms()) { try await $0.removeSpec() } == false)
     }
 
+    @Test(arguments: [false, true])
+    func `an edit never undoes a change that comes first`(hasCondition: Bool) async throws {
+        let control = control(spec())
+        let service = ClusterService(control).acting(for: .alice)
+        let revision = service.view.state.automation.specRevision
+        var expected = spec(replicas: 2)
+        try? await service.run(on: ChangeTerms(.spec, revision: hasCondition ? revision : nil)) {
+            let change = try await $0.changeSpec { present in
+                var edited = present ?? spec()
+                edited.holdTime = .zero
+                return edited
+            }
+            control.publish { $0.apply(.automate(.specify(spec(replicas: 2)))) }
+            return change
+        }
+        if !hasCondition { expected.holdTime = .zero }
+        #expect(service.view.state.automation.spec == expected)
+    }
+
     @Test func `a condition on the spec outlasts other changes, and no other spec`() async throws {
         let control = control(spec())
         let service = ClusterService(control)

@@ -78,11 +78,12 @@ import Testing
     @Test func `a page goes on after an item that was removed meanwhile`() async throws {
         try await RunningAPI.run { api in
             // Shards are in the reverse order of their nodes.
-            let first = try await api.send(.get("/v1/shards?page_size=1")).json()
+            let first = try await api.send(.get("/v1/shards?include_spares&page_size=1")).json()
             #expect(first["shards"]?[0]?["primary_id"]?.string == Exchanges.emptyNode)
             #expect(try await api.send(.delete("/v1/nodes/\(Exchanges.emptyNode)")).status == 204)
             let token = try #require(first["next_page_token"]?.string)
-            let rest = try await api.send(.get("/v1/shards?page_token=\(token)")).json()
+            let rest = try await api.send(.get("/v1/shards?include_spares&page_token=\(token)"))
+                .json()
             #expect(rest["shards"]?.array?.count == 3)
         }
     }

@@ -69,6 +69,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "KeyRestoreRequest": KeyRestoreRequestDocument.self,
     "VerificationRequest": VerificationRequestDocument.self,
     "Spec": SpecDocument.self, "SpecPlan": SpecPlanDocument.self,
+    "SpecChange": SpecChangeDocument.self,
 ]
 
 @Suite(.serialized) struct DocumentTests {

@@ -29,6 +29,49 @@ import Testing
         }
     }
 
+    @Test func `a patch keeps the other fields, and a dry run lists those that change`()
+        async throws
+    {
+        try await RunningAPI.run { api in
+            Exchanges.allowSpec(api.cluster)
+            let early = try await api.send(.patch(path, #"{"shards":3}"#))
+            #expect(early.status == 400 && early.text.contains("/replicas_per_shard"))
+            let first = #"{"shards":3,"replicas_per_shard":1,"modes":{"shape":"advise"}}"#
+            #expect(try await api.send(.patch(path, first)).status == 200)
+            let kept = try await api.send(.patch(path, #"{"modes":{"load":"off"}}"#)).json()
+            #expect(kept["shards"]?.integer == 3 && kept["modes"]?["shape"]?.string == "advise")
+
+            func changes(_ request: Request) async throws -> [[String]] {
+                let fields = try await api.send(request).json()["changed_fields"]?.array ?? []
+                return fields.map { field in
+                    ["name", "old_value", "new_value"].compactMap { field[$0]?.string }
+                }
+            }
+            let patched = try await changes(.patch(path + "?dry_run", #"{"shards":null}"#))
+            #expect(patched == [["shards", "3", "null"]])
+            let reset = try await changes(.put(path + "?dry_run", first))
+            #expect(reset == [["modes.load", "off", "advise"]])
+        }
+    }
+
+    @Test func `a spare has that role everywhere, and is no shard`() async throws {
+        try await RunningAPI.run(over: StubCluster(as: 3)) { api in
+            func read(_ path: String) async throws -> JSONValue {
+                try await api.send(.get(path)).json()
+            }
+            let spares = try await read("/v1/nodes?role=spare")["nodes"]?.array ?? []
+            #expect(spares.map { $0["role"]?.string } == ["spare"])
+            #expect(try await read("/v1/nodes?role=primary")["nodes"]?.array?.count == 3)
+            #expect(try await read("/v1/topology")["nodes"]?[3]?["role"]?.string == "spare")
+            let labels = try await read("/v1/discovery/prometheus")[3]?["labels"]
+            #expect(labels?["__meta_ember_role"]?.string == "spare")
+            #expect(try await api.send(.get("/metrics")).text.contains(#"role="spare""#))
+            #expect(try await read("/v1/cluster")["shard_count"]?.integer == 3)
+            #expect(try await read("/v1/shards")["shards"]?.array?.count == 3)
+            #expect(try await read("/v1/shards?include_spares")["shards"]?.array?.count == 4)
+        }
+    }
+
     @Test(arguments: [
         (#""shards":0"#, "/shards"), (#""hold_ms":9223372036854775807"#, "/hold_ms"),
         (#""modes":{"load":"on"}"#, "/modes/load"),

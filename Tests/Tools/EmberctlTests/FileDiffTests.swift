@@ -63,8 +63,7 @@ struct FileDiffTests {
                 "  modes.shape: auto -> advise",
             ])
         #expect(try body(diff.changes[0]) == #"{"max_lag_ms":2000}"#)
-        #expect(diff.changes[1].body?[["modes", "load"]] == .text("off"))
-        #expect(diff.changes[1].body?[["shards"]] == .number(3))
+        #expect(try body(diff.changes[1]) == #"{"modes":{"shape":"advise"}}"#)
     }
 
     @Test func `pruning deletes resources and resets fields, but keeps the caller`() throws {
@@ -140,7 +139,7 @@ struct FileDiffTests {
             lines(diff) == [
                 "replace the library queue", "  code: differs from line 2 on",
                 "create the user new", "  needs_password: true",
-                "  passwords: set to 1 secret of the file",
+                "  passwords: set to 1 secret", "    from the variable A",
             ])
         #expect(try body(diff.changes[1]).contains(#""passwords":["hunter2"]"#))
     }

@@ -7,7 +7,7 @@ import Testing
 struct StatusTests {
     @Test func `a local cluster with databases shows its spares, and no slots`() {
         let all = [SlotRangeDocument(start: 0, end: 16_383)]
-        let nodes = [("primary", all), ("replica", all), ("primary", [])].map { role, slots in
+        let nodes = [("primary", all), ("replica", all), ("spare", [])].map { role, slots in
             DevStatus.Node(number: 1, address: "a", api: "b", pid: 1, role: role, slots: slots)
         }
         let lines = DevStatus(directory: "d", nodes: nodes, hasDatabases: true).lines.prefix(4)
@@ -25,7 +25,7 @@ struct StatusTests {
             {"id": "\(ids[index])", "address": "\(host):700\(index)", "host": "\(host)",
              "resp_port": 700\(index), "http_port": 1, "bus_port": 1, "health": "alive",
              "shard_id": "\(index == 2 ? "b" : "a")",
-             "role": "\(index == 1 ? "replica" : "primary")",
+             "role": "\(["primary", "replica", "spare"][index])",
              "slot_count": 0, "raft_role": "voter", "is_leader": \(index == 0), "is_self": false,
              "zone": "\(zone)", "promotion_rule": "neutral", "revision": 1, "voting": "auto"}
             """
@@ -102,6 +102,23 @@ struct StatusTests {
         }
         let earlier = counts([100, 100], after: .zero)
         #expect(counts([150, 7, 9], after: .milliseconds(250)).rates(since: earlier) == ["0": 200])
+    }
+
+    @Test func `too few hosts qualify the shape, and explain no other difference`() throws {
+        var status = try status(host: "h", zone: "")
+        let crowded = SpecObstacleDocument(
+            code: "too_few_domains", goal: "failure_domains", subject: "shard:a", message: "hosts")
+        func line() -> String? {
+            status.lines(width: 200).map { $0.rendered(inColor: false) }.first {
+                $0.hasPrefix("Spec")
+            }
+        }
+        status.plan = SpecPlanDocument(
+            is_in_shape: true, differences: [], steps: [], obstacles: [crowded])
+        #expect(line()?.hasPrefix("Spec: in shape, but there are too few zones or hosts") == true)
+        status.plan?.is_in_shape = false
+        status.plan?.differences = [.init(goal: "copies", subject: "shard:b", message: "1 copy")]
+        #expect(line() == "Spec: not in shape: 1 copy.")
     }
 
     @Test func `long lines break between words, and large numbers are short`() {

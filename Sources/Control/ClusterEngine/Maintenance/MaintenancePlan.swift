@@ -21,12 +21,18 @@ package struct MaintenancePlan: Hashable, Sendable {
         /// The node of the maintenance that is still needed.
         package let node: NodeID
         package let error: ClusterError
+        /// Whether it ends when one of the free spares has become a replica of the node's shard.
+        package fileprivate(set) var awaitsSpare = false
     }
 
     /// The nodes to stop, ascending.
     package private(set) var nodes: [NodeID]
     /// Empty while there are obstacles, so that no client is redirected in vain.
     package fileprivate(set) var steps: [Step] = []
+    /// The steps that the obstacles hold back.
+    package fileprivate(set) var deferredSteps: [Step] = []
+    /// The spares that are alive, may take over, and are in no maintenance.
+    package fileprivate(set) var freeSpareCount = 0
     package fileprivate(set) var obstacles: [Obstacle] = []
     /// The harm that the client has accepted, each as a clause.
     package fileprivate(set) var acceptedHarms: [String] = []
@@ -139,6 +145,7 @@ private struct Assessment {
         for node in plan.nodes {
             if let job = state.runningImport(on: node) { obstruct(node, .conflictingJob(job.id)) }
         }
+        plan.freeSpareCount = state.nodes.count { !own.contains($0.id) && isFreeSpare($0) }
         let impact = Impact(stopping: gone, in: view)
         // A shard that is getting its first slots shows only when the moves are through.
         let later =
@@ -160,7 +167,14 @@ private struct Assessment {
             judgeQuorum(of: voters, impact, stopping: voter)
         }
         plan.participants = participants.sorted()
-        if !plan.obstacles.isEmpty { plan.steps = [] }
+        guard !plan.obstacles.isEmpty else { return }
+        plan.deferredSteps = plan.steps
+        plan.steps = []
+    }
+
+    private func isFreeSpare(_ node: ClusterNode) -> Bool {
+        !due.contains(node.id) && !node.isLeaving && node.promotion != .mustNot
+            && view.health(of: node.id) == .alive && state.isSpare(node.id)
     }
 
     // MARK: Shards
@@ -181,6 +195,10 @@ private struct Assessment {
         let heirs = [outcome.primary].compactMap(\.self) + outcome.successors
         let cause = cause(among: outcome.members.filter { !outcome.copies.contains($0) }, in: shard)
         guard let heir = best(of: heirs) else {
+            if cause == .awaitsSpare, tolerance < .outage {
+                let order = FailoverOrder(shard: shard.id, successor: nil, mode: .graceful)
+                plan.steps.append(.handOver(order))
+            }
             return risk(.outage, node, subject, "\(name) would not be served", because: cause)
         }
         if state.settings.requiresReplicas, outcome.copies.count < 2 {
@@ -245,26 +263,36 @@ private struct Assessment {
 
     // MARK: Obstacles
 
-    /// Why the first of the other nodes cannot stand in, as the end of a clause.
-    private func cause(among members: [NodeID], in shard: Shard? = nil) -> String {
+    private struct Cause: Equatable {
+        static let awaitsSpare = Cause(clause: "a spare must become its replica first")
+        static let noSpare = Cause(clause: "it needs a spare, and none is free")
+
+        let clause: String
+    }
+
+    /// Why the first of the other nodes cannot stand in.
+    private func cause(among members: [NodeID], in shard: Shard? = nil) -> Cause? {
         for node in members {
             if let other = ahead.last(where: { $0.nodes.contains(node) }) {
-                return ": \(other.claim(on: node))"
+                return Cause(clause: other.claim(on: node))
             } else if absent.contains(node) {
-                return ": node \(node.short) does not answer"
+                return Cause(clause: "node \(node.short) does not answer")
             } else if shard != nil, !plan.nodes.contains(node) {
-                return ": node \(node.short) is not in sync"
+                return Cause(clause: "node \(node.short) is not in sync")
             }
         }
-        return shard == nil ? "" : ": it needs a spare that no other maintenance has"
+        guard shard != nil else { return nil }
+        return plan.freeSpareCount > 0 ? .awaitsSpare : .noSpare
     }
 
     private mutating func risk(
         _ harm: MaintenanceOrder.Tolerance, _ node: NodeID, _ subject: String, _ message: String,
-        because cause: String = ""
+        because cause: Cause? = nil
     ) {
         guard harm > tolerance else { return plan.acceptedHarms.append(message) }
-        obstruct(node, .blocked([harm.blocker(of: subject, message + cause)]))
+        let blocker = harm.blocker(of: subject, message + (cause.map { ": \($0.clause)" } ?? ""))
+        plan.obstacles.append(
+            .init(node: node, error: .blocked([blocker]), awaitsSpare: cause == .awaitsSpare))
     }
 
     private mutating func obstruct(_ node: NodeID, _ error: ClusterError) {
@@ -289,7 +317,7 @@ extension MaintenanceOrder.Tolerance {
 
 extension ClusterView {
     /// The members that vote, ascending.
-    var voters: [NodeID] {
+    package var voters: [NodeID] {
         let ids = raft.members.filter(\.isVoter).map(\.id.rawValue)
         return state.nodes.filter { ids.contains($0.raftID) }.map(\.id)
     }

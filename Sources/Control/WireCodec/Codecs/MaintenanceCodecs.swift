@@ -22,6 +22,7 @@ extension MaintenanceOrder: WireCodable {
         writer.varint(UInt64(truncatingIfNeeded: timeToLive.wholeMilliseconds))
         writer.bool(endsOnRestart)
         writer.uint8(tolerance.rawValue)
+        writer.bool(isOfAdmin)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -41,6 +42,7 @@ extension MaintenanceOrder: WireCodable {
         timeToLive = try reader.duration("time to live", limit: Self.timeToLiveRange.upperBound)
         endsOnRestart = try reader.bool("ends on restart")
         tolerance = try reader.choice("tolerance")
+        isOfAdmin = try reader.bool("is of admin")
         if let flaw { throw reader.error("maintenance", .malformed("\(flaw)"), at: start) }
     }
 }

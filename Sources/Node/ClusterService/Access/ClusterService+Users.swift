@@ -75,6 +75,9 @@ extension ClusterService {
         return PlannedChange { view throws(ClusterError) in
             var plan = try Self.plan(entry: command, in: view)
             if known?.hasSameRules(as: user) != true { plan.warnings += user.warnings }
+            if user.isOpen, known?.isOpen != true || user.hasHigherRole(than: known) {
+                plan.warnings.append(.userIsOpen(name, role: user.role))
+            }
             return plan
         } commit: { () throws(ClusterError) in
             do throws(ClusterError) { try await commit(command) } catch {
@@ -178,8 +181,9 @@ extension ClusterService {
     func requireClusterSecret() throws(ClusterError) {
         guard !published.access.hasClusterSecret else { return }
         let message =
-            "users need a protected bus; start every node with --cluster-secret-file, in the "
-            + "phase 'required'"
+            "users need a protected bus; restart all nodes with --cluster-secret-file at once, or "
+            + "without downtime in three rolling restarts, with --cluster-secret-phase accepting, "
+            + "then sending, then required"
         throw .blocked(by: .noClusterSecret, of: "node:\(view.selfID)", message: message)
     }
 
@@ -205,6 +209,11 @@ extension ClusterService {
 }
 
 extension User {
+    fileprivate func hasHigherRole(than other: User?) -> Bool {
+        guard let role else { return false }
+        return other?.role.map { role > $0 } ?? true
+    }
+
     /// An admin may do everything anyway.
     fileprivate var warnings: [ChangePlan.Warning] {
         let rules = RuleSet(stored: rules)

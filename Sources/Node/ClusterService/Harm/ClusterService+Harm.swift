@@ -128,6 +128,26 @@ extension ChangePlan {
         warnings += harms.map { .harm("with this node stopped, \($0.message)") }
     }
 
+    /// Voters leave the Raft group one at a time, a removed one first. If one of three is down and
+    /// another is removed, the two that stay have no quorum. So the group keeps the removed node,
+    /// and depends on it until the other voter is back.
+    mutating func addHarm(ofRemovingVoter node: NodeID, in view: ClusterView) {
+        let voters = view.voters
+        let granted = view.state.nodesUnderMaintenance
+        func isUp(_ id: NodeID) -> Bool { granted[id] == nil && view.health(of: id).isPresent }
+        guard blockers.isEmpty, voters.contains(node), isUp(node),
+            voters.count(where: isUp) > voters.count / 2,
+            let absent = voters.first(where: { !isUp($0) })
+        else { return }
+        let others = view.state.nodes.count { $0.id != node && $0.voting != .never && isUp($0.id) }
+        guard others <= (voters.count - 1) / 2 else { return }
+        let reason = granted[absent] == nil ? "down" : "under maintenance"
+        let message =
+            "the cluster needs the vote of node \(node.short) while node \(absent.short) is "
+            + "\(reason); wait until that node is back, or add another node first"
+        add(Harm(code: .stopsWrites, subject: "node:\(node)", message: message))
+    }
+
     /// Keys of slots without an owner are served again if their shard gets the slots back. That
     /// ends when the node gives the shard up.
     mutating func addHarm(ofDissolvingShardOf node: NodeID, in state: ClusterState) {

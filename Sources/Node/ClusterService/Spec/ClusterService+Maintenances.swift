@@ -14,6 +14,7 @@ extension ClusterService {
         if let flaw = order.flaw { throw flaw }
         var order = order
         order.tolerance = max(order.tolerance, .init(overriding: context?.overrides ?? []))
+        order.isOfAdmin = caller.principal.role == .admin
         return PlannedChange { [order] view throws(ClusterError) in
             try await planMaintenance(order, idempotencyKey: key, in: view)
         } commit: { [order] () throws(ClusterError) in
@@ -43,13 +44,18 @@ extension ClusterService {
         change.steps = prospect.reinforced.map {
             .change(ChangeSummary("add_replica", of: "shard:\($0)"))
         }
-        change.steps += plan.steps.map { step in
+        // The steps above remove these obstacles.
+        let hasSpares =
+            !prospect.reinforced.isEmpty && prospect.reinforced.count <= plan.freeSpareCount
+        let obstacles = plan.obstacles.filter { !(hasSpares && $0.awaitsSpare) }
+        let steps = obstacles.isEmpty ? plan.steps + plan.deferredSteps : []
+        change.steps += steps.map { step in
             switch step {
             case .handOver(let order): .failOver(order.shard)
             case .transferLeadership(let node): .change(.transfer(to: node))
             }
         }
-        change.blockers = plan.obstacles.map(\.error)
+        change.blockers = obstacles.map(\.error)
         change.warnings = plan.acceptedHarms.map { .harm($0) }
         return change
     }

@@ -41,7 +41,7 @@ extension Impact {
             shards.count < before.shards.count ? ", or set is_leaving of the nodes that go" : ""
         let message =
             "the number of shards with slots would be \(shards.count), against the spec (shards is "
-            + "\(wanted)); change that with PUT /v1/cluster/spec\(advice)"
+            + "\(wanted)); change that with PATCH /v1/cluster/spec\(advice)"
         return [Blocker(code: .contradictsSpec, subject: "cluster:\(state.id)", message: message)]
     }
 }
@@ -79,7 +79,7 @@ extension ClusterState {
             code: .contradictsSpec, subject: "shard:\(shard)",
             message: "shard \(shard.short) would have \(comparison) replicas than the spec keeps "
                 + "(replicas_per_shard is \(spec.replicasPerShard)); change that with "
-                + "PUT /v1/cluster/spec, or \(advice)")
+                + "PATCH /v1/cluster/spec, or \(advice)")
     }
 
     /// The spec, if the autopilot restores its counts by itself.

@@ -53,7 +53,7 @@ extension ControlHandlers {
                     "__meta_ember_node_id": node.id.description,
                     "__meta_ember_address": node.address.respAuthority,
                     "__meta_ember_shard_id": node.shard.description,
-                    "__meta_ember_role": state.role(of: node.id)?.rawValue ?? "",
+                    "__meta_ember_role": MemberRole(of: node.id, in: state).rawValue,
                     "__meta_ember_zone": node.zone,
                 ])
         }

@@ -11,13 +11,13 @@ import RaftConsensus
 extension ControlHandlers {
     func listNodes(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
         let query = try request.listQuery("consistency", "role", "health", "zone", "shard_id")
-        let role = try query.choice("role", of: RoleFilter.self)?.rawValue
+        let role = try query.choice("role", of: MemberRole.self)
         let health = try query.text("health")?.choice(\MemberHealth.name, at: "health")
         let zone = try query.text("zone")
         let shard = try shardID(ifGiven: query.text("shard_id"), at: "shard_id", from: reading)
         let view = reading.view
         let nodes = view.state.nodes.filter {
-            role.admits((view.state.role(of: $0.id) ?? .replica).rawValue) && zone.admits($0.zone)
+            (role == nil || role == MemberRole(of: $0.id, in: view.state)) && zone.admits($0.zone)
                 && health.admits(view.health(of: $0.id)) && shard.admits($0.shard)
         }
         let page = try request.page(of: nodes) { PageKey($0.id.description) }
@@ -86,8 +86,6 @@ extension ControlHandlers {
     }
 }
 
-private enum RoleFilter: String, CaseIterable { case primary, replica }
-
 extension NodeAdditionDocument {
     fileprivate func target(_ service: ClusterService) throws(Problem) -> JoinTarget {
         let document = NodeTargetDocument(address: address, bus_port: bus_port)
@@ -139,7 +137,7 @@ extension NodeDocument {
             id: node.id.description, address: node.address.respAuthority, host: node.address.host,
             resp_port: node.address.respPort, http_port: node.address.httpPort,
             bus_port: node.address.busPort, shard_id: node.shard.description,
-            role: (isPrimary ? NodeRole.primary : .replica).rawValue,
+            role: MemberRole(of: node.id, in: view.state).rawValue,
             health: view.health(of: node.id).name,
             slot_count: isPrimary ? ownership.count(of: node.shard) : 0,
             raft_role: RaftMembership(of: node, view).rawValue,

@@ -17,6 +17,9 @@ extension PlanDocument {
                 $0.found.result, slotsDone: $0.found.slots.count, of: $0.slotCount, in: $0.database)
         }
         restore = change.restore.map(RestorePreviewDocument.init)
+        changed_fields = change.changedFields?.map {
+            FieldChangeDocument(name: $0.name, old_value: $0.oldValue, new_value: $0.newValue)
+        }
     }
 }
 
@@ -128,6 +131,9 @@ extension ChangePlan.Warning {
         case .userErasesAllKeys:
             "the user can erase all keys by FLUSHALL or FLUSHDB, whatever its key patterns are; "
                 + "add -@dangerous before +@handshake"
+        case .userIsOpen(let name, let role):
+            "anybody who reaches a node can act as the user '\(name)' without a password, and gets "
+                + (role.map { "its rules and the role \($0.name)" } ?? "its rules")
         case .keepsToken(let name):
             "you use the token '\(name)', so it stays; the backup's token of that name is left out"
         case .losesLatestWrites: "writes that the new primary has not received are lost"

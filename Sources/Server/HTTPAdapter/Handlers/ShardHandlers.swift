@@ -9,11 +9,13 @@ import HTTPServer
 
 extension ControlHandlers {
     func listShards(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        let query = try request.listQuery("consistency", "health", "node_id")
+        let query = try request.listQuery("consistency", "health", "node_id", "include_spares")
         let health = try query.text("health")?.choice(\MemberHealth.name, at: "health")
         let node = try nodeID(ifGiven: query.text("node_id"), at: "node_id", from: reading)
         let view = reading.view
-        let shards = view.state.shards.filter { shard in
+        let includesSpares = try query.flag("include_spares") || node != nil
+        let listed = includesSpares ? Array(view.state.shards) : view.state.shardsWithoutSpares
+        let shards = listed.filter { shard in
             health.admits(view.service(of: shard))
                 && node.map { view.state.nodes[$0]?.shard == shard.id } ?? true
         }
@@ -34,6 +36,14 @@ extension ControlHandlers {
         return try reply(
             ShardDocument(shard, reading.view, ownership), from: reading,
             taggedBy: shard.revision)
+    }
+}
+
+extension ClusterState {
+    /// Each spare has an empty shard of its own, which operators do not count as a shard.
+    var shardsWithoutSpares: [Shard] {
+        let owners = Set(slots.runs.map(\.shard))
+        return shards.filter { owners.contains($0.id) || !isSpare($0.primary) }
     }
 }
 

@@ -14,10 +14,16 @@ extension ControlHandlers {
         return try spec(reading)
     }
 
-    func putSpec(_ request: HTTPRequest) throws -> Change {
+    func putSpec(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
-        let wanted = try request.json(SpecDocument.self).spec
-        return try service.putSpec(wanted).replying { try spec(localReading) }
+        let wanted = try request.json(SpecChangeDocument.self).edit()(nil)
+        return try await service.changeSpec { _ in wanted }.replying { try spec(localReading) }
+    }
+
+    func updateSpec(_ request: HTTPRequest) async throws -> Change {
+        _ = try request.query()
+        let edit = try request.json(SpecChangeDocument.self).edit()
+        return try await service.changeSpec(edit).replying { try spec(localReading) }
     }
 
     func removeSpec(_ request: HTTPRequest) async throws -> Change {
@@ -61,30 +67,38 @@ extension HTTPResponse {
     var isOutOfShape: Bool { headers.contains { $0 == (Self.shapeHeader, "false") } }
 }
 
-extension SpecDocument {
-    /// With the defaults for what is left out. The service checks the counts and the zones.
-    fileprivate var spec: ClusterSpec {
-        get throws(Problem) {
-            var spec = ClusterSpec(shardCount: shards, replicasPerShard: replicas_per_shard)
-            func set<Value>(_ field: WritableKeyPath<ClusterSpec, Value>, _ value: Value?) {
-                if let value { spec[keyPath: field] = value }
+extension SpecChangeDocument {
+    /// Sets the named fields in a spec, or in the defaults. The service checks counts and zones.
+    fileprivate func edit() throws(Problem) -> ClusterService.SpecEdit {
+        var assignments: [(inout ClusterSpec) -> Void] = []
+        func set<Value>(_ field: WritableKeyPath<ClusterSpec, Value>, _ value: Value?) {
+            if let value { assignments.append { $0[keyPath: field] = value } }
+        }
+        set(\.shardCount, shards)
+        set(\.replicasPerShard, replicas_per_shard)
+        set(\.failureDomain, try failure_domain?.choice(\.name, at: "/failure_domain"))
+        set(\.preferredZones, preferred_zones)
+        set(
+            \.repairWait,
+            try repair_wait_ms?.duration(in: ClusterSpec.repairWaitRange, at: "/repair_wait_ms")
+        )
+        set(\.holdTime, try hold_ms?.duration(in: ClusterSpec.holdTimeRange, at: "/hold_ms"))
+        set(\.measure, try balance?.measure?.choice(\.name, at: "/balance/measure"))
+        set(\.thresholdPercent, balance?.threshold_percent)
+        set(
+            \.loadWindow,
+            try balance?.window_ms?.duration(
+                in: ClusterSpec.loadWindowRange, at: "/balance/window_ms"))
+        set(\.shapeMode, try modes?.shape?.choice(\.name, at: "/modes/shape"))
+        set(\.primariesMode, try modes?.primaries?.choice(\.name, at: "/modes/primaries"))
+        set(\.loadMode, try modes?.load?.choice(\.name, at: "/modes/load"))
+        return { [assignments] present throws(ClusterError) in
+            let defaults = replicas_per_shard.map { ClusterSpec(replicasPerShard: $0) }
+            guard var spec = present ?? defaults else {
+                throw .invalidArgument(
+                    pointer: "/replicas_per_shard", message: "is required for a new spec")
             }
-            set(\.failureDomain, try failure_domain?.choice(\.name, at: "/failure_domain"))
-            set(\.preferredZones, preferred_zones)
-            set(
-                \.repairWait,
-                try repair_wait_ms?.duration(in: ClusterSpec.repairWaitRange, at: "/repair_wait_ms")
-            )
-            set(\.holdTime, try hold_ms?.duration(in: ClusterSpec.holdTimeRange, at: "/hold_ms"))
-            set(\.measure, try balance?.measure?.choice(\.name, at: "/balance/measure"))
-            set(\.thresholdPercent, balance?.threshold_percent)
-            set(
-                \.loadWindow,
-                try balance?.window_ms?.duration(
-                    in: ClusterSpec.loadWindowRange, at: "/balance/window_ms"))
-            set(\.shapeMode, try modes?.shape?.choice(\.name, at: "/modes/shape"))
-            set(\.primariesMode, try modes?.primaries?.choice(\.name, at: "/modes/primaries"))
-            set(\.loadMode, try modes?.load?.choice(\.name, at: "/modes/load"))
+            for assign in assignments { assign(&spec) }
             return spec
         }
     }

@@ -73,6 +73,9 @@ extension ControlHandlers {
                 .put, "/v1/cluster/spec", "putSpec", .operator,
                 .change(Self.putSpec, of: .spec, body: .spec)),
             Row(
+                .patch, "/v1/cluster/spec", "updateSpec", .operator,
+                .change(Self.updateSpec, of: .spec, body: .spec)),
+            Row(
                 .delete, "/v1/cluster/spec", "removeSpec", .operator,
                 .change(Self.removeSpec, of: .spec)),
             Row(

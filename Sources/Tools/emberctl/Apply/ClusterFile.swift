@@ -8,6 +8,9 @@ struct ClusterFile {
 
     /// Each resource in it is a body for the API: it has passwords and code, not their sources.
     private(set) var root = FileValue.null
+    /// The files and variables that a value was read from. A plan names them, because a file from
+    /// somebody else could send any of them to the cluster.
+    private(set) var sources: [FileValue.Path: [String]] = [:]
     private let path: String
     private var lines: [FileValue.Path: Int] = [:]
 
@@ -85,6 +88,7 @@ struct ClusterFile {
             return .text(password)
         }
         root[user + ["passwords"]] = .list(passwords)
+        self.sources[user + ["passwords"]] = sources.map(Self.name(ofSource:))
         // Passwords end `nopass`, as in Redis.
         root[user + ["needs_password"]] = root[user + ["needs_password"]] ?? .flag(true)
     }
@@ -97,7 +101,19 @@ struct ClusterFile {
         }
         guard library[["code"]] == nil else { return }
         let code = try content(of: library, at: path + ["file"]) { try TextFile.read($0) }
+        // Even a dry run would send the content to a node.
+        guard code.prefix(5).lowercased() == "#!lua" else {
+            throw error(
+                at: path + ["file"], "the file is not a function library",
+                hint: "a library begins with '#!lua name=NAME'")
+        }
         root[path] = .object(["code": .text(code)])
+        sources[path + ["code"]] = [Self.name(ofSource: library)]
+    }
+
+    private static func name(ofSource source: FileValue) -> String {
+        if let variable = source[["env"]]?.text { return "the variable \(variable)" }
+        return "the file \(source[["file"]]?.text ?? "")"
     }
 
     /// Reads the file that the member `file` names.

@@ -12,6 +12,8 @@ struct ResourceChange {
         /// Nil if the cluster has or shows none.
         var old: FileValue?
         var new: FileValue
+        /// The local files and variables that the value was read from.
+        var sources: [String] = []
     }
 
     /// Of the resource in the file.
@@ -43,7 +45,7 @@ struct ResourceChange {
     }
 
     var lines: [StyledText] {
-        [StyledText(title)] + (fields.map(\.text) + notes).map { "  \($0)" }
+        [StyledText(title)] + (fields.flatMap(\.lines) + notes).map { "  \($0)" }
     }
 }
 
@@ -51,10 +53,12 @@ extension ResourceChange.Field {
     /// Whether the values may be equal although their texts differ.
     var needsDryRun: Bool { ["passwords", "rules", "parameters"].contains(path[0]) }
 
+    fileprivate var lines: [String] { [text] + sources.map { "  from \($0)" } }
+
     /// It shows neither a password nor a whole library.
-    fileprivate var text: String {
+    private var text: String {
         if path == ["passwords"] {
-            return "passwords: set to \(Format.count(new.items.count, "secret")) of the file"
+            return "passwords: set to \(Format.count(new.items.count, "secret"))"
         }
         if path == ["code"], let code = new.text?.utf8 {
             guard let former = old?.text?.utf8 else { return "code: \(Format.bytes(code.count))" }
@@ -210,7 +214,7 @@ struct FileDiff {
         guard let present else { return add("set the spec", "PUT", path, named, body: named) }
         let defaults = SpecDocument(ClusterSpec(shardCount: nil, replicasPerShard: 0))
         let wanted = try (prunes ? FileValue(encoding: defaults) : present).merging(named)
-        add("change the spec", "PUT", path, wanted, body: wanted)
+        add("change the spec", "PATCH", path, wanted)
     }
 
     // MARK: Steps
@@ -228,7 +232,11 @@ struct FileDiff {
     ) {
         let present = cluster.root[path]
         let fields = wanted.leaves
-            .map { ResourceChange.Field(path: $0.path, old: present?[$0.path], new: $0.value) }
+            .map { leaf in
+                ResourceChange.Field(
+                    path: leaf.path, old: present?[leaf.path], new: leaf.value,
+                    sources: file.sources[path + leaf.path] ?? [])
+            }
             .filter { $0.old ?? .null != $0.new }
         guard present == nil || !fields.isEmpty else { return }
         changes.append(

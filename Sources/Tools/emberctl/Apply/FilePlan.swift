@@ -44,8 +44,7 @@ struct FilePlan {
             step.change.lines + step.consequences.map { "  then \($0.line(in: topology))" }
         }
         let plan: [StyledText] = [StyledText("Plan:", .bold)] + shown.map { "  \($0)" }
-        return (steps.isEmpty ? [] : plan)
-            + document.warnings.map { "\("warning:", .yellow) \($0)" }
+        return (steps.isEmpty ? [] : plan) + document.warningLines
     }
 
     /// - Parameter tag: Nil if the resource does not exist.

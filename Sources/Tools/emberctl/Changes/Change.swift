@@ -35,9 +35,8 @@ struct Change {
     static let planLimit = 20
 
     var request: APIRequest
-    /// Runs before each dry run, for a request that is made from what the cluster has.
-    var prepare: (inout APIRequest) throws -> Void = { _ in }
-    /// The steps for people. By default each step of the plan gets one line.
+    /// The request's own steps for people, by default one line each. The autopilot's steps are
+    /// not passed to it, and are always shown after these lines.
     var describe: (PlanDocument, TopologyDocument) throws -> [StyledText] = { plan, topology in
         plan.plan.map { $0.line(in: topology) }
     }
@@ -63,7 +62,7 @@ struct Change {
     func apply(
         with client: APIClient, _ options: ChangeOptions, output: OutputFormat
     ) throws -> APIResponse? {
-        var request = options.overriding(request)
+        let request = options.overriding(request)
         var confirmed: [StyledText]?
         // The lines shorten long lists of slots, so two plans can look the same.
         var confirmedSlots: [[SlotRangeDocument]] = []
@@ -79,7 +78,6 @@ struct Change {
             clusterID = topology.cluster_id
             var plan: PlanDocument
             do {
-                try prepare(&request)
                 plan = try client.dryRun(request)
                 amend(&plan)
             } catch var error as CommandError {
@@ -131,11 +129,20 @@ struct Change {
         var lines: [StyledText] = []
         if !isEmpty(plan) {
             lines.append(StyledText("Plan:", .bold))
-            let steps = plan.plan.isEmpty ? unplannedSteps : try describe(plan, topology)
+            let steps = plan.plan.isEmpty ? unplannedSteps : try steps(of: plan, in: topology)
             for step in steps { lines.append("  \(step)") }
         }
-        for warning in plan.warnings { lines.append("\("warning:", .yellow) \(warning)") }
-        return lines
+        return lines + plan.warningLines
+    }
+
+    private func steps(
+        of plan: PlanDocument, in topology: TopologyDocument
+    ) throws -> [StyledText] {
+        var own = plan
+        own.plan.removeAll { $0.goal != nil }
+        let consequences = plan.plan.filter { $0.goal != nil }.map { $0.line(in: topology) }
+        guard !own.plan.isEmpty else { return consequences }
+        return try describe(own, topology) + consequences.map { "then \($0)" }
     }
 
     private func isEmpty(_ plan: PlanDocument) -> Bool {
@@ -159,6 +166,10 @@ struct Change {
         guard !plan.blockers.isEmpty else { return false }
         throw CommandError(blockers: plan.blockers)
     }
+}
+
+extension PlanDocument {
+    var warningLines: [StyledText] { warnings.map { "\("warning:", .yellow) \($0)" } }
 }
 
 extension PlanStepDocument {

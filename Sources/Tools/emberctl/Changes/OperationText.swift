@@ -55,7 +55,7 @@ extension OperationDocument {
         if let step = request?.membership?.text(in: topology) {
             detail = step + (state.map { " (\($0))" } ?? "")
         }
-        return (text?.prefix(of: self) ?? "") + detail + (reason.map { ", because \($0)" } ?? "")
+        return (text?.prefix(of: self) ?? "") + detail + (reason.map { ". Reason: \($0)" } ?? "")
     }
 
     var title: String { text?.title(of: self) ?? kind }

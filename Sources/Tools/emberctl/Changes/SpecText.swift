@@ -23,24 +23,44 @@ extension SpecDocument {
             ("shape", modes?.shape), ("primaries", modes?.primaries), ("load", modes?.load),
         ]
     }
+}
 
-    /// One line for each field that differs.
-    func changes(from old: SpecDocument?) -> [StyledText] {
-        fields.enumerated().compactMap { index, field -> StyledText? in
-            let before = old?.fields[index].value
-            guard let value = field.value, value != before else { return nil }
-            guard let before else { return "set \(field.name) to \(value)" }
-            return "change \(field.name) from \(before) to \(value)"
+extension PlanDocument {
+    /// One line for each field of the spec that changes.
+    var specChanges: [StyledText] { (changed_fields ?? []).map(\.line) }
+}
+
+extension FieldChangeDocument {
+    /// With the name and the units of the field's option.
+    var line: StyledText {
+        guard let old_value else { return "set \(option) to \(shown(new_value))" }
+        return "change \(option) from \(shown(old_value)) to \(shown(new_value))"
+    }
+
+    private var option: String {
+        name.split { $0 == "." || $0 == "_" }.filter { !["modes", "ms", "percent"].contains($0) }
+            .joined(separator: "-").replacing("balance-measure", with: "balance-by")
+    }
+
+    private func shown(_ value: String) -> String {
+        if name.hasSuffix("_ms"), let time = Int64(value) {
+            return Format.duration(.milliseconds(time))
         }
+        if name.hasSuffix("_percent") { return "\(value)%" }
+        if name == "shards", value == "null" { return "any" }
+        return value.isEmpty ? "none" : value
     }
 }
 
 extension SpecPlanDocument {
     static let inShape: StyledText = "The cluster is \("in shape", .green)."
 
-    /// Why the cluster is not in shape: first what needs an operator.
+    /// Why the cluster is not in shape: first what needs an operator. An obstacle to a goal
+    /// that is met, as far as the nodes allow, is no such reason.
     var reasons: [String] {
-        obstacles.filter { $0.code != "waiting" }.map(\.message) + differences.map(\.message)
+        let goals = Set(differences.map(\.goal))
+        return obstacles.filter { $0.code != "waiting" && goals.contains($0.goal) }.map(\.message)
+            + differences.map(\.message)
     }
 
     /// - Parameters:

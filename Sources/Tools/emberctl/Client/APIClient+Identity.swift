@@ -19,8 +19,44 @@ extension APIClient {
 
     /// One attempt of ``identifyCluster()``.
     func identifyCluster(within timeout: Duration) throws -> String? {
-        let found = Mutex<[String: [String]]>([:])
-        let threads = endpoints.map { endpoint in
+        let members = summaries(at: endpoints, within: timeout)
+        prefer(members)
+        var clusters: [String: [String]] = [:]
+        for (endpoint, cluster) in members { clusters[cluster.id, default: []].append(endpoint) }
+        guard clusters.count > 1 else { return clusters.keys.first }
+        throw CommandError(
+            "the endpoints are of \(clusters.count) different clusters",
+            details: clusters.map { id, members in
+                "\(members.sorted().joined(separator: ", ")): cluster \(Format.id(id))"
+            }.sorted(), hint: "name the nodes of one cluster only", status: .usage)
+    }
+
+    /// Turns to another endpoint of the cluster if the present one knows no leader. A node that is
+    /// cut off answers reads, but takes all others for dead.
+    func preferEndpointWithLeader() {
+        guard let clusterID, endpoints.count > 1 else { return }
+        func members(among asked: [Endpoint]) -> [String: ClusterDocument] {
+            summaries(at: asked, within: .seconds(1)).filter { $0.value.id == clusterID }
+        }
+        guard members(among: [endpoint]).values.first?.leader_id == nil else { return }
+        prefer(members(among: endpoints))
+    }
+
+    /// Puts the members that know a leader first, and then the other members. Each silent endpoint
+    /// before them would delay the next request by a whole timeout.
+    private func prefer(_ members: [String: ClusterDocument]) {
+        for endpoint in endpoints where members["\(endpoint)"]?.leader_id == nil {
+            demote(endpoint)
+        }
+        for endpoint in endpoints where members["\(endpoint)"] == nil { demote(endpoint) }
+    }
+
+    /// The replies of those that are members of a cluster, by endpoint. All are asked at once.
+    private func summaries(
+        at asked: [Endpoint], within timeout: Duration
+    ) -> [String: ClusterDocument] {
+        let found = Mutex<[String: ClusterDocument]>([:])
+        let threads = asked.map { endpoint in
             startThread { [credentials] in
                 var request = APIRequest("GET", "/v1/cluster")
                 request.timeout = timeout
@@ -29,19 +65,10 @@ extension APIClient {
                 guard let cluster = try? reply?.decode(ClusterDocument.self),
                     cluster.node_count > 1 || cluster.slots_assigned > 0
                 else { return }
-                found.withLock { $0[cluster.id, default: []].append("\(endpoint)") }
+                found.withLock { $0["\(endpoint)"] = cluster }
             }
         }
         for thread in threads { pthread_join(thread, nil) }
-        let clusters = found.withLock { $0 }
-        // Otherwise each silent endpoint would delay the first request by a whole timeout.
-        let members = Set(clusters.values.joined())
-        for endpoint in endpoints where !members.contains("\(endpoint)") { demote(endpoint) }
-        guard clusters.count > 1 else { return clusters.keys.first }
-        throw CommandError(
-            "the endpoints are of \(clusters.count) different clusters",
-            details: clusters.map { id, members in
-                "\(members.sorted().joined(separator: ", ")): cluster \(Format.id(id))"
-            }.sorted(), hint: "name the nodes of one cluster only", status: .usage)
+        return found.withLock { $0 }
     }
 }

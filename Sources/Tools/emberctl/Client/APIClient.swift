@@ -43,7 +43,9 @@ final class APIClient: Sendable {
 
     var endpoints: [Endpoint] { state.withLock { $0.endpoints } }
 
-    var knowsCluster: Bool { state.withLock { $0.clusterID != nil } }
+    var clusterID: String? { state.withLock { $0.clusterID } }
+
+    var knowsCluster: Bool { clusterID != nil }
 
     /// From now on only nodes of this cluster get requests.
     func require(clusterID: String) { state.withLock { $0.clusterID = clusterID } }

@@ -25,7 +25,7 @@ extension NodeCommand {
             let report = Report(
                 node: member, version: try? hasty.get("/v1/nodes/\(member.id)/version"),
                 health: try? hasty.get("/v1/nodes/\(member.id)/health"))
-            let isSpare = try member.isSpare(hasDatabases: client.hasDatabases())
+            let isSpare = member.role == "spare"
             let role = isSpare ? "spare" : "\(member.role) of shard \(Format.id(member.shard_id))"
             var fields: [OperationText.Field] = [
                 ("Id", "\(member.id)"), ("Address", "\(member.shownAddress)"),

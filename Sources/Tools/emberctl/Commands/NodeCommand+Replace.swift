@@ -72,7 +72,7 @@ extension NodeCommand {
                     hint: "if it has replaced a member at that address, name that one by its id",
                     status: .usage)
             }
-            if old.health != "alive", old.role == "primary", !shard.isSpare {
+            if old.health != "alive", old.role == "primary" {
                 throw CommandError(
                     "\(old.shownAddress) is a primary and is down, so nothing can be copied",
                     hint: "its shard needs another primary first; see 'emberctl problems'")

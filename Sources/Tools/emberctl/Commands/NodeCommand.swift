@@ -13,7 +13,9 @@ struct NodeCommand: ParsableCommand {
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Lists the members.")
 
-        @Option(help: "Only primary or replica.", completion: .list(["primary", "replica"]))
+        @Option(
+            help: "Only primary, replica or spare.",
+            completion: .list(["primary", "replica", "spare"]))
         var role: String?
 
         @Option(help: "Only those of this zone.") var zone: String?
@@ -32,11 +34,10 @@ struct NodeCommand: ParsableCommand {
                 rightAligned: [title])
             for node in nodes {
                 let databases = node.slot_count > 0 ? "all" : "-"
-                let role = node.isSpare(hasDatabases: hasDatabases) ? "spare" : node.role
                 let texts = [
                     Format.id(node.id), node.shownAddress,
                     node.host.isEmpty ? "-" : Endpoint.authority(node.host, node.http_port),
-                    role + (node.is_leaving == true ? ",leaving" : ""),
+                    node.role + (node.is_leaving == true ? ",leaving" : ""),
                     Format.id(node.shard_id),
                     hasDatabases ? databases : Format.count(node.slot_count),
                     node.zone.isEmpty ? "-" : node.zone,
@@ -131,7 +132,7 @@ struct NodeCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Makes a member the replica of a primary, and waits until it is in sync.")
 
-        @Argument(help: "A replica, or a primary without slots.") var node: String
+        @Argument(help: "A replica or a spare.") var node: String
         @Argument(help: "The primary, or its shard.") var primary: String
 
         @OptionGroup var change: ChangeOptions

@@ -117,13 +117,12 @@ struct ShardCommand: ParsableCommand {
                     "the number of shards is \(remaining + 1), and the spec says \(count)",
                     hint: "let it get there first; 'emberctl spec plan' shows how far it is")
             }
-            var lowered = spec.document
-            lowered.shards = remaining
-            var update = try APIRequest("PUT", SpecCommand.path, json: lowered)
+            let lowered = SpecChangeDocument(shards: remaining)
+            var update = try APIRequest("PATCH", SpecCommand.path, json: lowered)
             update.headers["If-Match"] = spec.tag
             // A refusal must come before the first change.
-            _ = try procedure.check(update)
-            let changes = lowered.changes(from: spec.document)
+            let plan = try procedure.check(update)
+            let changes = plan.specChanges
             guard spec.document.shapesByItself else {
                 try addMove(of: shard, in: topology, to: &procedure)
                 return procedure.add(changes) { [update] in try $0.send(update) }
@@ -135,7 +134,7 @@ struct ShardCommand: ParsableCommand {
                     try procedure.send(update)
                 }
             }
-            procedure.add(["wait until the autopilot has moved the slots"]) {
+            procedure.add(["wait until the autopilot has moved the slots"] + plan.warningLines) {
                 try $0.waitForRelease(of: members)
             }
         }
@@ -149,8 +148,7 @@ struct ShardCommand: ParsableCommand {
             let request = try APIRequest("POST", "/v1/rebalances", json: body)
             let plan = try procedure.check(request)
             let moves = MovePlan(client: procedure.client).lines(of: plan, in: topology)
-            let warnings: [StyledText] = plan.warnings.map { "\("warning:", .yellow) \($0)" }
-            procedure.add(moves + warnings) { try $0.complete(request) }
+            procedure.add(moves + plan.warningLines) { try $0.complete(request) }
         }
     }
 }

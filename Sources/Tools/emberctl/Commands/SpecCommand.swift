@@ -37,24 +37,11 @@ struct SpecCommand: ParsableCommand {
 
         func run() throws {
             let client = try options.client()
-            var present: (document: SpecDocument, tag: String?)?
-            var changes: [StyledText] = []
-            var update = Change(APIRequest("PUT", SpecCommand.path))
-            // A PUT replaces all fields, so it holds only for the spec that they were read from.
-            update.prepare = { request in
-                present = try client.spec()
-                let wanted = try fields.applied(to: present?.document)
-                changes = wanted.changes(from: present?.document)
-                try request.setBody(wanted)
+            if fields.replicasPerShard == nil, try client.spec() == nil {
+                throw CommandError("the first spec needs --replicas-per-shard", status: .usage)
             }
-            update.bind = { request, _ in
-                // Without a spec the revision is 0. The dry run may have seen one that is newer.
-                request.headers["If-Match"] = present?.tag ?? "\"0\""
-            }
-            update.describe = { plan, topology in
-                changes
-                    + plan.plan.filter { $0.goal != nil }.map { "then \($0.line(in: topology))" }
-            }
+            var update = Change(try APIRequest("PATCH", SpecCommand.path, json: fields.document))
+            update.describe = { plan, _ in plan.specChanges }
             guard let reply = try update.apply(with: client, change, output: options.output)
             else { return }
             try options.output.print(reply.decode(SpecDocument.self)) {

@@ -96,9 +96,9 @@ struct DevLauncher {
         let shardCount = cluster.shape.shardCount
         for (index, node) in nodes.enumerated() {
             guard let own = shard(of: node) else {
-                if var spec, spec.replicas_per_shard < cluster.shape.replicas {
-                    spec.replicas_per_shard = cluster.shape.replicas
-                    try client.send(APIRequest("PUT", SpecCommand.path, json: spec))
+                if let spec, spec.replicas_per_shard < cluster.shape.replicas {
+                    let change = SpecChangeDocument(replicas_per_shard: cluster.shape.replicas)
+                    try client.send(APIRequest("PATCH", SpecCommand.path, json: change))
                 }
                 let addition = NodeAdditionDocument(address: node.address)
                 try client.send(

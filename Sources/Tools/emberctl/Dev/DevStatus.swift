@@ -26,11 +26,10 @@ struct DevStatus: Encodable {
         var table = Table(["NODE", "ADDRESS", "API", "PROCESS", "ROLE", title])
         for node in nodes {
             let slots = node.slots ?? []
-            let role = node.role.map { hasDatabases && slots.isEmpty ? "spare" : $0 }
             table.add([
                 "\(node.number)", "\(node.address)", "\(node.api)",
                 node.pid == nil ? "\("stopped", .red)" : "\("running", .green)",
-                "\(role ?? "-")", "\(Format.share(slots, hasDatabases: hasDatabases))",
+                "\(node.role ?? "-")", "\(Format.share(slots, hasDatabases: hasDatabases))",
             ])
         }
         return table.lines + ["", "Data and logs are in \(directory)."]

@@ -79,7 +79,7 @@ struct MaintenanceCommand: ParsableCommand {
                 for blocker in plan.blockers { lines.append("  \(blocker.message.inOurTerms)") }
                 if !plan.plan.isEmpty { lines.append("A maintenance would first:") }
                 for step in plan.plan { lines.append("  \(step.line(in: topology))") }
-                return lines + plan.warnings.map { "\("warning:", .yellow) \($0)" }
+                return lines + plan.warningLines
             }
             guard isSafe else { throw CommandError(.failure) }
         }

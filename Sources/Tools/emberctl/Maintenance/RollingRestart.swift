@@ -103,12 +103,10 @@ final class RollingRestart {
 
     private func lines(of waves: [[String]]) throws -> [StyledText] {
         var table = Table(["WAVE", "NODE", "ADDRESS", "ROLE", "ZONE", "RAFT"])
-        let spares = Set(try client.topology().shards.filter(\.isSpare).map(\.id))
         for (index, wave) in waves.enumerated() {
             for node in nodes where wave.contains(node.id) {
                 table.add(plain: [
-                    "\(index + 1)", Format.id(node.id), node.shownAddress,
-                    spares.contains(node.shard_id) ? "spare" : node.role,
+                    "\(index + 1)", Format.id(node.id), node.shownAddress, node.role,
                     node.zone.isEmpty ? "-" : node.zone, node.raft_role == "voter" ? "voter" : "-",
                 ])
             }

@@ -58,7 +58,10 @@ struct GlobalOptions: ParsableArguments {
             given, named: context, variables: Environment.variable, file: ContextFile.load)
         resolved.endpoints = resolved.endpoints ?? fallback.map { [$0] }
         let client = try resolved.client(retryTimeout: retryTimeout.duration)
-        if let id = try resolved.cluster_id ?? identifyCluster(of: resolved, with: client) {
+        if let id = resolved.cluster_id {
+            client.require(clusterID: id)
+            client.preferEndpointWithLeader()
+        } else if let id = try identifyCluster(of: resolved, with: client) {
             client.require(clusterID: id)
         }
         return client

@@ -76,33 +76,24 @@ struct SpecOptions: ParsableArguments {
         completion: .list(modes))
     var load: String?
 
-    /// The spec with the fields that are named.
-    ///
-    /// - Parameter present: Nil if the cluster has none.
-    func applied(to present: SpecDocument?) throws -> SpecDocument {
-        guard let replicas = replicasPerShard ?? present?.replicas_per_shard else {
-            throw CommandError("the first spec needs --replicas-per-shard", status: .usage)
-        }
+    /// The fields that are named.
+    var document: SpecChangeDocument {
         func milliseconds(_ span: TimeSpan?) -> Int64? {
             span.map { Int64($0.duration.milliseconds) }
         }
-        var spec = present ?? SpecDocument(replicas_per_shard: replicas)
-        spec.replicas_per_shard = replicas
-        if let shards { spec.shards = shards.count }
-        spec.failure_domain = failureDomain ?? spec.failure_domain
+        var spec = SpecChangeDocument(replicas_per_shard: replicasPerShard)
+        if let shards { spec.shards = .some(shards.count) }
+        spec.failure_domain = failureDomain
         if let preferredZones {
             // `spec show` prints this word for no zones.
             spec.preferred_zones = preferredZones == "none" ? [] : Context.split(preferredZones)
         }
-        spec.repair_wait_ms = milliseconds(repairWait) ?? spec.repair_wait_ms
-        spec.hold_ms = milliseconds(hold) ?? spec.hold_ms
+        spec.repair_wait_ms = milliseconds(repairWait)
+        spec.hold_ms = milliseconds(hold)
         spec.balance = SpecBalanceDocument(
-            measure: balanceBy ?? spec.balance?.measure,
-            threshold_percent: balanceThreshold ?? spec.balance?.threshold_percent,
-            window_ms: milliseconds(balanceWindow) ?? spec.balance?.window_ms)
-        spec.modes = SpecModesDocument(
-            shape: shape ?? spec.modes?.shape, primaries: primaries ?? spec.modes?.primaries,
-            load: load ?? spec.modes?.load)
+            measure: balanceBy, threshold_percent: balanceThreshold,
+            window_ms: milliseconds(balanceWindow))
+        spec.modes = SpecModesDocument(shape: shape, primaries: primaries, load: load)
         return spec
     }
 }

@@ -151,7 +151,12 @@ extension ClusterStatus {
 
     private var autopilot: [StyledText] {
         guard let plan else { return [] }
-        guard !plan.is_in_shape else { return ["Spec: \("in shape", .green)."] }
+        if plan.is_in_shape {
+            let isCrowded = plan.obstacles.contains { $0.code == "too_few_domains" }
+            let limit =
+                isCrowded ? ", but there are too few zones or hosts to separate all copies" : ""
+            return ["Spec: \("in shape", .green)\(limit)."]
+        }
         let steps = plan.steps.isEmpty ? "" : ", \(Format.count(plan.steps.count, "step")) to go"
         let reason = plan.reasons.first.map { ": \($0.inOurTerms)" } ?? ""
         return ["Spec: \("not in shape", .yellow)\(steps)\(reason)."]
@@ -159,7 +164,7 @@ extension ClusterStatus {
 
     private var activity: [StyledText] {
         var lines: [StyledText] = operations.filter(\.isRunning).map { operation in
-            let reason = operation.reason.map { ", because \($0)" } ?? ""
+            let reason = operation.reason.map { ". Reason: \($0)" } ?? ""
             let id = Format.operationID(operation.id)
             return "\(operation.title, .cyan) \(id): \(operation.progress.summary)\(reason)"
         }
@@ -213,11 +218,6 @@ extension ClusterDocument {
 extension NodeDocument {
     /// A member has no address after another node has taken it over.
     var shownAddress: String { host.isEmpty ? "-" : address }
-
-    /// In the keyspace `databases`, a primary without slots is a spare.
-    func isSpare(hasDatabases: Bool) -> Bool {
-        hasDatabases && role == "primary" && slot_count == 0
-    }
 
     var styledHealth: StyledText {
         let name = health == "left" ? "stopped" : health

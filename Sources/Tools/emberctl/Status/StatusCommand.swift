@@ -47,6 +47,7 @@ struct StatusCommand: ParsableCommand {
                 } else {
                     show(status.lines(width: width - 1), after: &shown)
                 }
+                if status.cluster.leader_id == nil { client.preferEndpointWithLeader() }
             } catch let error as CommandError where error.status == .unavailable {
                 if options.output == .json {
                     error.report()

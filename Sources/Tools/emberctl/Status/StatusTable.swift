@@ -18,7 +18,7 @@ struct StatusTable {
             ($0.role, $0.host, $0.resp_port) < ($1.role, $1.host, $1.resp_port)
         }
         let members = Dictionary(grouping: sorted, by: \.shard_id)
-        let shards = status.shards.filter { !$0.isSpare }.sorted {
+        let shards = status.shards.filter { members[$0.id]?.first?.role != "spare" }.sorted {
             ($0.slots.first?.start ?? .max, $0.id) < ($1.slots.first?.start ?? .max, $1.id)
         }
         let known = Set(shards.map(\.id))
@@ -52,11 +52,10 @@ struct StatusTable {
         let titles = ["NODE", "ADDRESS", "ROLE", "ZONE", "STATE", "REQ/S", "KEYS", "MEMORY"]
         var table = Table(
             Array(titles.dropFirst(hasIDs ? 0 : 1)), rightAligned: ["REQ/S", "KEYS", "MEMORY"])
-        let spares = Set(status.shards.filter(\.isSpare).map(\.id))
         for node in groups.flatMap(\.nodes) {
             let cells: [StyledText] = [
                 "\(Format.id(node.id))", "\(Format.cut(node.shownAddress, to: addressWidth))",
-                "\(spares.contains(node.shard_id) ? "spare" : node.role)",
+                "\(node.role)",
                 "\(node.zone.isEmpty ? "-" : Format.cut(node.zone, to: zoneWidth))",
                 state(of: node), "\(status.requests_per_second?[node.id].map(Format.short) ?? "-")",
                 "\(usage[node.id].map { Format.short($0.key_count) } ?? "-")",

@@ -16,6 +16,8 @@ extension Exchanges {
         ]
         let with: [(String, Int, Request)] = [
             ("getSpec", 200, .get(path)), ("getSpec", 304, .get(path, ["If-None-Match": "*"])),
+            ("updateSpec", 200, .patch(path, #"{"shards":null,"hold_ms":0}"#)),
+            ("updateSpec", 200, .patch(path + "?dry_run", body)),
             ("removeSpec", 204, .delete(path)), ("getSpecPlan", 200, .get(plan)),
             ("getSpecPlan", 200, .get(plan + "?wait=20ms")),
             ("applySpecPlan", 200, .post(plan + "?dry_run", "")),

@@ -30,7 +30,7 @@ enum ClusterMetrics {
     private static func writeNode(
         _ view: ClusterView, holdsLease: Bool, checks: [ReadinessCheck], to page: inout MetricsText
     ) {
-        let role = view.state.role(of: view.selfID)?.rawValue ?? "none"
+        let role = view.selfNode.map { MemberRole(of: $0.id, in: view.state).rawValue } ?? "none"
         page.family("ember_node_info", .gauge, "Who this node is; always 1.")
         page.sample(
             [
@@ -72,7 +72,8 @@ enum ClusterMetrics {
         page.family("ember_cluster_shards", .gauge, "Shards by whether they serve slots.")
         page.sample(["state": "serving"], summary.servingShards)
         page.sample(["state": "unserved"], summary.shardsWithSlots - summary.servingShards)
-        page.sample(["state": "empty"], view.state.shards.count - summary.shardsWithSlots)
+        page.sample(
+            ["state": "empty"], view.state.shardsWithoutSpares.count - summary.shardsWithSlots)
         page.gauge(
             "ember_cluster_wanted_replicas", "Replicas that each shard with slots should have.",
             summary.wantedReplicaCount)

@@ -1,0 +1,57 @@
+/// The body of `PATCH /v1/cluster/spec`. A field that is left out keeps its value, also within
+/// `balance` and `modes`.
+public struct SpecChangeDocument: Codable, Hashable, Sendable {
+    /// The inner nil is `null`: as many shards as there are.
+    public var shards: Int??
+    /// It is required if the cluster has no spec yet.
+    public var replicas_per_shard: Int?
+    /// `zone` or `host`.
+    public var failure_domain: String?
+    /// Replaces the whole list.
+    public var preferred_zones: [String]?
+    /// How long a node may be down before it is replaced.
+    public var repair_wait_ms: Int64?
+    /// How long primaries and slots stay where an operator has moved them.
+    public var hold_ms: Int64?
+    /// When slots move because of their load.
+    public var balance: SpecBalanceDocument?
+    /// The cluster's response to a difference.
+    public var modes: SpecModesDocument?
+
+    /// Set the other fields afterwards.
+    public init(shards: Int?? = nil, replicas_per_shard: Int? = nil) {
+        self.shards = shards
+        self.replicas_per_shard = replicas_per_shard
+    }
+
+    /// Distinguishes `"shards": null` from a body without that field.
+    public init(from decoder: any Decoder) throws {
+        let members = try decoder.container(keyedBy: CodingKeys.self)
+        if members.contains(.shards) {
+            shards = .some(try members.decodeIfPresent(Int.self, forKey: .shards))
+        }
+        replicas_per_shard = try members.decodeIfPresent(Int.self, forKey: .replicas_per_shard)
+        failure_domain = try members.decodeIfPresent(String.self, forKey: .failure_domain)
+        preferred_zones = try members.decodeIfPresent([String].self, forKey: .preferred_zones)
+        repair_wait_ms = try members.decodeIfPresent(Int64.self, forKey: .repair_wait_ms)
+        hold_ms = try members.decodeIfPresent(Int64.self, forKey: .hold_ms)
+        balance = try members.decodeIfPresent(SpecBalanceDocument.self, forKey: .balance)
+        modes = try members.decodeIfPresent(SpecModesDocument.self, forKey: .modes)
+    }
+}
+
+/// A field that a planned change gives another value.
+public struct FieldChangeDocument: Codable, Hashable, Sendable {
+    /// With a dot for a nested field, such as `modes.shape`.
+    public var name: String
+    /// Missing if the cluster has no spec yet.
+    public var old_value: String?
+    /// The value as text. The items of a list are separated by commas.
+    public var new_value: String
+
+    package init(name: String, old_value: String?, new_value: String) {
+        self.name = name
+        self.old_value = old_value
+        self.new_value = new_value
+    }
+}
