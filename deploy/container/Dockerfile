@@ -18,13 +18,13 @@ FROM scratch AS package
 COPY --from=build /package/ /
 
 FROM ${BASE_IMAGE}
-# The package keeps a user that exists. Volumes need a fixed id.
+# The package keeps a user that exists. Volumes need a fixed id. The Helm chart's hooks use jq.
 RUN --mount=type=bind,from=package,target=/package \
     groupadd --gid 10001 ember \
     && useradd --uid 10001 --gid ember --home-dir /var/lib/ember --shell /usr/sbin/nologin ember \
     && apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
-        /package/ember-cluster_*.deb ca-certificates \
+        /package/ember-cluster_*.deb ca-certificates jq \
     && apt-get clean \
     && rm -rf /var/lib/apt/lists/*
 COPY deploy/container/ember-init /usr/local/bin/

@@ -3,10 +3,13 @@
 //     REQUEST_LOG=FILE     The first line of each HTTP request is appended to the file.
 //     STOP_AFTER_BYTES=N   emberctl stops itself once, when it has received so many bytes. A
 //                          SIGSTOP from outside could come after a download has ended.
+//
+// It also resolves NAME.localhost, as libcurl does. Nodes that need the name of a pod load it too.
 
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <netdb.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -49,4 +52,12 @@ ssize_t recv(int socket, void *bytes, size_t capacity, int flags) {
     long before = atomic_fetch_add(&total, count);
     if (before < atol(limit) && before + count >= atol(limit)) raise(SIGSTOP);
     return count;
+}
+
+int getaddrinfo(
+    const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **found) {
+    const char *domain = host ? strrchr(host, '.') : NULL;
+    __typeof__(getaddrinfo) *original = dlsym(RTLD_NEXT, "getaddrinfo");
+    if (domain && !strcmp(domain, ".localhost")) host = "127.0.0.1";
+    return original(host, port, hints, found);
 }

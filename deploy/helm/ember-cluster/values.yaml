@@ -29,6 +29,8 @@ spares: 0
 
 # Other fields of the spec, by their options in deploy/docs/spec.md, such as `preferred-zones: a,b`.
 # A field that you take out here keeps its value in the cluster.
+# `override: loses_keys` accepts a blocked change, such as a shrink that evicts keys. Remove it
+# after that upgrade, because it would also apply to later ones.
 spec: {}
 
 maintenance:

@@ -10,8 +10,9 @@ owner=pod/$POD_NAME
 # A grant after the restart would move primaries in vain, and keep others waiting until it expires.
 # shellcheck disable=SC2317 # The shell below calls it.
 withdraw() { # owner
-    emberctl maintenance list |
-        awk -v owner="$1" '$2 == "waiting" && $NF == owner { print $1 }' |
+    emberctl maintenance list --output json |
+        jq --raw-output --arg owner "$1" \
+            '.[] | select(.status == "waiting" and .owner == $owner).id' |
         xargs --no-run-if-empty --max-args 1 emberctl maintenance end --yes
 }
 export -f withdraw

@@ -10,22 +10,43 @@ set -euo pipefail
 step=$1 name=$2 domain=$3 pod_count=$4 schedules=$5
 spec=("${@:6}")
 
-# Prints the address, role, slot count and health of the members whose pods stay, or go.
+# Marking a node as leaving can have the same risks as the smaller spec.
+overrides=()
+for index in "${!spec[@]}"; do
+    [[ ${spec[index]} != --override ]] || overrides+=("${spec[@]:index:2}")
+done
+
+# Prints the members whose pods stay, or go, as a JSON array.
 members() { # stay|go
-    emberctl node list | awk -v fate="$1" -v count="$pod_count" -v pattern="^$name-[0-9]+[.]" \
-        -v start=$((${#name} + 2)) '
-        # The dot must go, or awk reads "3.e2e" as 300.
-        { split(substr($2, start), parts, ".") }
-        $2 ~ pattern && (parts[1] + 0 < count) == (fate == "stay") {
-            print $2, $4, $6, $8
-        }'
+    emberctl node list --output json |
+        jq --arg fate "$1" --arg name "$name" --argjson count "$pod_count" 'map(
+            (.host | capture("^\($name)-(?<ordinal>[0-9]+)[.]").ordinal | tonumber) as $ordinal
+            | select(($ordinal < $count) == ($fate == "stay")))'
+}
+
+addresses() { # MEMBERS [CONDITION]
+    jq --raw-output ".[] | select(${2:-true}).address" <<<"$1"
+}
+
+mark() { # MEMBERS
+    local address
+    for address in $(addresses "$1"); do
+        emberctl node set "$address" --leaving "${overrides[@]}" --yes || return
+    done
+}
+
+unmark() { # MEMBERS
+    local address
+    for address in $(addresses "$1" .is_leaving); do
+        emberctl node set "$address" --staying --yes || return
+    done
 }
 
 # Runs before Kubernetes stops the highest pods, whatever they hold.
 shrink() {
-    local leaving address role slot_count
+    local leaving address
     if ! leaving=$(members go); then
-        # Argo CD also runs this before the install. An upgrade may also be what mends a cluster.
+        # Argo CD also runs this before the install. An upgrade may also be what fixes a cluster.
         # A missing name proves that no pod goes only while other names are found.
         if getent hosts kubernetes.default.svc >/dev/null; then
             getent hosts "$name-$pod_count.$domain" >/dev/null || return 0
@@ -33,30 +54,23 @@ shrink() {
         echo "no node answers, and $name-$pod_count may have to leave the cluster first" >&2
         return 1
     fi
-    [[ -n $leaving ]] || return 0
+    [[ $leaving != '[]' ]] || return 0
     # A spec that is refused must leave no marks. They come first, because they choose the shards
     # that are emptied.
     emberctl spec set "${spec[@]}" --dry-run >/dev/null
-    while read -r address _; do emberctl node set "$address" --leaving --yes; done <<<"$leaving"
-    emberctl spec set "${spec[@]}" --yes
-    while [[ -n $leaving ]]; do
-        while read -r address role slot_count _; do
-            # The removal is refused while the node still has replicas, or its vote is needed.
-            [[ $role != primary,leaving || $slot_count != 0 ]] ||
-                emberctl node remove "$address" --yes || true
-        done <<<"$leaving"
+    if ! { mark "$leaving" && emberctl spec set "${spec[@]}" --yes; }; then
+        unmark "$(members go)"
+        return 1
+    fi
+    while [[ $leaving != '[]' ]]; do
+        for address in $(addresses "$leaving" '.role == "spare"'); do
+            # The removal is refused while the node's vote is needed.
+            emberctl node remove "$address" --yes || true
+        done
         emberctl spec plan || true
         sleep 2
         until leaving=$(members go); do sleep 2; done
     done
-}
-
-# A shrink that was given up has left its marks, and the cluster would go on emptying these nodes.
-unmark() { # MEMBERS
-    local address role
-    while read -r address role _; do
-        [[ $role != *,leaving ]] || emberctl node set "$address" --staying --yes || return
-    done <<<"$1"
 }
 
 set_schedules() {
@@ -71,8 +85,9 @@ set_schedules() {
 # Waits for all pods, so that the planner can choose among all their zones.
 set_spec() {
     local staying
+    # A shrink that was given up has left its marks, and the cluster would go on emptying the nodes.
     until staying=$(members stay) && unmark "$staying" &&
-        (($(grep -c ' alive$' <<<"$staying") >= pod_count)); do
+        (($(addresses "$staying" '.health == "alive"' | wc -l) >= pod_count)); do
         echo "waiting for $pod_count members; a pod that has left needs its volume claim deleted"
         sleep 2
     done
