@@ -23,36 +23,57 @@ import Testing
         #expect(journal.apply(.createJob(job)) == .job(id))
     }
 
-    private mutating func failOver(to number: Int) throws {
+    private mutating func failOver(to number: Int, from history: History, at offset: UInt64) throws
+    {
+        let fork = StreamPosition(history: history.since, offset: offset)
+        let candidate = FailoverCandidate(node: node(number), position: fork, verdict: .fit)
         let boot = Boot(epoch: 1, nonce: 1)
         let failover = Failover(
             shard: served, primarySince: try #require(journal.state.shards[served]).primarySince,
             successor: NodeProcess(id: node(number), boot: boot, place: .unknown),
             inSync: [InSyncMember(node: node(number), boot: boot)],
             account: FailoverAccount(
-                mode: .graceful, cause: .requested, fence: .released, candidates: [], beganAt: 0))
+                mode: .graceful, cause: .requested, fence: .released, candidates: [candidate],
+                beganAt: 0))
         journal.expectChange(.failOver(failover))
     }
 
-    @Test mutating func `a release names the primary of its time, until the node is back`() throws {
-        #expect(journal.state.lastDeparture(of: node(3)) == nil)
-        try failOver(to: 2)
-        let since = journal.index
-        take(.release)
-        let departure = Departure(from: served, at: journal.index, heldSince: since)
-        #expect(journal.state.lastDeparture(of: node(3)) == departure)
-        try failOver(to: 1)
-        #expect(journal.state.lastDeparture(of: node(3)) == departure)
-        // Back in its shard, it gets writes of which the release says nothing.
-        var byHand = journal
-        byHand.expectChange(.replicate(node(3), served, expecting: nil))
-        #expect(byHand.state.lastDeparture(of: node(3)) == nil)
-        take(.add)
-        #expect(journal.state.lastDeparture(of: node(3)) == nil)
-        take(.remove)
-        #expect(
-            journal.state.lastDeparture(of: node(3))
-                == Departure(from: served, at: journal.index, heldSince: nil))
+    private var departure: Departure { Departure(in: journal.state) }
+
+    private var history: History {
+        History(shard: served, since: journal.state.shards[served]?.primarySince ?? 0, boot: 1)
+    }
+
+    @Test mutating func `the failovers say how much of a history the shard has`() throws {
+        let first = history
+        #expect(departure.commonEnd(with: first) == .max)
+        try failOver(to: 2, from: first, at: 500)
+        let second = history
+        #expect(departure.commonEnd(with: first) == 500)
+        // This successor had not even reached the first fork.
+        try failOver(to: 3, from: second, at: 400)
+        #expect(departure.commonEnd(with: first) == 400)
+        // This one has never followed the second primary.
+        try failOver(to: 1, from: first, at: 700)
+        #expect(departure.commonEnd(with: first) == 700)
+        #expect(departure.commonEnd(with: second) == nil)
+    }
+
+    @Test mutating func `forgotten failovers prove nothing`() throws {
+        let first = history
+        for count in 0...ClusterState.failoverLimit {
+            try failOver(to: 2 + count % 2, from: history, at: 500)
+        }
+        #expect(departure.commonEnd(with: first) == nil)
+    }
+
+    @Test func `only a shard that is up holds its slots, and only their present keys`() {
+        let slot = keySlot("a")
+        let generation = journal.state.generations[slot]
+        #expect(departure.isHeld(slot, keysOf: generation, of: served))
+        #expect(!departure.isHeld(slot, keysOf: generation - 1, of: served))
+        let down = Departure(in: journal.state, downShards: [served])
+        #expect(!down.isHeld(slot, keysOf: generation, of: served))
     }
 
     @Test mutating func `one process of a removed node rejoins, at a free address`() {

@@ -50,7 +50,12 @@ extension RealProcesses {
                 #expect((30...60).contains(Int(try await client.redis("DBSIZE")) ?? 0))
                 let items = try await client.get("/v1/set_aside").json["items"].list
                 #expect(items.map(\.["reason"].string) == ["damaged"])
-                let path = "/v1/set_aside/\(items.first?["id"].string ?? "")"
+                let id = try #require(items.first?["id"].string)
+                _ = try await shell(
+                    "\(Tool.built("ember-node")) --data-dir \(node.data) --export-set-aside \(id) "
+                        + "| redis-cli -p \(client.port) --pipe")
+                #expect(try await client.redis("DBSIZE") == "99")
+                let path = "/v1/set_aside/\(id)"
                 #expect(try await client.send("DELETE", path).status == 204)
                 #expect(try await client.send("DELETE", path).status == 404)
             }

@@ -92,6 +92,13 @@ const ACTIONS = {
     startsOperation: true,
     preview: restore().preview,
   }),
+  "DELETE /v1/set_aside/*": (request, about) => ({
+    ...verbatim("Delete for good", request, about, [
+      ...["set-aside", "remove"],
+      ...[nodeName(request.path.split("node_id=").pop()), request.id],
+    ]),
+    role: "admin",
+  }),
   "DELETE /v1/cluster/problems/*": (request, about) => ({
     ...verbatim("Dismiss", request, about, ["problems", "dismiss", request.path.split("/").pop()]),
     role: "admin",

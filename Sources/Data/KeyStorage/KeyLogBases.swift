@@ -67,9 +67,7 @@ struct KeyLogBases {
             guard let first = unfinished?.last ?? begun else { return }
             whole = (first, mark)
             keyByteCount = unfinished == nil ? copiedByteCount : 0
-            if let number = (try? JournalPosition(payload))?.setAsideNumber {
-                setAside = (first.number, SetAsideID(.diverged, number))
-            }
+            if let id = SetAsideID(endOfCopy: payload) { setAside = (first.number, id) }
             begun = nil
             unfinished = nil
             copiedByteCount = 0

@@ -4,6 +4,7 @@
 //     open → stalled        the kernel refuses a batch, or only the Raft log's reserve is left
 //     stalled → stalled     the batch fits, but would take room that a base needs once it is freed
 //     stalled → open        a later attempt has written that batch and all that followed it
+//     stalled → open        the store was emptied, so the batch is void, and the files can go
 //     stalled → replacing   a base fits, and the batch does not, or would leave no room for one
 //     replacing → open      that base is whole. Until then the writer counts as stalled.
 //
@@ -71,6 +72,8 @@ package struct KeyLogWriter<Storage: Disk> {
     /// A base is written in portions of this size, each flushed before the next one. Otherwise the
     /// flushes that clients wait for would take long.
     private static var portionByteCount: Int { 16 << 20 }
+    /// The records that begin and end an empty store take less than this.
+    private static var emptyStoreByteLimit: Int { 1_024 }
 
     package private(set) var log: KeyLog<Storage>
     package private(set) var state = KeyDiskState()
@@ -126,9 +129,11 @@ package struct KeyLogWriter<Storage: Disk> {
         guard !isReloading else { return }
         defer { updateState() }
         do throws(KeyLogError) {
+            if stall != nil { dropVoidRecords(before: journal) }
             if !batch.isEmpty { try writeBatch() }
             taken = journal.takeJournal(&batch)
             log.index.keptFrom = batch.keptFrom
+            if stall != nil { batch.skipToRestart() }
             if replacement != nil { continueReplacement() }
             try writeBatch()
             if replacement == nil { stall = nil }
@@ -141,6 +146,20 @@ package struct KeyLogWriter<Storage: Disk> {
             }
             stall = error.fault
         }
+    }
+
+    /// A replica with a full disk is released from its shard, and empties its store. Its files go
+    /// only when the log says so, and that must not wait behind effects that never fit. Nobody was
+    /// promised these effects.
+    private mutating func dropVoidRecords(before journal: some BacklogAccess) {
+        let isVoid = journal.withBacklog { $0.journal?.hasWaitingRestart == true }
+        if isVoid, !batch.contains(.whole) { batch.removeAll() } else { batch.skipToRestart() }
+    }
+
+    /// Whether the batch may use the reserve, because it is tiny and lets all older files go.
+    private var emptiesStore: Bool {
+        replacement == nil && batch.byteCount <= Self.emptyStoreByteLimit
+            && (batch.contains(.restart) || log.isCopyUnderWay && batch.contains(.whole))
     }
 
     private mutating func writeBatch() throws(KeyLogError) {
@@ -204,7 +223,7 @@ package struct KeyLogWriter<Storage: Disk> {
     /// Refuses a batch that would take the reserve of the Raft log, or that a base should replace.
     private mutating func checkFloor() throws(KeyLogError) {
         guard stall != nil || batch.byteCount > min(budget.freeByteCount, budget.checkByteCount),
-            let space = disk.space(),
+            !emptiesStore, let space = disk.space(),
             batch.byteCount > KeyDiskBudget.freeByteCount(of: space) || prefersBase
                 || awaitsRoom(in: space)
         else { return }

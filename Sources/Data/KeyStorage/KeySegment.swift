@@ -9,7 +9,7 @@ import ShardReplication
 enum KeySegment {
     static let preambleByteCount = 16
     private static let version: UInt32 = 1
-    private static let namePrefix = "keys-"
+    static let namePrefix = "keys-"
 
     static var preamble: [UInt8] {
         Array("EMBRKEYS".utf8) + withUnsafeBytes(of: version.littleEndian) { Array($0) }

@@ -5,18 +5,21 @@
 //   keys-….from-OFFSET   the rest of a damaged segment
 //   commands.resp        commands that create keys where there are none, for `redis-cli --pipe`
 //   writes.txt           the writes that a new primary lacks, for people
+//
+// SetAside+Export.swift turns the segments into such commands.
 
 package import DurableLog
 import EmberCluster
+import ShardReplication
 
 /// Names the files that were set aside together.
 package struct SetAsideID: Hashable, Sendable, CustomStringConvertible {
     package enum Reason: String, Hashable, Sendable {
         /// They are damaged, or follow damaged ones.
         case damaged
-        /// The shard's primary lacks writes that they have.
+        /// The shard's primary lacks writes that they have, or may lack some.
         case diverged
-        /// Their slot has gone to another shard without them.
+        /// Their slot has gone to another shard without them, or their shard is down.
         case orphaned
     }
 
@@ -39,6 +42,13 @@ package struct SetAsideID: Hashable, Sendable, CustomStringConvertible {
             let number = UInt64(hexadecimal: words[1])
         else { return nil }
         self.init(reason, number)
+    }
+
+    /// The name that a `whole` record gives to the segments before its copy; nil: they are removed.
+    init?(endOfCopy payload: UnsafeRawBufferPointer) {
+        guard let position = try? JournalPosition(payload), let number = position.setAsideNumber
+        else { return nil }
+        self.init(position.isOrphaned ? .orphaned : .diverged, number)
     }
 
     package var description: String { "\(reason.rawValue)-\(number.hexadecimal)" }

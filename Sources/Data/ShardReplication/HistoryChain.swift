@@ -46,10 +46,16 @@ package struct HistoryChain: Hashable, Sendable {
     /// Up to which offset a store of the other chain has the same effects as this one; nil when
     /// the two have no history in common.
     package func commonEnd(withAnyOf other: HistoryChain) -> UInt64? {
-        if let end = commonEnd(with: other.current) { return end }
-        return other.former.reversed().lazy.compactMap { part in
-            commonEnd(with: part.history).map { min($0, part.end) }
-        }.first
+        other.commonEnd(by: commonEnd(with:))
+    }
+
+    /// The same for another store, of which only its common end with single histories is known.
+    func commonEnd(by endOfHistory: (History) -> UInt64?) -> UInt64? {
+        if let end = endOfHistory(current) { return end }
+        for part in former.reversed() {
+            if let end = endOfHistory(part.history) { return min(end, part.end) }
+        }
+        return nil
     }
 
     /// Up to which offset a store of that history has the same effects as this one; nil when that

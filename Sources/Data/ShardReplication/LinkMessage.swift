@@ -224,6 +224,7 @@ extension [UInt8] {
         add(position.isDamaged ? 1 : 0 as UInt8)
         add(position.cutBefore)
         add(position.setAsideNumber ?? 0)
+        if position.isOrphaned { add(1 as UInt8) }
     }
 }
 
@@ -339,6 +340,7 @@ package struct BodyReader {
         position.cutBefore = try next()
         let number = try next(UInt64.self)
         position.setAsideNumber = number == 0 ? nil : number
+        position.isOrphaned = rest.first == 1
         return position
     }
 

@@ -6,6 +6,8 @@
 //     copying → whole     the copy is whole, or its link has ended and the files are read again
 //
 // Meanwhile the store stands for what its files hold. Writes that the primary lacks are set aside.
+// If the store cannot name these writes, or their keys do not fit, the files themselves are set
+// aside. That takes no time and no room.
 
 @_spi(Mutants) package import EmberCluster
 import Keyspace
@@ -20,6 +22,8 @@ struct Fallback {
     let isRecovered: Bool
     let keptBoot: Boot
     let keyCount: Int
+    /// The slots that had keys.
+    let slots: [(slot: HashSlot, generation: Revision)]
     /// The files are set aside under this number when a copy replaces them; nil: they are removed.
     var setAsideNumber: UInt64?
 
@@ -28,6 +32,7 @@ struct Fallback {
         offset = store.offset
         effectsEnd = store.log.effectsEnd
         keyCount = store.disk == nil ? 0 : store.keyspace.storedKeyCount()
+        slots = keyCount == 0 ? [] : store.keyspace.occupiedSlots()
         isRecovered = store.isRecovered
         keptBoot = store.keptBoot
         // The shard that the store leaves may lack these keys.
@@ -93,23 +98,33 @@ extension ReplicatedStore {
 
     // MARK: Another shard
 
-    /// Decides whether the keys of a shard that the node has left are set aside. Call this before
+    /// The shard of the keys in the memory or in the files; nil if they are of no history.
+    package var shardOfData: ShardID? { (histories ?? fallback?.histories)?.current.shard }
+
+    /// Empties the memory, and sets aside what the cluster is not known to hold. Call this before
     /// the store takes its role in another shard.
-    package func judgeKeys(after departure: Departure) {
-        guard let history = completeData(of: departure.shard)?.position.history,
-            history.since < departure.revision
-        else { return }
-        isConfirmed = departure.heldSince.map { history.since >= $0 } ?? false
-        if isConfirmed { fallback?.setAsideNumber = nil }
+    package func leaveShard(after departure: Departure) {
+        // A primary that was frozen still takes writes, and none may follow those that are judged.
+        keyspace.take(.loading)
+        var files = fallback ?? Fallback(self)
+        if let own = files.histories {
+            hasOrphanedFiles = !files.slots.allSatisfy {
+                departure.isHeld($0.slot, keysOf: $0.generation, of: own.current.shard)
+            }
+            var common = hasOrphanedFiles ? nil : own.commonEnd(by: departure.commonEnd(with:))
+            // Damage has cut the base, so nothing says how new its remaining keys are.
+            if files.offset == 0, common != .max { common = nil }
+            if Mutant.departedWritesDropped.isPlanted { common = .max }
+            setAside(&files, after: common, leaving: 0)
+        }
+        forget()
+        fallback = files
     }
 
     /// Gives up all keys, unless they are of this shard. ``lead(_:isFollowed:)`` must follow, which
     /// replaces the files. Their damage does not concern the new shard.
-    ///
-    /// - Parameter settingAside: Sets the files aside even if their shard had confirmed them.
-    package func dropKeys(unlessOf shard: ShardID, settingAside: Bool = false) {
+    package func dropKeys(unlessOf shard: ShardID) {
         guard completeData(of: shard) == nil else { return }
-        if settingAside { isConfirmed = false }
         forget()
         isDamaged = false
         cutBefore = 0
@@ -127,14 +142,8 @@ extension ReplicatedStore {
         guard disk.hasRoom(for: Int(clamping: byteCount)) else { throw .noRoom(for: byteCount) }
         var files = fallback ?? Fallback(self)
         if let own = files.histories, own.current.shard == primary.current.shard {
-            let common = primary.commonEnd(withAnyOf: own)
-            // Files without keys may have the only record of a deletion.
-            let hasLostWrites = files.effectsEnd > common ?? .max
-            files.setAsideNumber = files.keyCount > 0 || hasLostWrites ? files.number : nil
-            if let common, let units = hasLostWrites ? units(after: common) : [] {
-                try setAside(units, as: files.number, on: disk, leaving: byteCount)
-                files.setAsideNumber = nil
-            }
+            hasOrphanedFiles = false
+            setAside(&files, after: primary.commonEnd(withAnyOf: own), leaving: byteCount)
         }
         forget()
         fallback = files
@@ -143,20 +152,31 @@ extension ReplicatedStore {
     /// Memory for the values of diverged writes, while their file is written.
     private static var divergedByteLimit: Int { 256 << 20 }
 
-    /// Keeps the writes of these units, and their keys if the copy still fits beside them.
-    private func setAside(
-        _ units: [UInt8], as number: UInt64, on disk: any StoreDisk, leaving byteCount: UInt64
-    ) throws(LinkEnd) {
+    /// Keeps the writes that others lack: in files of their own, or else with the whole log.
+    ///
+    /// - Parameters:
+    ///   - common: Others have the stream up to this offset; nil if that is not known.
+    ///   - byteCount: The room that a copy needs afterwards.
+    private func setAside(_ files: inout Fallback, after common: UInt64?, leaving byteCount: UInt64)
+    {
+        // Files without keys may have the only record of a deletion.
+        let hasLostWrites = files.effectsEnd > common ?? .max
+        files.setAsideNumber = files.keyCount > 0 || hasLostWrites ? files.number : nil
+        guard let common, let units = hasLostWrites ? units(after: common) : [] else { return }
+        if save(units, as: files.number, leaving: byteCount) { files.setAsideNumber = nil }
+    }
+
+    /// Writes the text of these units, and their keys if all of them fit.
+    ///
+    /// - Returns: Whether both are durable.
+    private func save(_ units: [UInt8], as number: UInt64, leaving byteCount: UInt64) -> Bool {
         let writes = units.withUnsafeBytes(DivergedWrites.init)
-        guard !writes.text.isEmpty else { return }
+        guard let disk, !writes.text.isEmpty else { return true }
         let keys = keyspace.commands(creatingKeysOf: writes, byteLimit: Self.divergedByteLimit)
         let total = min(byteCount, 1 << 62) + UInt64(keys.commands.count + writes.text.count)
-        let fits = disk.hasRoom(for: Int(clamping: total))
-        var text = writes.text
-        if !fits || !keys.hasAll { text += "# Some keys were too large to be set aside.\n".utf8 }
-        guard disk.setAside(writes: text, commands: fits ? keys.commands : [], as: number) else {
-            throw .noRoom(for: byteCount)
-        }
+        let isWhole = keys.hasAll && disk.hasRoom(for: Int(clamping: total))
+        let commands = isWhole ? keys.commands : []
+        return disk.setAside(writes: writes.text, commands: commands, as: number) && isWhole
     }
 
     /// The stream behind this offset; nil if the backlog lacks some of it.

@@ -64,6 +64,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     var refusedByteCount: Int?
     /// Whether the present primary is known to have all that this store has.
     var isConfirmed = false
+    /// Whether the files of a former shard have slots whose keys no running node is known to hold.
+    var hasOrphanedFiles = false
     /// Whether the keys may have changed without an effect in the log.
     var hasUnloggedChanges = true
     /// The role of the last call of ``lead(_:isFollowed:)``; nil while the store follows.
@@ -188,6 +190,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     func note(_ kind: StoreJournal.Kind, settingAside number: UInt64? = nil) {
         var position = journalPosition
         position.setAsideNumber = number
+        position.isOrphaned = number != nil && hasOrphanedFiles
         let cluster = keyspace.entered
         log.withBacklog { [position] in $0.note(kind, position, in: cluster) }
     }
@@ -257,6 +260,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     private func noteEndOfCopy() {
         note(.whole, settingAside: fallback?.setAsideNumber)
         fallback = nil
+        hasOrphanedFiles = false
         isCopying = false
         incompleteSlot = nil
     }

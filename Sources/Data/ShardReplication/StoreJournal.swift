@@ -16,7 +16,8 @@
 // A position is: has a cluster (1 byte), cluster (20), offset (8), has histories (1), their chain
 // as in LinkMessage.swift; then has a writer (1), its boot (8), place (8), and
 // whether it flushes first (1); then, only if one of them is not 0: is damaged (1), cut before (8),
-// set-aside number (8). Numbers are little-endian. A position may grow at its end.
+// set-aside number (8); then, only if it is true: is orphaned (1). Numbers are little-endian. A
+// position may grow at its end.
 
 package import EmberCluster
 import Keyspace
@@ -70,11 +71,24 @@ package struct StoreJournal: Sendable {
             guard let first = records.firstIndex(where: { $0.kind == .base }) else {
                 return removeAll()
             }
+            removeRecords(before: first)
+            records[0].kind = .restart
+        }
+
+        /// Drops the records that the first `restart` makes void. The end of an earlier copy may
+        /// say that files are set aside, so then all records stay.
+        package mutating func skipToRestart() {
+            guard let first = records.firstIndex(where: { $0.kind == .restart }),
+                !records[..<first].contains(where: { $0.kind == .whole })
+            else { return }
+            removeRecords(before: first)
+        }
+
+        private mutating func removeRecords(before first: Int) {
             let start = records[first].start
             bytes.removeFirst(start)
             records.removeFirst(first)
             for index in records.indices { records[index].start -= start }
-            records[0].kind = .restart
         }
 
         package func forEach(_ body: (Kind, UnsafeRawBufferPointer) -> Void) {
@@ -134,6 +148,9 @@ package struct StoreJournal: Sendable {
     /// Memory of the records that nobody has taken.
     package var waitingByteCount: Int { batch.byteCount }
 
+    /// Whether these records say that the store was emptied.
+    package var hasWaitingRestart: Bool { batch.contains(.restart) }
+
     /// Hands all records over, in exchange for an empty batch.
     package mutating func take(_ other: inout Batch, end: UInt64) {
         precondition(other.isEmpty, "a batch of \(other.byteCount) bytes would be lost")
@@ -166,6 +183,7 @@ package struct StoreJournal: Sendable {
         }
         add(kind, offset: position.offset)
         self.position.setAsideNumber = nil
+        self.position.isOrphaned = false
     }
 
     /// The generations of all slots are of this cluster from now on.
@@ -198,6 +216,8 @@ package struct JournalPosition: Hashable, Sendable {
     package var cutBefore: Revision = 0
     /// Of a `whole`: the files before the copy are set aside under this number. Never 0.
     package var setAsideNumber: UInt64?
+    /// Whether they are set aside because of their slots, and not because of their last writes.
+    package var isOrphaned = false
 
     package init(
         cluster: ClusterID? = nil, histories: HistoryChain? = nil, offset: UInt64 = 0,

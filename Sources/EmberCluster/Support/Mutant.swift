@@ -140,6 +140,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case damagedPrimaryLeads = "D15-damaged-primary-leads"
     case completeFilesForgotten = "D15-complete-files-forgotten"
     case divergedWritesDropped = "D15-diverged-writes-dropped"
+    case departedWritesDropped = "D15-departed-writes-dropped"
 
     // Writes that were promised.
     case promiseBroken = "D6-promise-broken"

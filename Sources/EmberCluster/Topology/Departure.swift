@@ -1,48 +1,60 @@
-/// The planner has taken a node out of a shard, whose keys the node may still have (DESIGN D26).
+/// What the cluster is known to hold at the moment when a node changes its shard (DESIGN D15). The
+/// node deletes the keys of its former shard only as far as this proves that others have them.
+///
+/// The proof does not depend on why the node has left, or on how many steps it has missed.
 package struct Departure: Hashable, Sendable {
-    package let shard: ShardID
-    /// Revision of the step.
-    package let revision: Revision
-    /// The shard has all writes of a copy that follows its primary of this revision
-    /// (``Shard/primarySince``). An older copy may have more. Nil: no copy is known to be surplus.
-    package let heldSince: Revision?
+    private let state: ClusterState
+    private let downShards: Set<ShardID>
 
-    package init(from shard: ShardID, at revision: Revision, heldSince: Revision?) {
-        self.shard = shard
-        self.revision = revision
-        self.heldSince = heldSince
-    }
-}
-
-extension ClusterState {
-    /// The last step on record that has released or removed the node. A release counts only for the
-    /// role that follows it, because the node may have had newer keys of that shard since.
-    package func lastDeparture(of id: NodeID) -> Departure? {
-        let steps = jobs.compactMap { job -> (change: MemberChange, revision: Revision)? in
-            guard case .membership(let change) = job.kind, change.node == id else { return nil }
-            return (change, job.revision)
-        }.sorted { $0.revision < $1.revision }
-        guard let (change, revision) = steps.last(where: { $0.change.action != .add }) else {
-            return nil
-        }
-        let added = steps.last.flatMap { $0.change.action == .add ? $0.change.shard : nil }
-        let next = added ?? ShardID(madeAt: revision, in: self.id)
-        guard change.action == .remove || nodes[id]?.shard == next && next != change.shard else {
-            return nil
-        }
-        // A shard without slots may have had the last keys of slots without an owner.
-        let isHeld = change.action == .release && (!change.remaining.isEmpty || slots.isComplete)
-        return Departure(
-            from: change.shard, at: revision,
-            heldSince: isHeld ? primarySince(of: change.shard, at: revision) : nil)
+    /// - Parameter downShards: Those whose primary does not serve. Their disks may be lost.
+    package init(in state: ClusterState, downShards: Set<ShardID> = []) {
+        self.state = state
+        self.downShards = downShards
     }
 
-    /// 0 if the shard had had no failover; nil if the records do not go back so far.
-    private func primarySince(of shard: ShardID, at revision: Revision) -> Revision? {
-        if let since = shards[shard]?.primarySince, since < revision { return since }
-        if let failover = failovers.last(where: { $0.shard == shard && $0.id < revision }) {
-            return failover.id
+    /// Whether the shard still has a slot's keys of this generation, or has migrated them.
+    package func isHeld(_ slot: HashSlot, keysOf generation: Revision, of shard: ShardID) -> Bool {
+        if state.generations.holder(of: slot) == shard, state.generations[slot] == generation {
+            return !downShards.contains(shard)
         }
-        return failovers.count < Self.failoverLimit ? 0 : nil
+        return state.isHeldElsewhere(slot, keysOf: generation, in: shard)
+    }
+
+    /// Up to which offset the shard's last primary has the effects of this history.
+    ///
+    /// Each failover records where its successor went on, so the records lead from the last primary
+    /// back to earlier ones. A primary that restarts without a failover leaves no record of what it
+    /// found on its disk, and ends that chain.
+    ///
+    /// - Returns: Nil if the records do not lead to this history.
+    package func commonEnd(with history: History) -> UInt64? {
+        guard var since = lastPrimarySince(after: history) else { return nil }
+        var end = UInt64.max
+        while since > history.since {
+            guard let fork = state.failovers[since]?.fork, fork.history < since else { return nil }
+            since = fork.history
+            end = min(end, fork.offset)
+        }
+        return since == history.since ? end : nil
+    }
+
+    /// A shard that has given all its slots away may be gone, and only its failovers are on record.
+    private func lastPrimarySince(after history: History) -> Revision? {
+        if let shard = state.shards[history.shard] { return shard.primarySince }
+        if let last = state.failovers.last(where: { $0.shard == history.shard }) {
+            return max(last.id, history.since)
+        }
+        let isOnRecord =
+            state.failovers.count < ClusterState.failoverLimit
+            || state.failovers.contains { $0.id < history.since }
+        return isOnRecord ? history.since : nil
+    }
+
+    /// Whether the node serves slots that it has brought into the cluster, with their keys.
+    package func hasBroughtSlots(_ id: NodeID) -> Bool {
+        guard let node = state.nodes[id] else { return false }
+        return state.slots.slots(of: node.shard).slots.contains {
+            state.generations[$0] <= node.raftID
+        }
     }
 }

@@ -25,6 +25,9 @@ package protocol KeyPersistence: Sendable {
     /// - Throws: ``ClusterError/internal(_:)`` if the directory cannot be read.
     func listSetAside() async throws(ClusterError) -> [SetAsideData]
 
+    /// The same as of about a second ago. It does not wait for the disk.
+    var knownSetAside: [SetAsideData] { get }
+
     /// Removes the files of one ``SetAsideData`` for good.
     ///
     /// - Returns: False if there is none with this id.

@@ -53,8 +53,6 @@ package struct AssignmentDispatcher: Sendable {
     /// The last time that the planner has removed this node. The node then reads the log again from
     /// its start, and must not take its former roles.
     private var removal: (cluster: ClusterID, revision: Revision)?
-    /// Whether ``member`` is from before that removal.
-    private var wasRemoved = false
 
     /// The number of the last barrier, and whether the data thread has passed it. Before its first
     /// role it has passed none.
@@ -127,15 +125,12 @@ package struct AssignmentDispatcher: Sendable {
             !isBeforeRemoval(view.state)
         {
             removal = (view.state.id, tombstone.revision)
-            wasRemoved = true
         }
         followArchive(view, through: ports)
-        if mayFollow(view, with: ports.foundKeys), var assignment = MemberAssignment(view) {
-            if let former = member?.replication {
-                assignment.inferDeparture(from: former, wasRemoved: wasRemoved, in: view.state)
-            }
-            wasRemoved = false
-            if assignment != member { follow(assignment, through: ports) }
+        if mayFollow(view, with: ports.foundKeys), let assignment = MemberAssignment(view),
+            assignment != member
+        {
+            follow(assignment, in: view, through: ports)
         }
         let hasOtherEntries = followEntries(view)
         let hasOtherMoves = hasOtherEntries && followMoves(view)
@@ -153,13 +148,17 @@ package struct AssignmentDispatcher: Sendable {
     /// Clients may be served before the data thread has got the assignment. So their replies are
     /// held from here on, if the assignment makes them wait for replicas.
     private mutating func follow(
-        _ assignment: MemberAssignment, through ports: some AssignmentPorts
+        _ assignment: MemberAssignment, in view: ClusterView, through ports: some AssignmentPorts
     ) {
         let isOtherRole = assignment.replication != member?.replication
         let holds =
             assignment.isSynchronousPrimary && (isOtherRole || member?.isSynchronousPrimary != true)
+        var sent = assignment
+        if assignment.replication.shard != member?.replication.shard {
+            sent.departure = Departure(view)
+        }
         member = assignment
-        ports.send(.follow(assignment, holds ? ports.published.effects.holdAll() : nil))
+        ports.send(.follow(sent, holds ? ports.published.effects.holdAll() : nil))
         if isOtherRole { awaitData(through: ports) }
     }
 

@@ -1,5 +1,6 @@
 package import ClusterEngine
 package import EmberCluster
+import GossipProtocol
 import RaftConsensus
 package import ShardReplication
 
@@ -15,7 +16,8 @@ package struct MemberAssignment: Hashable, Sendable {
     package var failoverPauseEnd: Int64 = 0
     /// The only nodes that may follow this primary; nil: any node may.
     package var followers: [NodeID]?
-    /// Says what becomes of keys that the node has of a former shard.
+    /// Says what becomes of keys that the node has of a former shard. Only the first assignment in
+    /// a shard has it.
     package var departure: Departure?
     /// Whether this primary has no use for keys of any other shard. One with slots may have brought
     /// them into the cluster, with their keys.
@@ -58,28 +60,18 @@ package struct MemberAssignment: Hashable, Sendable {
 
     /// Only the planner takes nodes out of shards while they may not hear of it for long.
     private mutating func followPlanner(of node: NodeID, _ shard: Shard, _ state: ClusterState) {
-        departure = state.lastDeparture(of: node)
         guard shard.primary == node else { return }
         followers = shard.replicas
         hasNoSlots = state.slots.slots(of: shard.id).isEmpty
     }
 
-    /// The log forgets old jobs, and with them ``departure``. A replica that comes straight from
-    /// another shard then sets that shard's keys aside, unless it has followed its last primary.
-    ///
-    /// - Parameters:
-    ///   - former: The last role that this process has had.
-    ///   - wasRemoved: Whether the planner has removed the node since then.
-    package mutating func inferDeparture(
-        from former: ReplicationAssignment, wasRemoved: Bool, in state: ClusterState
-    ) {
-        guard !replication.isPrimary, former.shard != replication.shard,
-            departure?.shard != former.shard,
-            wasRemoved || state.shards[former.shard]?.primarySince ?? 0 > former.since
-        else { return }
-        departure = Departure(from: former.shard, at: state.revision, heldSince: nil)
-    }
-
     /// Whether replies of this node wait for its replicas.
     var isSynchronousPrimary: Bool { replication.isPrimary && settings.durability == .sync }
+}
+
+extension Departure {
+    init(_ view: ClusterView) {
+        let down = view.state.shards.filter { !view.service(of: $0).isPresent }
+        self.init(in: view.state, downShards: Set(down.map(\.id)))
+    }
 }

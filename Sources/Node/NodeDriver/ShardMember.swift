@@ -70,15 +70,16 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     private func leaveFormerShard(for asked: MemberAssignment) {
         let store = replicator.store
         let shard = asked.replication.shard
-        if let departure = asked.departure, departure.shard != shard,
-            store.completeData(of: departure.shard) != nil
-        {
-            store.judgeKeys(after: departure)
-            if asked.replication.isPrimary { store.dropKeys(unlessOf: shard) }
-        } else if asked.hasNoSlots {
-            // The record of its removal may be gone, so nothing says that others have these keys.
-            store.dropKeys(unlessOf: shard, settingAside: true)
+        let isPrimary = asked.replication.isPrimary
+        var dropsKeys = asked.hasNoSlots
+        if let departure = asked.departure, let former = store.shardOfData, former != shard {
+            // The planner has made the node a spare, and it got slots before it heard of that.
+            if asked.followers != nil, !departure.hasBroughtSlots(replicator.node) {
+                dropsKeys = true
+            }
+            if dropsKeys || !isPrimary { store.leaveShard(after: departure) }
         }
+        if dropsKeys { store.dropKeys(unlessOf: shard) }
     }
 
     /// A former replica may not know that it has left. Replies would wait for it, and the log would

@@ -25,6 +25,7 @@ enum EmberNode {
             exit(EX_USAGE)
         }
         if sources.wantsForcedConfiguration { return forceConfiguration(settings.dataDirectory) }
+        if let id = sources.exportedEntry { return exportSetAside(id, in: settings.dataDirectory) }
         // A write to a closed connection must fail, and not end the process.
         signal(SIGPIPE, SIG_IGN)
         // A reload must not end a node that is still starting. The node traps the signal later.
@@ -69,6 +70,28 @@ enum EmberNode {
         } catch {
             complain("\(error)")
             exit(EX_UNAVAILABLE)
+        }
+    }
+
+    private static func exportSetAside(_ id: String, in directory: String) {
+        do {
+            if try DataDirectory.exportSetAside(id, in: directory, write: writeOutput) { return }
+            complain("the files of \(id) have gaps, so some keys may be missing or incomplete")
+        } catch {
+            complain("\(error)")
+            exit(EX_UNAVAILABLE)
+        }
+    }
+
+    private static func writeOutput(_ bytes: [UInt8]) {
+        var rest = bytes[...]
+        while !rest.isEmpty {
+            let count = rest.withUnsafeBytes { write(STDOUT_FILENO, $0.baseAddress, $0.count) }
+            guard count >= 0 || errno == EINTR else {
+                complain("the output cannot be written: \(String(cString: strerror(errno)))")
+                exit(EX_UNAVAILABLE)
+            }
+            rest = rest.dropFirst(max(0, count))
         }
     }
 

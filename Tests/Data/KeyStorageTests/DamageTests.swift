@@ -63,6 +63,9 @@ import Testing
         #expect((10..<30).contains(repaired.store.keyspace.storedKeyCount()))
         try repaired.flush()
         #expect(try KeptStore(volume).digest == repaired.digest)
+        // Only the write in the damaged record is lost.
+        let salvaged = try repaired.restoringSetAside().store.keyspace.storedKeyCount()
+        #expect(salvaged + repaired.store.keyspace.storedKeyCount() == 99)
         try repaired.setAside[0].remove(from: volume.root)
         #expect(repaired.setAside == [])
     }

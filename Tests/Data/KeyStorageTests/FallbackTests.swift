@@ -2,7 +2,6 @@ import DurableLog
 import EmberCluster
 import KeyStorage
 import Keyspace
-import RESPCodec
 import Testing
 
 @testable import ShardReplication
@@ -141,23 +140,44 @@ import Testing
         // The process ends before it has renamed them.
         let next = try KeptStore(own.volume)
         try next.flush()
-        let restored = SimVolume()
-        for name in try #require(next.setAside.first).names {
-            let former = String(name.split(separator: ".")[1])
-            try restored.root.create(former)
-            try restored.root.write(
-                next.disk.read(name, from: 0, count: 1 << 20), to: former, at: 0)
-        }
-        #expect(try KeptStore(restored).digest == digest)
+        #expect(try next.restoringSetAside().digest == digest)
     }
 
     // MARK: Leaving the shard
 
     private let spare = History(shard: ShardID(high: 4, middle: 5, low: 6), since: 20, boot: 1)
 
+    /// - Parameters:
+    ///   - since: Of the former shard's primary.
+    ///   - fork: Where a failover has made that primary go on.
+    private func departure(since: Revision = 1, fork: UInt64? = nil, hasSlots: Bool = true)
+        -> Departure
+    {
+        let node = NodeID(high: 1, middle: 1, low: 1)
+        var slots = SlotMap()
+        if hasSlots { slots.assign(.all, to: KeptStore.shard) }
+        var failovers: [FailoverRecord] = []
+        if let fork {
+            let position = StreamPosition(history: 1, offset: fork)
+            let account = FailoverAccount(
+                mode: .forced, cause: .leaseExpired, fence: .expired,
+                candidates: [FailoverCandidate(node: node, position: position, verdict: .fit)],
+                beganAt: 0)
+            failovers.append(
+                FailoverRecord(
+                    id: since, shard: KeptStore.shard, formerPrimary: node, primary: node,
+                    account: account))
+        }
+        let state = ClusterState(
+            id: ClusterID(high: 1, middle: 1, low: 1), revision: 20, nodes: [],
+            shards: [Shard(id: KeptStore.shard, primary: node, primarySince: since)], slots: slots,
+            quarantine: [], tombstones: [], jobs: [], seal: nil, failovers: failovers)
+        return Departure(in: state)
+    }
+
     /// - Returns: The next process of the node, which leads an empty shard.
-    private func leave(_ kept: KeptStore, heldSince: Revision?) throws -> KeptStore {
-        kept.store.judgeKeys(after: Departure(from: KeptStore.shard, at: 20, heldSince: heldSince))
+    private func leave(_ kept: KeptStore, _ departure: Departure) throws -> KeptStore {
+        kept.store.leaveShard(after: departure)
         kept.store.dropKeys(unlessOf: spare.shard)
         kept.store.lead(spare, isFollowed: false)
         kept.store.checkInvariants()
@@ -173,35 +193,81 @@ import Testing
     @Test(arguments: [false, true])
     func `a released replica removes the files that its shard has too`(restarts: Bool) throws {
         let former = Set(own.segments)
-        let next = try leave(restarts ? KeptStore(own.volume) : own, heldSince: 1)
+        let next = try leave(restarts ? KeptStore(own.volume) : own, departure())
         #expect(next.setAside == [])
         #expect(former.isDisjoint(with: next.segments))
     }
 
-    @Test(arguments: [nil, 7] as [Revision?])
-    func `a removed node, and one that has missed a failover, set their files aside`(
-        heldSince: Revision?
-    ) throws {
-        #expect(try leave(own, heldSince: heldSince).setAside.count == 1)
+    @Test func `a former primary whose successor has all its writes keeps nothing`() throws {
+        #expect(try leave(own, departure(since: 7, fork: own.store.offset)).setAside == [])
+    }
+
+    @Test(arguments: [false, true])
+    func `a former primary that returns as a spare keeps just its lost writes`(restarts: Bool)
+        throws
+    {
+        let failover = departure(since: 7, fork: own.store.offset)
+        own.run(["SET {t1}lost 1"])
+        try own.flush()
+        let next = try leave(restarts ? KeptStore(own.volume) : own, failover)
+        let restored = try next.restoringSetAside()
+        #expect(restored.store.keyspace.storedKeyCount() == 1)
+        #expect(restored.send("GET", "{t1}lost") == "$1\r\n1\r\n")
+    }
+
+    @Test(arguments: [false, true])
+    func `without a proof all keys are kept, and can be restored`(hasSlots: Bool) throws {
+        var generator = SplitMix64(seed: 5)
+        for round in 1...300 {
+            own.write(using: &generator)
+            try own.commit()
+            if round % 70 == 0 { try own.rewrite() }
+        }
+        try own.fill(3)
+        let digest = own.digest
+        let next = try leave(own, departure(since: hasSlots ? 7 : 1, hasSlots: hasSlots))
+        #expect(next.setAside.map(\.id.reason) == [hasSlots ? .diverged : .orphaned])
+        #expect(try next.restoringSetAside().digest == digest)
+    }
+
+    @Test(arguments: [false, true])
+    func `a full disk keeps no node from leaving, and costs no lost write`(hasLostWrites: Bool)
+        throws
+    {
+        let digest = own.digest
+        let former = Set(own.segments)
+        let fork = own.store.offset
+        own.run(["SET {t0}1 \(String(repeating: "x", count: 50))"])
+        try own.flush()
+        // Only a part of the Raft log's reserve is left.
+        own.disk.capacity = 1 << 20
+        own.disk.foreignByteCount = 950_000
+        own.tick()
+        own.run(["SET {t1}refused \(String(repeating: "x", count: 2_000))"])
+        #expect(!own.writeJournal())
+        let next = try leave(own, hasLostWrites ? departure(since: 7, fork: fork) : departure())
+        #expect(!own.admission.isStalled && former.isDisjoint(with: next.segments))
+        #expect(next.setAside.count == (hasLostWrites ? 1 : 0))
+        if hasLostWrites { #expect(try next.restoringSetAside().digest == digest) }
     }
 
     @Test func `a replica that is released during a copy keeps neither keys nor copy`() throws {
         try beginCopy(from: successor(at: own.store.offset))
-        #expect(try leave(own, heldSince: 1).setAside == [])
+        #expect(try leave(own, departure()).setAside == [])
     }
 
     @Test func `a released replica leads its empty shard although its files were damaged`() throws {
         try own.disk.write([0xFF], to: own.segments[0], at: 500)
         let damaged = try KeptStore(own.volume)
         #expect(damaged.store.isDamaged)
-        #expect(try !leave(damaged, heldSince: 1).store.isDamaged)
+        #expect(try !leave(damaged, departure()).store.isDamaged)
     }
 
     @Test func `a node that hears of its release and its next shard at once sets nothing aside`()
         throws
     {
         let next = try KeptStore(own.volume)
-        next.store.judgeKeys(after: Departure(from: KeptStore.shard, at: 20, heldSince: 1))
+        next.store.leaveShard(after: departure())
         next.store.follow(primaryOf: spare.shard)
         try next.store.prepareCopy(from: HistoryChain(spare), byteCount: 1_000)
         next.store.beginCopy(at: 1_000_000)
@@ -210,10 +276,12 @@ import Testing
         #expect(next.setAside == [])
     }
 
-    @Test func `a removed primary that becomes a replica at once sets its files aside`() throws {
-        own.store.judgeKeys(after: Departure(from: KeptStore.shard, at: 20, heldSince: nil))
+    @Test func `the primary of a lost shard that becomes a replica at once keeps its keys`() throws
+    {
+        let digest = own.digest
+        own.store.leaveShard(after: departure(hasSlots: false))
         try copy(from: HistoryChain(spare))
-        #expect(own.setAside.count == 1)
+        #expect(try own.restoringSetAside().digest == digest)
     }
 
     @Test func `a copy that cannot fit does not begin`() throws {
@@ -232,18 +300,6 @@ extension KeptStore {
         for command in commands {
             let reply = send(command.split(separator: " ").map(String.init))
             #expect(!reply.hasPrefix("-"), "\(command): \(reply)")
-        }
-    }
-
-    /// Does what `redis-cli --pipe` does.
-    fileprivate func pipe(_ commands: [UInt8]) {
-        commands.withUnsafeBytes { bytes in
-            var parser = RequestParser()
-            var rest = bytes
-            while case .request(let frame, let count) = parser.next(rest) {
-                send(bytes: (0..<frame.count).map { Array(frame[$0]) })
-                rest = UnsafeRawBufferPointer(rebasing: rest[count...])
-            }
         }
     }
 }

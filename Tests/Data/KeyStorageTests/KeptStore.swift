@@ -175,6 +175,25 @@ final class KeptStore: KeyLogHost {
         return String(decoding: reply.bytes, as: UTF8.self)
     }
 
+    /// Does what `redis-cli --pipe` does.
+    func pipe(_ commands: [UInt8]) {
+        commands.withUnsafeBytes { bytes in
+            var parser = RequestParser()
+            var rest = bytes
+            while case .request(let frame, let count) = parser.next(rest) {
+                send(bytes: (0..<frame.count).map { Array(frame[$0]) })
+                rest = UnsafeRawBufferPointer(rebasing: rest[count...])
+            }
+        }
+    }
+
+    /// A new store with the keys that this one has set aside.
+    func restoringSetAside() throws -> KeptStore {
+        let blank = try KeptStore(SimVolume())
+        for entry in setAside { _ = try entry.export(from: disk, write: blank.pipe) }
+        return blank
+    }
+
     /// One random command. Many of them depend on what is there.
     func write(using generator: inout SplitMix64) {
         let key = "{t\(generator.below(3))}\(generator.below(12))"

@@ -64,7 +64,8 @@ import WireCodec
         let (world, members) = replicated()
         var own = leading(members[1], ShardID(high: 4, middle: 5, low: 6), since: 9)
         own.hasNoSlots = !hasSlots
-        if hasSlots { own.departure = Departure(from: ShardWorld.shard, at: 9, heldSince: 1) }
+        own.followers = []
+        own.departure = Departure(in: ClusterState(id: ClusterID(high: 1, middle: 1, low: 1)))
         members[1].follow(own, at: world.now)
         members[1].checkInvariants()
         #expect(world.nodes[1].keyspace.storedKeyCount() == 0)
@@ -74,32 +75,6 @@ import WireCodec
         world.lead(0, since: 1, to: [1])
         #expect(world.converge(0))
         #expect(world.nodes[1].send("GET", "key") == "$1\r\n2\r\n")
-    }
-
-    /// The node has last known the primary of revision 1. No job says why it is in another shard.
-    @Test(
-        arguments: [(true, 1, true), (false, 5, true), (false, 1, false)]
-            as [(Bool, Revision, Bool)])
-    func `a replica of another shard distrusts its keys after a removal or a missed failover`(
-        wasRemoved: Bool, primarySince: Revision, setsAside: Bool
-    ) {
-        let shard = Shard(id: ShardWorld.shard, primary: TestNode.id(2), primarySince: primarySince)
-        let state = ClusterState(
-            id: ClusterID(high: 1, middle: 1, low: 1), revision: 9, nodes: [], shards: [shard],
-            slots: SlotMap(), quarantine: [], tombstones: [], jobs: [], seal: nil)
-        let former = assignment(.primary(isFollowed: true), since: 1, as: 1).replication
-        var next = MemberAssignment(
-            ReplicationAssignment(
-                .replica(of: TestNode.id(3)), of: ShardID(high: 4, middle: 5, low: 6), since: 2,
-                as: former.boot))
-        next.inferDeparture(from: former, wasRemoved: wasRemoved, in: state)
-        #expect(
-            next.departure == (setsAside ? Departure(from: shard.id, at: 9, heldSince: nil) : nil))
-        // The record of the step knows more.
-        let recorded = Departure(from: shard.id, at: 7, heldSince: 1)
-        next.departure = recorded
-        next.inferDeparture(from: former, wasRemoved: wasRemoved, in: state)
-        #expect(next.departure == recorded)
     }
 
     @Test func `a primary serves no link of a node that is not its replica`() {

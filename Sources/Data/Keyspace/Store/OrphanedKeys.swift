@@ -65,9 +65,15 @@ extension StorePartition {
     fileprivate func orphans(
         of slot: (tableIndex: Int, generation: Revision?), from position: UInt32
     ) -> (keys: SetAsideKeys, next: UInt32)? {
-        guard isUnchanged(slot) else { return nil }
+        isUnchanged(slot) ? keysToSetAside(at: slot.tableIndex, from: position) : nil
+    }
+
+    /// The same for any slot.
+    func keysToSetAside(at tableIndex: Int, from position: UInt32) -> (
+        keys: SetAsideKeys, next: UInt32
+    ) {
         var keys = SetAsideKeys()
-        let next = contents.tables[slot.tableIndex].list(from: position) {
+        let next = contents.tables[tableIndex].list(from: position) {
             keys.byteCount >= Self.orphanPieceByteCount
         } _: {
             keys.add($0, of: self)

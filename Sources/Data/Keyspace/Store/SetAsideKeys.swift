@@ -2,7 +2,7 @@
 // D15). Clients have written there since. So the file has whole values, and its commands create a
 // key only where there is none. They never change or remove one.
 
-import EmberCluster
+package import EmberCluster
 import RDBFormat
 import RESPCodec
 
@@ -157,6 +157,44 @@ package struct DivergedWrites {
 }
 
 extension EmbeddedKeyspace {
+    /// The slots that have keys which were served in this cluster, and the generation of these.
+    package func occupiedSlots() -> [(slot: HashSlot, generation: Revision)] {
+        slotsWithWholeKeys().compactMap { slot, generation in generation.map { (slot, $0) } }
+    }
+
+    private func slotsWithWholeKeys() -> [(slot: HashSlot, generation: Revision?)] {
+        var found: [(slot: HashSlot, generation: Revision?)] = []
+        forEachPartition { partition in
+            var start = 0
+            while let tableIndex = partition.contents.nextOccupied(from: start) {
+                start = tableIndex + 1
+                let generation = partition.keeping.records[tableIndex].generation
+                guard generation != SlotKeeping.arriving,
+                    partition.contents.tables[tableIndex].count > 0
+                else { continue }
+                let slot = layout.slot(partition: partition.index, tableIndex: tableIndex)
+                found.append((slot, generation))
+            }
+        }
+        return found
+    }
+
+    /// Produces the commands that create all keys, in pieces. Nobody may write meanwhile.
+    package func writeCommandsForAllKeys(_ write: ([UInt8]) -> Void) {
+        for (slot, _) in slotsWithWholeKeys() {
+            var position: UInt32 = 0
+            repeat {
+                let piece = withPartition(of: slot) {
+                    $0.keysToSetAside(at: layout.tableIndex(of: slot), from: position)
+                }
+                var commands: [UInt8] = []
+                piece.keys.write(to: &commands)
+                write(commands)
+                position = piece.next
+            } while position != 0
+        }
+    }
+
     /// Returns the commands that create the keys of these writes, as this store has them now.
     ///
     /// - Parameter byteLimit: A key is left out if it would take the sum beyond this. One short

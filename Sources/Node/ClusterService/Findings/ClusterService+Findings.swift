@@ -70,6 +70,7 @@ extension ClusterService {
         if let plan = published.plans.leaderPlan(in: view, at: now()) {
             failing += FindingRules.failures(of: plan, in: view.state)
         }
+        failing += FindingRules.failures(of: persistence?.knownSetAside ?? [])
         return published.findings.report(failing, release: release, at: wallMilliseconds())
     }
 }

@@ -96,6 +96,9 @@ package struct Finding: Hashable, Sendable {
         /// ends when they have all been restored as of an earlier moment, when an admin dismisses
         /// it, or after a day.
         case slotsEmptied = "slots_emptied"
+        /// A node has set aside keys or writes that no other node is known to hold. It ends when
+        /// the entry is removed. At most four entries of a node are shown at a time.
+        case dataSetAside = "data_set_aside"
         /// Automatic failovers are turned off in the cluster's settings.
         case failoverDisabled = "failover_disabled"
         /// An operator has paused automatic failovers.
@@ -134,8 +137,8 @@ package struct Finding: Hashable, Sendable {
         var needsReports: Bool {
             [
                 .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .noCredentials,
-                .nodeCheckFailed, .mixedVersions,
-                .reportsMissing, .leaseTooShort, .leaseAtRisk,
+                .nodeCheckFailed, .mixedVersions, .reportsMissing, .leaseTooShort, .leaseAtRisk,
+                .dataSetAside,
             ].contains(self)
         }
 
@@ -158,7 +161,7 @@ package struct Finding: Hashable, Sendable {
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
                 .clockSkew, .leaseTooShort, .leaseAtRisk, .domainDown, .maintenanceExpired,
                 .archiveUnavailable, .archiveBehind, .archiveDamaged, .archiveMaintenanceFailed,
-                .backupFailed, .backupOverdue, .keysFlushed, .slotsEmptied:
+                .backupFailed, .backupOverdue, .keysFlushed, .slotsEmptied, .dataSetAside:
                 .warning
             case .failoverPaused, .joining, .mixedVersions, .reportsMissing, .underMaintenance:
                 .info

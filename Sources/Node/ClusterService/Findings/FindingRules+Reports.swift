@@ -33,6 +33,9 @@ extension FindingRules {
         let since = max(
             0, min(wallTime, abs(offset) > ClockSkew.tolerance ? begin - offset : begin))
         let evidence = "\(name(node)): \(failure.message)"
+        if let found = dataSetAside(failure.check, at: node, since: since, evidence) {
+            return found
+        }
         let shard = state.nodes[node].flatMap { state.shards[$0.shard] }
         // A replica has the keys of its primary, so it is as full.
         let primary = shard.flatMap { $0.primary == node ? nil : "node:\($0.primary)" }

@@ -59,11 +59,13 @@ extension FindingRules {
             let domain = state.automation.spec?.failureDomain == .host ? "host-label" : "zone"
             return ("add a node there, or correct --\(domain) of the nodes", [Self.addNode])
         case .noRoom:
-            return ("raise maxmemory, make room on the disks, or add larger nodes", [Self.showPlan])
+            let remedy =
+                "raise maxmemory, make room on the disks (data that is set aside takes some), or "
+                + "add larger nodes"
+            return (remedy, [Self.showPlan])
         case .noCandidate where !state.impairments.isEmpty:
-            return (
-                "repair the impaired node, or give its shard a healthy replica", [Self.showPlan]
-            )
+            let remedy = "repair the impaired node, or give its shard a healthy replica"
+            return (remedy, [Self.showPlan])
         case .noCandidate where wantsNoReplicas:
             let remedy = "raise replicas_per_shard in the spec, or change its preferred_zones"
             return (remedy, [Self.showSpec])

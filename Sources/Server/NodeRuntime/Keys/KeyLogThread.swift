@@ -68,6 +68,7 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
     private let isFlushPlanned = Atomic<Bool>(false)
     /// The last estimate of a new base.
     private let knownKeyByteCount = Atomic<Int>(0)
+    private let lastSetAside = Mutex<[SetAsideData]>([])
     private let baseTiming = Mutex(RunTiming())
     /// The archiver reads on a thread of its own, so that no flush waits for it. The first read
     /// starts that thread.
@@ -99,6 +100,8 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
         tick()
         loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
             self.tick()
+            // Operators also move such files away by hand.
+            _ = try? self.readSetAside()
         }
     }
 
@@ -270,14 +273,20 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
     var isDamaged: Bool { journal.withBacklog { $0.journal?.isDamaged ?? false } }
 
     func listSetAside() async throws(ClusterError) -> [SetAsideData] {
-        try await onDiskThread { [disk] in
-            try SetAsideFiles.list(on: disk).map { files in
-                SetAsideData(
-                    id: "\(files.id)", reason: files.id.reason.rawValue,
-                    files: files.names.map { "\(DataDirectory.keysName)/\($0)" },
-                    byteCount: files.byteCount)
-            }
+        try await onDiskThread { try self.readSetAside() }
+    }
+
+    var knownSetAside: [SetAsideData] { lastSetAside.withLock { $0 } }
+
+    private func readSetAside() throws -> [SetAsideData] {
+        let entries = try SetAsideFiles.list(on: disk).map { files in
+            SetAsideData(
+                id: "\(files.id)", reason: files.id.reason.rawValue,
+                files: files.names.map { "\(DataDirectory.keysName)/\($0)" },
+                byteCount: files.byteCount)
         }
+        lastSetAside.withLock { $0 = entries }
+        return entries
     }
 
     func removeSetAside(_ id: String) async throws(ClusterError) -> Bool {
@@ -285,6 +294,7 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
             let found = try SetAsideFiles.list(on: disk).first { "\($0.id)" == id }
             try found?.remove(from: disk)
             tick()
+            _ = try? readSetAside()
             return found != nil
         }
     }

@@ -167,6 +167,7 @@ private final class KeysOnDisk: KeyPersistence {
 
     func commit() -> Bool { loaded.load()?.keyDisk.commit() ?? true }
     var isDamaged: Bool { loaded.load()?.keyDisk.isDamaged ?? false }
+    var knownSetAside: [SetAsideData] { loaded.load()?.keyDisk.knownSetAside ?? [] }
     var status: PersistenceStatus { loaded.load()?.keyDisk.status ?? PersistenceStatus(flushing) }
 
     func requestBase() throws(ClusterError) { try loadedKeyDisk().requestBase() }

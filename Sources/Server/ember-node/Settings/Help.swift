@@ -23,6 +23,9 @@ enum Help {
             lines.append("      \(setting.help)\(limits) [\(remark)]")
         }
         lines += [
+            "  --export-set-aside ID",
+            "      print the commands that restore data which the node of --data-dir has set",
+            "      aside, for redis-cli --pipe, and stop; the node may be running",
             "  --force-new-configuration",
             "      for disasters, offline: make the node of --data-dir the only voter, and stop;",
             "      only on one node of a cluster",

@@ -21,6 +21,8 @@ struct SettingSources {
     private(set) var wantsVersion = false
     private(set) var wantsForcedConfiguration = false
     private(set) var wantsKeyRepair = false
+    /// The value of `--export-set-aside`.
+    private(set) var exportedEntry: String?
     /// The variables that the tools of AWS read.
     private(set) var awsVariables: [String: String] = [:]
     private(set) var configFile: String?
@@ -56,6 +58,8 @@ struct SettingSources {
                 guard let (name, text) = option(argument, &rest) else { continue }
                 if name == "config" {
                     configFile = text
+                } else if name == "export-set-aside" {
+                    exportedEntry = text
                 } else {
                     found[name] = Value(text: Self.unquoted(text), origin: "--\(name)")
                 }
@@ -75,7 +79,10 @@ struct SettingSources {
         let parts = argument.dropFirst(2).split(
             separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         let name = String(parts[0])
-        guard name == "config" || table.contains(where: { $0.name == name }) else {
+        guard
+            ["config", "export-set-aside"].contains(name)
+                || table.contains(where: { $0.name == name })
+        else {
             let guess = table.map(\.name).closest(to: name).map { "did you mean --\($0)?" }
             problems.append("unknown option --\(name); \(guess ?? "ember-node --help lists all")")
             // Its value, if it has one, is not another problem.

@@ -9,6 +9,7 @@ import WireCodec
 /// D15, over all disks of a shard. It reads the files as a new process would.
 ///
 /// - A node gives up an acknowledged write only if another disk has it, or it sets the write aside.
+///   That also holds for a node that comes back as a spare.
 /// - A write is in its primary's files before it is acknowledged.
 /// - A member reports data to the leader if its files have some.
 /// - A node notices damage that costs it flushed records, and leads only if an operator says so.
@@ -102,10 +103,32 @@ final class KeyFileChecker: Checker {
         guard let histories = store.histories else { return checkFallback(of: node, in: world) }
         let now = Held(histories: histories, offset: store.offset)
         defer { held[node.index] = now }
-        guard let before = held[node.index], before.histories.current != histories.current,
-            before.histories.current.shard == histories.current.shard
+        guard let before = held[node.index], before.histories.current != histories.current
         else { return }
-        judge(before, replacedBy: now, at: node, in: world)
+        if before.histories.current.shard == histories.current.shard {
+            judge(before, replacedBy: now, at: node, in: world)
+        } else if let successor = successor(of: before, leftBy: process, in: world) {
+            judge(before, replacedBy: successor, at: node, in: world)
+        }
+    }
+
+    /// The data of the primary that the former shard of a new spare had when the node left it. Nil
+    /// if that primary is gone, because the node cannot foresee what later ones lose.
+    private func successor(of before: Held, leftBy process: SimProcess, in world: World) -> Held? {
+        let state = process.published.view.state
+        let former = before.histories.current
+        guard process.replicator.store.followers != nil, writes[former] != nil,
+            let own = process.replicator.assignment?.shard,
+            own == ShardID(madeAt: own.middle, in: state.id),
+            let since = state.shards[former.shard]?.primarySince, since < own.middle
+        else { return nil }
+        for replicator in world.nodes.compactMap({ $0.process?.replicator }) {
+            guard replicator.assignment?.isPrimary == true, let found = replicator.store.histories,
+                found.current.shard == former.shard, found.current.since == since
+            else { continue }
+            return Held(histories: found, offset: replicator.store.offset)
+        }
+        return nil
     }
 
     /// The memory is emptied for a copy. The leader may ask at any moment.

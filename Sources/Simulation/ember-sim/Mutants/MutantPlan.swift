@@ -89,6 +89,7 @@ enum MutantPlan {
         case .unwrittenAcknowledged: ["full-key-disks"]
         case .damageTakenForTornEnd, .damagedPrimaryLeads: ["damaged-keys"]
         case .completeFilesForgotten, .divergedWritesDropped: ["broken-copies", "failovers"]
+        case .departedWritesDropped: ["autopilot", "reshaping"]
         case .oldHashReported, .pausedStillServes, .attemptsMix: ["slot-moves"]
         // Not slot-moves: the target compares the keys of a slot that moves alone.
         case .moveMissesWrites: ["migrations", "migration-steps"]

@@ -4,7 +4,8 @@ import ArgumentParser
 struct SetAsideCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "set-aside", abstract: "Lists and removes the data that a node has set aside.",
-        discussion: "A node deletes no keys or writes that no other node is known to hold.",
+        discussion: "A node deletes no keys or writes that no other node is known to hold. "
+            + "To restore an entry, run 'ember-node --export-set-aside ID' on the node's machine.",
         subcommands: [List.self, Remove.self])
 
     struct List: ParsableCommand {

@@ -71,7 +71,7 @@ struct Provocation {
         case .archiveDiverged, .archiveUnavailable, .archiveBehind, .archiveDamaged,
             .archiveMaintenanceFailed, .backupFailed, .backupOverdue:
             return (troubleArchive(code) ?? whole, code == .archiveDiverged)
-        case .keysFlushed, .slotsEmptied: return (loseKeys(code), true)
+        case .keysFlushed, .slotsEmptied, .dataSetAside: return (loseKeys(code), true)
         case .openSlot: return (openSlot(), false)
         case .failoverDisabled, .failoverPaused:
             stopFailovers()
@@ -93,7 +93,13 @@ struct Provocation {
     }
 
     private func loseKeys(_ code: Finding.Code) -> String {
-        code == .keysFlushed ? Exchanges.flushKeys(cluster) : Exchanges.emptySlots(cluster)
+        if code == .dataSetAside { return setDataAside() }
+        return code == .keysFlushed ? Exchanges.flushKeys(cluster) : Exchanges.emptySlots(cluster)
+    }
+
+    private func setDataAside() -> String {
+        cluster.persistence.reportEntry()
+        return "node:\(nodes[0])"
     }
 
     /// - Returns: The subject of the first node, which has a replica to hand over to.

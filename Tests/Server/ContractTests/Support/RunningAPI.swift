@@ -28,7 +28,7 @@ struct RunningAPI: Sendable {
         hasPublicMetrics: Bool = false, hasLocation: Bool = true,
         _ body: (RunningAPI) async throws -> Void
     ) async throws {
-        let persistence = StubPersistence()
+        let persistence = cluster.persistence
         let uploads = StubUploads()
         let service = ClusterService(
             control: cluster, keys: StubKeys(), replicas: StubReplicas(),

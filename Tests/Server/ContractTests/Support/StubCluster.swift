@@ -52,6 +52,7 @@ final class StubCluster: ControlPlane {
 
     let published: PublishedState
     let archive = StubArchive()
+    let persistence = StubPersistence()
     private let selfID: NodeID
     private let state: Mutex<State>
     private let start = ContinuousClock.now
