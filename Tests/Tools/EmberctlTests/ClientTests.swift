@@ -103,11 +103,13 @@ import Testing
             "curl -s -X DELETE 'http://a:1/v1/cluster/join'", "timedatectl",
             #"curl -s -X PATCH 'http://a:1/v1/nodes/ab' --json '{"promotion_rule": "neutral"}'"#,
             "curl -s -X POST 'http://a:1/v1/cluster/plan'",
+            "curl -s -X DELETE 'http://a:1/v1/set_aside/damaged-01?node_id=\(id)'",
         ]
         #expect(
             lines.map(Remedy.command(for:)) == [
                 "emberctl node drain abababab", "emberctl node remove abababab", lines[2], lines[3],
                 "emberctl node set ab --promotion-rule neutral", "emberctl spec apply",
+                "emberctl set-aside remove abababab damaged-01",
             ])
     }
 

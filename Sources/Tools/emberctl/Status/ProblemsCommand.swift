@@ -75,6 +75,11 @@ enum Remedy {
         guard line.hasPrefix("curl "), parts.count >= 2 else { return line }
         let method = parts[0].split(separator: " ").dropFirst(3).first ?? "GET"
         let path = parts[1].prefix { $0 != "?" }.split(separator: "/").dropFirst(3)
+        if method == "DELETE", path.first == "set_aside", let entry = path.last,
+            let node = parts[1].split(separator: "=").last
+        {
+            return "emberctl set-aside remove \(Format.id(String(node))) \(entry)"
+        }
         let body = parts.count > 3 ? Array(parts[3].utf8) : []
         return arguments(String(method), path.map(String.init), body).map { "emberctl " + $0 }
             ?? line
