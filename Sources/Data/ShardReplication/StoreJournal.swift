@@ -75,13 +75,17 @@ package struct StoreJournal: Sendable {
             records[0].kind = .restart
         }
 
-        /// Drops the records that the first `restart` makes void. The end of an earlier copy may
-        /// say that files are set aside, so then all records stay.
+        /// Drops the records that the first `restart` makes void.
         package mutating func skipToRestart() {
-            guard let first = records.firstIndex(where: { $0.kind == .restart }),
-                !records[..<first].contains(where: { $0.kind == .whole })
-            else { return }
-            removeRecords(before: first)
+            if let first = voidingRestart { removeRecords(before: first) }
+        }
+
+        /// The index of the first `restart`; nil if a `whole` comes before it. That one needs all
+        /// records of its base or copy, and may say that files are set aside.
+        fileprivate var voidingRestart: Int? {
+            let first = records.firstIndex { $0.kind == .restart || $0.kind == .whole }
+            guard let first, records[first].kind == .restart else { return nil }
+            return first
         }
 
         private mutating func removeRecords(before first: Int) {
@@ -148,8 +152,8 @@ package struct StoreJournal: Sendable {
     /// Memory of the records that nobody has taken.
     package var waitingByteCount: Int { batch.byteCount }
 
-    /// Whether these records say that the store was emptied.
-    package var hasWaitingRestart: Bool { batch.contains(.restart) }
+    /// Whether these records say that the store was emptied, and need no earlier record.
+    package var hasWaitingRestart: Bool { batch.voidingRestart != nil }
 
     /// Hands all records over, in exchange for an empty batch.
     package mutating func take(_ other: inout Batch, end: UInt64) {
