@@ -19,7 +19,7 @@ class BusyCluster(Cluster):
         super().__init__(replicas=1)
         self.numbers = random.Random(1)
 
-    def make_node(self, port, _):
+    def make_node(self, port):
         number = self.ports.index(port) if port in self.ports else len(self.ports)
         zone = "eu-west-" + "abc"[number % 3]
         return Node(port=port, zone=zone, host_label=f"host-{number + 1}", max_memory=32 << 20,

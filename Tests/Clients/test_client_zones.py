@@ -6,8 +6,8 @@ import glide
 import pytest
 
 from Tests.Clients.test_client_failovers import example
-from Tests.Clients.test_spec import ZonedCluster, zone_of
 from Tests.Harness.workloads import KEYS
+from Tests.Harness.zones import ZonedCluster, zone_of
 
 READS = 100
 

@@ -36,7 +36,7 @@ CASES += [pytest.param(port, False, payload, id=f"{port}: {what}")
 class Target(Cluster):
     """Closed nodes with a plain port and a TLS port for each protocol."""
 
-    def make_node(self, port, _):
+    def make_node(self, port):
         [tls_port] = free_ports(1)
         return Node(port=port, tls_port=tls_port, http_port=port + HTTP_OFFSET,
                     http_tls_port=tls_port + HTTP_OFFSET, **with_token(), **with_tls())

@@ -14,11 +14,12 @@ import time
 
 import pytest
 
-from Tests.Clients.test_spec import ZONES, ZonedCluster, lossless_writes, zone_of
 from Tests.Harness.processes import REFUSALS, Repeater, end, entered, wait_until
 from Tests.Harness.resp import SLOTS, tags
 from Tests.Harness.servers import DEFAULT_TIMINGS, Problem, credentials, with_tls, with_token
 from Tests.Harness.tools import REPOSITORY, attempt, prepared, report
+from Tests.Harness.workloads import lossless_writes
+from Tests.Harness.zones import ZONES, ZonedCluster, zone_of
 
 SCRIPTS = 20
 # In seconds: the longest wait of a client. The second allows for a debug build on a busy machine.

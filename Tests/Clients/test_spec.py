@@ -2,7 +2,6 @@
 
 import collections
 import contextlib
-import datetime
 import itertools
 import random
 import statistics
@@ -10,92 +9,17 @@ import time
 
 import pytest
 
-from Tests.Harness.cluster import SHARDS, Cluster
-from Tests.Harness.processes import Repeater, free_ports, wait_until
+from Tests.Harness.cluster import SHARDS
+from Tests.Harness.processes import Repeater, wait_until
 from Tests.Harness.resp import SLOTS, Client, Router, tags
-from Tests.Harness.servers import DEFAULT_TIMINGS, Node
+from Tests.Harness.servers import DEFAULT_TIMINGS
 from Tests.Harness.tools import Failure, report
-from Tests.Harness.workloads import Ledger, writers
+from Tests.Harness.workloads import lossless_writes
+from Tests.Harness.zones import QUIET_SECONDS, REPAIR_WAIT, ZONES, ZonedCluster, seconds_of, zone_of
 
-ZONES = "a", "b", "c"
-# In seconds: the spec's wait, and what a repair may take beyond the wait and the copy.
-REPAIR_WAIT, REPAIR_MARGIN = 2, 5
-# The leader plans at least once a second, so a step that is due begins within this time.
-QUIET_SECONDS = 3
+# The seconds that a repair may take beyond the wait and the copy.
+REPAIR_MARGIN = 5
 KEYS_PER_BATCH = 5_000
-
-
-class ZonedCluster(Cluster):
-    """Its nodes get the zones in turn."""
-
-    def __init__(self, **options):
-        super().__init__(**options)
-        self.zones = itertools.cycle(ZONES)
-
-    def make_node(self, port, host, zone=None):
-        return Node(port=port, host=host, zone=zone or next(self.zones), **self.settings)
-
-    def add_spares(self, *zones):
-        ports = free_ports(len(zones))
-        spares = [self.make_node(port, None, zone) for port, zone in zip(ports, zones)]
-        self.start_all(spares)
-        for spare in spares:
-            self.join(spare)
-        return spares
-
-    def lose(self, node):
-        """Kills the node, and sends it no more requests."""
-        self.nodes.remove(node)
-        node.kill()
-
-    def specify(self, **fields):
-        defaults = {"replicas_per_shard": 1, "repair_wait_ms": REPAIR_WAIT * 1_000}
-        self.call("PUT", "/v1/cluster/spec", defaults | fields)
-
-    def plan(self):
-        return self.get("/v1/cluster/plan")
-
-    def await_shape(self, seconds=60):
-        self.wait("--in-shape", "--healthy", "--nodes", len(self.nodes), seconds=seconds)
-
-    def steps(self, kind=None):
-        """The operations of the autopilot, by their ids."""
-        return {job["id"]: job for job in self.list("/v1/operations", "operations")
-                if job["created_by"] == "autopilot" and kind in (None, job["kind"])}
-
-    def assert_quiet(self, seconds=QUIET_SECONDS):
-        before = self.steps()
-        time.sleep(seconds)
-        assert [job for key, job in self.steps().items() if key not in before] == []
-
-    def members(self):
-        """The document of each member, by its address."""
-        return {node["address"]: node for node in self.list("/v1/nodes", "nodes")}
-
-    def shards(self):
-        """The members of each shard with slots. Its primary comes first."""
-        addresses = {node["id"]: address for address, node in self.members().items()}
-        return {shard["id"]: [self.at(addresses[member])
-                              for member in (shard["primary_id"], *shard["replica_ids"])]
-                for shard in self.list("/v1/shards", "shards") if shard["slot_count"]}
-
-    def copies(self, shard_id):
-        """The ids of the primary, and of the replicas in sync."""
-        shard = self.get(f"/v1/shards/{shard_id}")
-        return {shard["primary_id"], *shard["in_sync_replica_ids"]}
-
-    def is_spare(self, node):
-        """Whether it is a living member without slots, primary or keys."""
-        member = self.members().get(node.address)
-        return (member and (member["health"], member["role"]) == ("alive", "spare")
-                and node.ask("DBSIZE") == 0)
-
-    def await_removal(self, node):
-        wait_until(lambda: node.address not in self.members(), f"{node.address} is removed", 60)
-
-
-def zone_of(node):
-    return node.settings["zone"]
 
 
 def batches(count):
@@ -121,18 +45,6 @@ def assert_keys(cluster, count):
 
 
 @contextlib.contextmanager
-def lossless_writes(cluster, **options):
-    """Gives running ledgers. After the block, each acknowledged write must be there once."""
-    with writers(cluster.nodes, Ledger, **options) as ledgers:
-        yield ledgers
-        for ledger in ledgers:
-            ledger.await_writes(10)
-    assert [ledger.audit(cluster) for ledger in ledgers] == [([], 0)] * len(ledgers)
-    report(f"{sum(len(ledger.kept) for ledger in ledgers):,} writes, of which none is lost; the "
-           f"longest wait was {max(ledger.longest_wait for ledger in ledgers):.2f} s")
-
-
-@contextlib.contextmanager
 def undisturbed_writes(cluster, first_slot=0):
     """As `lossless_writes`, all over the slots. The clients may see nothing but `MOVED`."""
     keys = [tag.strip("{}") for tag in tags(SLOTS)[first_slot::SLOTS // 9]]
@@ -142,11 +54,6 @@ def undisturbed_writes(cluster, first_slot=0):
 
 
 # --- Repair -------------------------------------------------------------------------------------
-
-
-def seconds_of(job):
-    began, ended = (datetime.datetime.fromisoformat(job[key]) for key in ("created_at", "ended_at"))
-    return (ended - began).total_seconds()
 
 
 def choose_victim(cluster, role, failovers):

@@ -3,7 +3,7 @@
 import contextlib
 import signal
 
-from Tests.Harness.network import network
+from Tests.Harness.network import Host, network
 from Tests.Harness.processes import REFUSALS, end, free_ports, wait_until
 from Tests.Harness.resp import SLOTS
 from Tests.Harness.servers import Node, Peer
@@ -82,6 +82,8 @@ class Cluster(Group):
     With `has_sentinels`, each node has a Sentinel port.
     """
 
+    host_kind = Host
+
     def __init__(self, shards=SHARDS, replicas=0, *, durability=None, ports=None, has_hosts=False,
                  is_formed=True, has_spec=False, keyspace="slots", has_sentinels=False, **settings):
         self.ports = ports or free_ports(shards * (replicas + 1))
@@ -95,9 +97,8 @@ class Cluster(Group):
         self.settings = settings
 
     def launch(self):
-        count = len(self.ports)
-        hosts = self.stack.enter_context(network(count)) if self.has_hosts else [None] * count
-        self.start_all([self.make_node(port, host) for port, host in zip(self.ports, hosts)])
+        self.network = self.stack.enter_context(network()) if self.has_hosts else None
+        self.start_all([self.make_node(port) for port in self.ports])
         if not self.is_formed:
             return
         self.bootstrap()
@@ -105,9 +106,10 @@ class Cluster(Group):
             self.configure(durability=self.durability, sync_without_replicas="degrade")
         self.await_health(120)
 
-    def make_node(self, port, host):
+    def make_node(self, port, **settings):
+        host = self.network.add_host(self.host_kind) if self.has_hosts else None
         sentinel = {"sentinel_port": free_ports(1)[0]} if self.has_sentinels else {}
-        return Node(port=port, host=host, **sentinel, **self.settings)
+        return Node(port=port, host=host, **sentinel, **self.settings | settings)
 
     def sentinels(self):
         """Host and port of each node's Sentinel, as redis-py's `Sentinel` takes them."""
@@ -125,7 +127,7 @@ class Cluster(Group):
 
     def add_blank(self, count):
         """Starts more nodes, which are no members yet."""
-        self.start_all([self.make_node(port, None) for port in free_ports(count)])
+        self.start_all([self.make_node(port) for port in free_ports(count)])
         return self.nodes[-count:]
 
     def join(self, node, primary=None):

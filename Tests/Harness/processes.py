@@ -148,6 +148,18 @@ class Process:
         finally:
             self.child.send_signal(signal.SIGCONT)
 
+    def freezing(self, stopped, period):
+        """During the block, it is stopped for the first seconds of each period."""
+        def freeze():
+            with self.suspended():
+                time.sleep(stopped)
+
+        return Repeater(freeze, pause=period - stopped)
+
+    def starved(self):
+        """It runs for 20 of every 420 ms, as on a machine that swaps."""
+        return self.freezing(0.4, 0.42)
+
     @contextlib.contextmanager
     def killed(self):
         """Starts it again after the block."""

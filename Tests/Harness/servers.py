@@ -162,10 +162,11 @@ class Node(Server):
     timeouts = GENEROUS_TIMEOUTS
 
     def __init__(self, program=None, port=None, host=None, timeouts=None, **settings):
+        data = host.data if host else "data"
         super().__init__("ember-node", program or product("ember-node"), port,
-                         {"data_dir": "data"} | settings, host.address if host else HOST)
+                         {"data_dir": data} | settings, host.address if host else HOST)
         self.environment |= self.timeouts if timeouts is None else timeouts
-        self.data = self.directory / "data"
+        self.data = self.directory / data
         self.host = host
         if host:
             self.prefix = host.prefix

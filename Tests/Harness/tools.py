@@ -15,7 +15,7 @@ REPOSITORY = pathlib.Path(__file__).resolve().parents[2]
 PACKAGES = {
     "chromium": "chromium", "curl": "curl", "dpkg-source": "dpkg-dev", "etcd": "etcd-server",
     "etcdctl": "etcd-client", "haproxy": "haproxy", "ip": "iproute2",
-    "java": "default-jre-headless",
+    "java": "default-jre-headless", "mkfs.ext4": "e2fsprogs", "nft": "nftables",
     "lintian": "lintian", "man": "man-db", "nginx": "nginx", "node": "nodejs",
     "objcopy": "binutils", "openssl": "openssl", "php": "php-cli", "prometheus": "prometheus",
     "redis-benchmark": "redis-tools", "redis-cli": "redis-tools", "redis-server": "redis-server",
@@ -117,6 +117,15 @@ def conda_tools(name, *packages):
 def require_root(reason):
     if os.geteuid() != 0:
         raise Unavailable(f"{reason} need root")
+
+
+@contextlib.contextmanager
+def needing(feature):
+    """A failure of the block means that this machine lacks the feature, as many containers do."""
+    try:
+        yield
+    except Failure as failure:
+        raise Unavailable(f"{feature} are not available: {failure}") from failure
 
 
 @functools.cache

@@ -9,7 +9,7 @@ import redis
 
 from Tests.Harness.processes import Repeater, entered, wait_until
 from Tests.Harness.resp import Client, tags
-from Tests.Harness.tools import Failure
+from Tests.Harness.tools import Failure, report
 
 # A key of each third of the slots.
 KEYS = "a0", "c", "a"
@@ -124,6 +124,20 @@ def writers(servers, kind=Writer, seconds=20, keys=KEYS, **options):
     with entered(kind(servers, key, **options) for key in keys) as threads:
         wait_until(lambda: all(thread.owner for thread in threads), "the first writes", seconds)
         yield threads
+
+
+@contextlib.contextmanager
+def lossless_writes(cluster, **options):
+    """Gives running ledgers. After the block, each acknowledged write must be there once."""
+    with writers(cluster.nodes, Ledger, **options) as ledgers:
+        yield ledgers
+        for ledger in ledgers:
+            ledger.await_writes(10)
+    for ledger in ledgers:
+        lost, doubled = ledger.audit(cluster)
+        assert not lost and not doubled, f"{len(lost)} writes are lost, and {doubled} are doubled"
+    report(f"{sum(len(ledger.kept) for ledger in ledgers):,} writes, of which none is lost; the "
+           f"longest wait was {max(ledger.longest_wait for ledger in ledgers):.2f} s")
 
 
 class Visitor(Repeater):
