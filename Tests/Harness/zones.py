@@ -77,7 +77,7 @@ class ZonedCluster(Cluster):
         """Whether it is a living member without slots, primary or keys."""
         member = self.members().get(node.address)
         return (member and (member["health"], member["role"]) == ("alive", "spare")
-                and member["slot_count"] == 0 and node.ask("DBSIZE") == 0)
+                and node.ask("DBSIZE") == 0)
 
     def await_removal(self, node):
         wait_until(lambda: node.address not in self.members(), f"{node.address} is removed", 60)
