@@ -1,6 +1,7 @@
 """What the autopilot does about nodes that are impaired but not dead. Each node has a host of its
 own and default settings, which needs root. Each round has a new cluster. After a missed bar, the
-cluster's findings and operations are printed, and the logs of its nodes are kept.
+cluster's findings and operations are printed, and the logs of its nodes are kept. The bars on
+latency need an idle machine.
 
 One of three primaries must lose its shard, and must not get it back within --seconds (60). In
 every second round it is also the Raft leader. These parts have three rounds:
@@ -164,7 +165,8 @@ def impair_primary(fault, cluster, options, turn, replica_keeps_up=True):
     yield Row("the shard has moved after", moved - began, " s", RECOVERY_BAR)
     yield Row(f"p99 is under {LATENCY_BAR_MS} ms after", recovered - began, " s", RECOVERY_BAR,
               RECOVERY_AIM)
-    yield Row("p99 from then on", ledger.p99(recovered, ended), " ms", LATENCY_BAR_MS)
+    since = next(moment for moment in (recovered, moved, began) if moment < math.inf)
+    yield Row("p99 for the rest of the fault", ledger.p99(since, ended), " ms", LATENCY_BAR_MS)
     yield Row("forced failovers", sum(record["mode"] != "graceful" for record in failovers))
     yield Row("moves back", sum(record["primary_id"] == victim_id for record in failovers), bar=0)
     yield from losses(cluster, ledgers, math.inf if replica_keeps_up else kept_until(failovers))

@@ -35,7 +35,7 @@ def test_a_shard_that_refuses_writes_replaces_its_full_replica_without_the_repai
 def test_a_replica_without_room_for_the_keys_is_replaced():
     with HostedCluster(1, spares=1) as cluster, lossless_writes(cluster) as (ledger, *_):
         [(primary, replica)] = cluster.shards().values()
-        with cluster.single_out(replica).host.full_disk(free_bytes=50_000_000):
+        with cluster.single_out(replica).host.full_disk(free_bytes=100_000_000):
             count = write_megabytes(primary, KEYS[0], 70)
             await_replacement(cluster, primary, replica, DEFAULT_REPAIR_WAIT + 30)
         cluster.single_out(primary).kill()
