@@ -71,7 +71,12 @@ package struct MemberAssignment: Hashable, Sendable {
 
 extension Departure {
     init(_ view: ClusterView) {
-        let down = view.state.shards.filter { !view.service(of: $0).isPresent }
+        // A node that has just come back has heard little gossip, so the log counts too.
+        let down = view.state.shards.filter { shard in
+            let isFailing = view.state.failures[shard.primary]?.isFailing == true
+            return !view.service(of: shard).isPresent
+                || isFailing && view.state.impairments[shard.primary] == nil
+        }
         self.init(in: view.state, downShards: Set(down.map(\.id)))
     }
 }
