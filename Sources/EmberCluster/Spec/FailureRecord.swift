@@ -38,7 +38,7 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
     /// No repair wait is longer.
     package static let lengthLimit = Duration.milliseconds(ClusterSpec.repairWaitRange.upperBound)
     /// The probation halves each time that the node has been healthy for so long.
-    private static let halfLife = Duration.seconds(3_600)
+    private static let halvingInterval = Duration.seconds(3_600)
     /// A failover, gossip and the node's own report notice one fault within this time.
     private static let repeatGapMin = Duration.seconds(5)
 
@@ -63,7 +63,7 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
     }
 
     private func decayedProbation(at now: Int64) -> Duration {
-        let halvings = Int(healthyTime(at: now) / Self.halfLife)
+        let halvings = Int(healthyTime(at: now) / Self.halvingInterval)
         return .milliseconds(probation.wholeMilliseconds >> halvings)
     }
 

@@ -36,3 +36,11 @@ import Testing
         #expect(!cluster.hasLease(2))
     }
 }
+
+extension VirtualCluster {
+    func node(_ index: Int) -> NodeID { nodes[index].disk.identity.node }
+
+    func hasLease(_ index: Int) -> Bool {
+        nodes[index].engine.map { $0.leaseDeadline > now } ?? false
+    }
+}

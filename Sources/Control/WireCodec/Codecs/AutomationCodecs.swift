@@ -8,7 +8,7 @@ package import EmberCluster
 //                    u8 cause, 1 if acknowledged
 // Outage             shard, varint primary since, u8 kind, signed varint time
 // AutomationChange   u8 kind: 0 pause, 1 resume, 2 skip, 3 acknowledge, 4 report, 5 specify,
-//                    6 diagnose; then its subject
+//                    6 diagnose, 7 note failures; then its subject
 
 /// Text that names a client. A client's address is short.
 private let clientByteLimit = 4_096

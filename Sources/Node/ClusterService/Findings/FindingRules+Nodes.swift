@@ -65,9 +65,10 @@ extension FindingRules {
         }
         // The planner removes a member that its shard needs only when a successor is in sync.
         let isNeeded = hasSlots && shard.replicas.count <= summary.wantedReplicaCount
+        let fate = state.isNeededAsVoter(node.id) ? "releases" : "removes"
         let wait = spec.repairWait.wholeMilliseconds / 1_000
         let clause =
-            "the plan for the spec \(isNeeded ? "replaces" : "removes") it when it has been down "
+            "the plan for the spec \(isNeeded ? "replaces" : fate) it when it has been down "
             + "for \(wait) s"
         return (clause, [Self.showPlan])
     }

@@ -91,7 +91,7 @@ extension World {
         let outages = shard.outages(until: time)
         let longest = outages.max { $0.count < $1.count }
             .map { ", the longest from \(seconds($0.lowerBound)) to \(seconds($0.upperBound))" }
-        return
-            "\(seconds(shard.unservedTime(until: time))) s (\(outages.count) outages\(longest ?? ""))"
+        let total = seconds(shard.unservedTime(until: time))
+        return "\(total) s (\(outages.count) outages\(longest ?? ""))"
     }
 }

@@ -31,12 +31,7 @@ final class BackupUpload {
         by mapping: KeyMapping = .slots
     ) throws {
         let manifest = backup.manifest
-        let chosen = manifest.files.filter {
-            !SlotSet(documents: $0.slots).intersection(slots).isEmpty
-        }
-        guard !chosen.isEmpty else {
-            throw CommandError("no shard had these slots when the backup was made")
-        }
+        let chosen = try manifest.files(with: slots)
         var keyCount = chosen.reduce(0) { $0 + $1.key_count }
         let uploaded = SlotSet(documents: chosen.flatMap(\.slots))
         var counts = ArchiveCounts()
@@ -96,9 +91,7 @@ final class BackupUpload {
             slots: targets == .all ? nil : targets.ranges.map { SlotRangeInput($0) },
             slot_byte_counts: memory)
         document.slot_persistent_byte_counts = persistentMemory
-        document.origin = UploadOriginDocument(
-            cluster_id: manifest.cluster_id, finished_at: manifest.finished_at,
-            complete_slots: pattern == nil ? uploaded.ranges.map { SlotRangeInput($0) } : [])
+        document.origin = manifest.origin(completeIn: pattern == nil ? uploaded : SlotSet())
     }
 
     /// Uploads with different bytes need different names. Every role can read the name, so it has
@@ -159,5 +152,22 @@ final class BackupUpload {
             start += byteCount
         }
         preconditionFailure("offset \(offset) of an upload with \(start) bytes")
+    }
+}
+
+extension BackupManifest {
+    /// The files that have keys of these slots; at least one.
+    fileprivate func files(with slots: SlotSet) throws -> [File] {
+        let chosen = files.filter { !SlotSet(documents: $0.slots).intersection(slots).isEmpty }
+        guard !chosen.isEmpty else {
+            throw CommandError("no shard had these slots when the backup was made")
+        }
+        return chosen
+    }
+
+    fileprivate func origin(completeIn slots: SlotSet) -> UploadOriginDocument {
+        UploadOriginDocument(
+            cluster_id: cluster_id, finished_at: finished_at,
+            complete_slots: slots.ranges.map { SlotRangeInput($0) })
     }
 }
