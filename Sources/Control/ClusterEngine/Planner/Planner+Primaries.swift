@@ -16,6 +16,10 @@ extension Planner {
         }
         if !running.isEmpty { differ(.primaries, wholeCluster, "primaries are being handed over") }
         preferZones()
+        // One handover may restore the spread when the probation is over. Until then it would take
+        // a chain of them, in shards that have had no fault.
+        let replicas = layout.serving.flatMap { layout.groups[$0].replicas }
+        guard !replicas.contains(where: { $0.isOnProbation && $0.status != .lost }) else { return }
         for scope in PrimarySpread.Scope.allCases { spread(over: scope) }
     }
 

@@ -217,6 +217,9 @@ struct SpecCensus {
                     blocker: isBlocked ? .noCandidate : nil,
                     isTolerated: isBlocked && (isPostponed || spec.primariesMode == .advise)))
         }
+        // "The spread waits while a replica is on probation" (`spec.md`).
+        let replicas = serving.flatMap { members(of: $0).dropFirst() }
+        if replicas.contains(where: { isOnProbation($0.id) && !isLost($0) }) { return found }
         if canSpreadBetter(over: \.zone, allowing: { _, _ in true }) {
             found.append(Difference(text: "the primaries are not spread over the zones"))
         }

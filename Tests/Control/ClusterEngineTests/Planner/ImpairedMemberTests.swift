@@ -30,6 +30,17 @@ import Testing
         }
     }
 
+    @Test func `the failure of one primary causes no handover in other shards`() {
+        var cluster = cluster("ab bc ca")
+        cluster.kill(0)
+        cluster.revive(0)
+        for seconds in [10, 290] {
+            cluster.wait(seconds: seconds)
+            cluster.run()
+        }
+        #expect(cluster.history == ["hand over 0"])
+    }
+
     @Test func `each healthy hour halves the probation`() {
         var cluster = cluster("ab ba")
         for (pause, minutes) in [(60, 5), (60, 10), (60, 20), (3_600, 20), (7_200, 10), (7_200, 5)]
@@ -85,13 +96,13 @@ import Testing
 
     @Test func `a replacement with the same fault ends the search`() {
         var cluster = cluster("ab", spares: "bbb")
-        for node in [1, 2] {
+        for node in [1, 4] {
             cluster.impair(node, .outOfSync)
             cluster.wait(seconds: 60)
             cluster.step()
         }
         cluster.run()
-        #expect(cluster.history == ["add 2"] && cluster.blockers == [.faultPersists])
+        #expect(cluster.history == ["add 4"] && cluster.blockers == [.faultPersists])
     }
 
     @Test func `two replicas that fail together are both replaced`() {

@@ -276,7 +276,7 @@ import Testing
         #expect(cluster.history == [])
         cluster.end(id)
         cluster.run()
-        #expect(cluster.history.filter { !$0.hasPrefix("hand") } == ["add 4", "remove 1"])
+        #expect(cluster.history.filter { !$0.hasPrefix("hand") } == ["add 4", "release 1"])
     }
 
     @Test func `the log gives its nodes no slots, no shard and no handover`() {

@@ -26,7 +26,7 @@ import Testing
         var cluster = cluster("ab", spares: "bbb")
         cluster.lose(4)
         cluster.lose(1)
-        #expect(cluster.history == ["add 2", "release 1"])
+        #expect(cluster.history == ["add 3", "release 1"])
     }
 
     @Test func `a removed spare is missing until a node joins, and its zone until it is accepted`()
@@ -74,7 +74,7 @@ import Testing
         #expect(!cluster.plan.steps.contains { $0.isReady } && cluster.blockers.contains(.harmful))
 
         cluster = self.cluster("ab ba")
-        cluster.setClockAhead(of: 2)
+        cluster.setClockAhead(of: 0)
         cluster.spec.shardCount = 1
         #expect(cluster.plan.steps.isEmpty)
         #expect(cluster.plan.blockers.first?.message.contains("expire keys 3600 s early") == true)
