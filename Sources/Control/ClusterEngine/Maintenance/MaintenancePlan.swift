@@ -175,6 +175,7 @@ private struct Assessment {
     private func isFreeSpare(_ node: ClusterNode) -> Bool {
         !due.contains(node.id) && !node.isLeaving && node.promotion != .mustNot
             && view.health(of: node.id) == .alive && state.isSpare(node.id)
+            && state.ownImpairment(of: node.id) == nil
     }
 
     // MARK: Shards

@@ -62,6 +62,7 @@ extension ClusterView {
             if members.contains(where: { nodes.contains($0.id) }) { return sum }
             let usableCount = members.count { node in
                 !node.isLeaving && node.promotion != .mustNot
+                    && state.ownImpairment(of: node.id) == nil
                     && (health(of: node.id).isPresent || granted[node.id] != nil)
             }
             let needed = state.isSpare(shard.primary) ? 0 : 1 + replicaCount
