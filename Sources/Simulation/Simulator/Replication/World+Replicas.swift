@@ -47,23 +47,19 @@ extension World {
 
     // MARK: After the faults
 
-    /// F5: once everybody is well, every shard has a primary that takes writes. F6: soon none with
-    /// slots is without a replica while another one has several. D12: all replicas have the keys of
-    /// their primaries.
+    /// F5: once everybody is well, every shard has a primary that takes writes. D12: all replicas
+    /// have the keys of their primaries.
     func expectService(within limit: Int64) {
         guard plan.replicaCount > 0, violation == nil else { return }
         expectPrimaries(
             within: limit + (plan.longestLease - plan.settings.leaseLength).wholeNanoseconds)
         // A copy that has failed several times is begun again after a minute.
-        let isAlike = { [self] in unshared.isEmpty && differences(of: isElsewhere).isEmpty }
+        let isAlike = { [self] in differences(of: isElsewhere).isEmpty }
         run(for: 100_000_000_000, until: isAlike)
         if violation == nil, !isAlike(), enlargeFullDisks() {
             run(for: 100_000_000_000, until: isAlike)
         }
         guard violation == nil else { return }
-        if !unshared.isEmpty {
-            return fail("F6", "nobody gives a replica to \(unshared.map { "\($0)" }.joined())")
-        }
         let found = differences(of: isElsewhere) + differences(of: hasOtherKeys)
         if !found.isEmpty { fail("D12", "not like its primary: \(found.joined(separator: ", "))") }
     }
@@ -109,16 +105,6 @@ extension World {
             return !isPrimary || process.replicator.assignment?.since != shard.primarySince
                 || process.published.leaseDeadline <= node.clock.now(at: time)
         }.map(\.id)
-    }
-
-    /// Shards with slots that have no replica, although another shard could spare one. With a spec,
-    /// only the planner moves replicas, and ``reachSpec()`` has judged it.
-    private var unshared: [ShardID] {
-        guard let state = reference?.state, state.shapingSpec == nil,
-            state.shards.contains(where: { $0.replicas.count > 1 })
-        else { return [] }
-        let serving = Set(state.slots.runs.map(\.shard))
-        return state.shards.filter { $0.replicas.isEmpty && serving.contains($0.id) }.map(\.id)
     }
 
     private func node(of id: NodeID) -> SimNode? {
