@@ -208,6 +208,10 @@ extension ClusterState {
         on subject: Precondition.Subject, _ expected: [Revision]?
     ) throws(ClusterError) -> Precondition? {
         guard let expected else { return nil }
+        // A node that the planner has removed has no revision, but an operator can still remove it.
+        if case .node(let node) = subject, tombstones[node]?.mayReturn == true {
+            return try condition(on: .topology, expected)
+        }
         let actual = try revision(of: subject)
         // Only what does not exist has the revision 0.
         if expected.isEmpty, actual > 0 { return nil }
