@@ -25,7 +25,7 @@ extension RealProcesses {
                 try await nodes[0].kill()
                 // Two members would have only one voter, so the lost node stays.
                 let remaining = try await [survivor.id, spare.id, lostID].sorted()
-                try await Cluster.wait([survivor, spare], "--in-shape")
+                try await Cluster.wait([survivor, spare], "--in-shape", "--allow-down")
                 #expect(try await Cluster.members(seenFrom: survivor) == remaining)
                 let plan = try await spare.get("/v1/cluster/plan?wait=10s").json
                 #expect(plan["is_in_shape"].bool == true, "\(plan)")

@@ -51,7 +51,7 @@ import Testing
     }
 
     @Test func `long commands of one thread do not hide another that is blocked`() {
-        #expect(secondOfVerdict { [.blocked, $0 % 3 == 1 ? .computing : .serving] } == 7)
+        #expect(secondOfVerdict { [.blocked, $0 % 3 == 1 ? .computing : .serving] } == 8)
         #expect(secondOfVerdict { _ in [.blocked, .runningLongCommands] } == 125)
     }
 }

@@ -8,12 +8,12 @@ struct FindingHistoryTests {
     @Test func `a finding keeps its first date until it has ended`() {
         let history = FindingHistory()
         let down = Finding(.noLeader, of: "cluster:c", "none", remedy: "wait")
-        let skew = Finding(.clockSkew, of: "node:n", "ahead", remedy: "wait")
+        let disk = Finding(.diskNearlyFull, of: "node:n", "full", remedy: "wait")
         history.date([down], hasReports: false, at: 1)
-        #expect(history.date([down, skew], hasReports: true, at: 2).map(\.since) == [1, 2])
-        // Without reports, nothing says that the skew has ended.
+        #expect(history.date([down, disk], hasReports: true, at: 2).map(\.since) == [1, 2])
+        // Without reports, nothing says that the disk has room again.
         history.date([], hasReports: false, at: 3)
-        #expect(history.date([down, skew], hasReports: true, at: 4).map(\.since) == [4, 2])
+        #expect(history.date([down, disk], hasReports: true, at: 4).map(\.since) == [4, 2])
     }
 
     @Test func `findings are dated while nobody asks`() async {

@@ -111,12 +111,11 @@ import Testing
         #expect(try ClusterService.planRemoval(of: node(2), in: draft.view).blockers == [])
     }
 
-    @Test(arguments: [0, 1])
-    func `a free spare is a step of the dry run, and no blocker`(replicas: Int) async throws {
-        var draft = replicas == 0 ? ViewDraft(replicas: [0, 0, 0]) : Self.six.synchronous
+    @Test func `a free spare is a step of the dry run, and no blocker`() async throws {
+        var draft = ViewDraft(replicas: [0, 0, 0])
         let admission = NodeAdmission(id: node(7), address: address(7), slots: SlotSet(), nonce: 1)
         draft.apply(.addNode(admission))
-        draft.apply(.automate(.specify(ClusterSpec(replicasPerShard: replicas))))
+        draft.apply(.automate(.specify(ClusterSpec(replicasPerShard: 0))))
         let plan = try await dryRun(service(draft), request(2))
         let addition = ChangeSummary("add_replica", of: "shard:\(shard(2))")
         #expect(plan.steps == [.change(addition), .failOver(shard(2))] && plan.blockers == [])

@@ -44,6 +44,7 @@ import Testing
     private static let provenElsewhere = [
         "appendfsync": "PersistenceTests", "busy-reply-threshold": "SlowScriptTests",
         "availability-zone": "TopologyReplyTests",
+        "cluster-allow-replica-migration": "ServerCommandTests",
         "cluster-require-full-coverage": "ServedSlotTests", "port": "TLSTests",
         "requirepass": "AuthenticationTests", "sanitize-dump-payload": "RDBEncodingTests",
         "timeout": "AdminCommandTests", "tls-auth-clients": "TLSTests",

@@ -51,6 +51,7 @@ extension Exchanges {
     static func askForMaintenance(_ cluster: StubCluster) {
         var order = MaintenanceOrder(.nodes([StubCluster.nodeIDs[3]]))
         order.owner = "ann"
+        order.isOfAdmin = true
         start(.maintenance(order), cluster)
     }
 
