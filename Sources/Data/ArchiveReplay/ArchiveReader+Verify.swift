@@ -38,6 +38,8 @@ private struct Growth {
     private(set) var createdByteCount = 0
     /// Of the largest payload. It exists twice more while it is written, encoded and decoded.
     private(set) var largestByteCount = 0
+    private var all = StoreFootprint()
+    private var permanent = StoreFootprint()
 
     mutating func add(_ keys: [ImportedKey], to target: RestoreTarget) async {
         let existing = await target.existingByteCounts?(keys)
@@ -47,6 +49,12 @@ private struct Growth {
             let size = Self.storedByteCount(of: key)
             byteCount += size
             if key.expiry == 0 { permanentByteCount += size }
+            // The hash tables of a store that has keys may have room for these too.
+            if existing == nil, key.chunk == nil {
+                let slot = key.slot
+                byteCount += all.addKey(to: slot)
+                if key.expiry == 0 { permanentByteCount += permanent.addKey(to: slot) }
+            }
             if old == nil { createdByteCount += key.byteCount }
             // The old value stays until the new one is whole.
             peakByteCount = max(peakByteCount, byteCount)
@@ -57,12 +65,24 @@ private struct Growth {
 
     private static func storedByteCount(of key: ImportedKey) -> Int {
         // Only a string or a stream has such a large payload, and is stored much as it is encoded.
-        guard let payload = key.payload, payload.first != RDBType.string.rawValue,
-            payload.count < 16 << 20,
-            let stored = payload.withUnsafeBytes({ try? ValuePayload.storedByteCount(of: $0) })
+        guard let payload = key.payload, payload.count < 16 << 20 else { return key.byteCount }
+        if payload.first == RDBType.string.rawValue {
+            guard key.chunk == nil else { return key.byteCount }
+            let length = stringLength(inPayloadOf: payload.count)
+            return StoreFootprint.byteCount(name: key.name.count, value: length, isString: true)
+        }
+        guard let stored = payload.withUnsafeBytes({ try? ValuePayload.storedByteCount(of: $0) })
         else { return key.byteCount }
         // The table of a chunk can have more unused room than its share of the whole table.
-        return key.chunk == nil ? key.name.count + stored : max(payload.count, stored / 4 * 3)
+        guard key.chunk == nil else { return max(payload.count, stored / 4 * 3) }
+        return StoreFootprint.byteCount(name: key.name.count, value: stored, isString: false)
+    }
+
+    /// Type, version and checksum take 11 bytes, and the length 1, 2 or 5. Decoding the string
+    /// would slow the restore down.
+    private static func stringLength(inPayloadOf byteCount: Int) -> Int {
+        let rest = byteCount - 11
+        return max(0, rest - (rest <= 64 ? 1 : rest <= 16_385 ? 2 : 5))
     }
 }
 

@@ -23,9 +23,9 @@ package struct ValueCheck {
     /// One check serves any number of values, and reuses its memory.
     package init() {}
 
-    /// About the bytes that a store needs for the key; nil if it would refuse the value.
+    /// About the bytes that a store needs for the value; nil if it would refuse it.
     package mutating func storedByteCount(of key: ImportedKey) -> Int? {
-        let byteCount = key.payload?.withUnsafeBytes { payload in
+        key.payload?.withUnsafeBytes { payload in
             try? ValuePayload.read(payload) { type, reader throws(ValuePayloadError) in
                 switch type.kind {
                 case .string: try reader.encodedString().withBytes { $0.count }
@@ -34,7 +34,6 @@ package struct ValueCheck {
                 }
             }
         }
-        return byteCount.map { ImportedKey.storeOverhead + key.name.count + $0 }
     }
 
     /// A collection must have elements, and only a list may have a name twice.

@@ -13,7 +13,7 @@ import Testing
         var check = ValueCheck()
         let estimated = check.storedByteCount(of: ImportedKey(Self.name, payload: payload))
         return (
-            estimated.map { $0 - ImportedKey.storeOverhead - Self.name.count },
+            estimated,
             payload.withUnsafeBytes { try? ValuePayload.storedByteCount(of: $0) }
         )
     }

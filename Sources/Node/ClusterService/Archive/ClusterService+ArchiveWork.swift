@@ -249,7 +249,7 @@ extension ClusterService {
                 target.memoryRoom = max(0, memory.limit.byteCount - memory.byteCount)
             } else if memory.limit.policy.hasPrefix("volatile") {
                 // The keys of an earlier attempt may be evicted too, so they do not count.
-                target.memoryRoom = memory.limit.byteCount
+                target.memoryRoom = max(0, memory.limit.byteCount - memory.fixedByteCount)
                 target.evictsExpiringKeys = true
             }
         }

@@ -37,10 +37,7 @@ final class BackupUpload {
         var counts = ArchiveCounts()
         var used = SlotSet()
         var converted = MappedFile(by: mapping, matching: pattern)
-        var values = ValueCheck()
-        var memory = [UInt64](repeating: 0, count: HashSlot.count)
-        var persistentMemory = memory
-        var isDamaged = false
+        var memory = SlotMemory()
         var sizes: [String: Int] = [:]
         let now = NodeClock.wallMilliseconds()
         var tally = KeyTally(at: now)
@@ -60,18 +57,13 @@ final class BackupUpload {
             if !key.hasExpiringFields {
                 tally.count(in: slot, expiry: key.expiry == 0 ? nil : key.expiry)
             }
-            if let byteCount = values.storedByteCount(of: key) {
-                memory[slot.index] += UInt64(byteCount)
-                if key.expiry == 0 { persistentMemory[slot.index] += UInt64(byteCount) }
-            } else {
-                isDamaged = true
-            }
+            memory.add(key)
         } copy: { file, piece in
             sizes[file.name, default: 0] += try converted.convert(piece).count
             if converted.isExhausted { throw CommandError("--match takes too long; shorten it") }
             if piece.isEmpty { converted = MappedFile(by: mapping, matching: pattern) }
         }
-        if isDamaged { throw CommandError(ImportedKey.damagedValue) }
+        if memory.hasDamagedValue { throw CommandError(ImportedKey.damagedValue) }
         self.tally = tally
         self.counts = counts
         self.pattern = pattern
@@ -89,8 +81,8 @@ final class BackupUpload {
             name: Self.name(of: backup, matching: pattern, by: mapping),
             byte_count: byteCount, key_count: keyCount,
             slots: targets == .all ? nil : targets.ranges.map { SlotRangeInput($0) },
-            slot_byte_counts: memory)
-        document.slot_persistent_byte_counts = persistentMemory
+            slot_byte_counts: memory.byteCounts)
+        document.slot_persistent_byte_counts = memory.persistentByteCounts
         document.origin = manifest.origin(completeIn: pattern == nil ? uploaded : SlotSet())
     }
 
@@ -152,6 +144,30 @@ final class BackupUpload {
             start += byteCount
         }
         preconditionFailure("offset \(offset) of an upload with \(start) bytes")
+    }
+}
+
+/// The memory that the keys of each slot will take, in bytes.
+private struct SlotMemory {
+    private(set) var byteCounts = [UInt64](repeating: 0, count: HashSlot.count)
+    /// Of the keys without an expiry time.
+    private(set) var persistentByteCounts = [UInt64](repeating: 0, count: HashSlot.count)
+    private(set) var hasDamagedValue = false
+    private var values = ValueCheck()
+    private var all = StoreFootprint()
+    private var persistent = StoreFootprint()
+
+    mutating func add(_ key: ImportedKey) {
+        guard let value = values.storedByteCount(of: key) else {
+            hasDamagedValue = true
+            return
+        }
+        let slot = key.slot
+        let isString = key.payload?.first == RDBType.string.rawValue
+        let size = StoreFootprint.byteCount(name: key.name.count, value: value, isString: isString)
+        byteCounts[slot.index] += UInt64(size + all.addKey(to: slot))
+        guard key.expiry == 0 else { return }
+        persistentByteCounts[slot.index] += UInt64(size + persistent.addKey(to: slot))
     }
 }
 
