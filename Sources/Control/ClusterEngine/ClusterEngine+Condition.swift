@@ -85,6 +85,7 @@ extension ClusterEngine {
         condition.isStorageFull = disk.isFull
         condition.writingSince = disk.isFlushLate ? disk.pendingSince : disk.writingSince
         condition.overdueFsync = overdueFsync
+        if raft.isLeader { condition.pendingImpairments = controllers.pendingImpairments }
         condition.isDiskHanging = disk.isHanging
         condition.stuckThread = dataPath.stuck
         if guide.isLeaderMissing { condition.askedForLeader = guide.asked }

@@ -7,6 +7,8 @@ struct LeaderControllers: Sendable {
     var autopilot = Autopilot()
     var jobs: JobController
     var health = HealthJudge()
+    /// The last verdict of ``health``, while the log does not have it.
+    var pendingImpairments = OrderedTable<Impairment>()
     var clocks = ClockSurvey()
     /// An impaired leader does not try to hand leadership over before this instant.
     var nextResignation = Instant.zero

@@ -21,6 +21,8 @@ extension ClusterEngine {
         if controllers.health.hasReports || !impairments.isEmpty {
             impairments = controllers.health.judge(healthSituation(at: now), at: now)
         }
+        controllers.pendingImpairments =
+            impairments == state.impairments ? OrderedTable() : impairments
         guard impairments != state.impairments || clocks != state.clockSkews else { return false }
         proposeInternally(
             .automate(.diagnose(impairments.elements, clocks: clocks.elements)), at: now)

@@ -66,8 +66,11 @@ struct HealthJudge: Sendable {
             // When a common fault ends, the last node to recover must not seem to stand out.
             let staysWidespread =
                 known?.isWidespread == true && (clear == nil || member.widespreadAt == nil)
+            // A primary that none of its replicas can follow may still reach a spare.
             let isShared = clear.map {
-                common.contains($0) || affectsOthers($0, than: member.id, in: shard, situation)
+                $0 != .outOfSync
+                    && (common.contains($0)
+                        || affectsOthers($0, than: member.id, in: shard, situation))
             }
             if staysWidespread || isShared == true { member.widespreadAt = now }
             var next = Self.confirm(found, over: known, of: &member, situation.limits, at: now)
@@ -157,7 +160,7 @@ struct HealthJudge: Sendable {
     private func affectsOthers(
         _ cause: Impairment.Cause, than node: NodeID, in shard: Shard, _ situation: Situation
     ) -> Bool {
-        let others = (shard.replicas + (cause == .outOfSync ? [] : [shard.primary]))
+        let others = (shard.replicas + [shard.primary])
             .filter { $0 != node && situation.downSince[$0] == nil }
         return !others.isEmpty
             && others.allSatisfy { hasSymptom($0, like: cause, situation.limits) }

@@ -63,9 +63,11 @@ extension Planner {
     ///
     /// Suppose that the clients write more than any of the disks can take. Each new primary then
     /// has a slow disk, and each former one recovers. Further handovers or copies would only add to
-    /// the load, so the planner stops at the second node.
+    /// the load, so the planner stops at the second node. A shard that takes no writes has nothing
+    /// to lose, so it gets another try.
     private func predecessor(withFaultOf member: Layout.Member, in group: Layout.Group) -> NodeID? {
-        guard let own = view.state.failures[member.id],
+        let lacksReplicas = view.state.shards[group.id].map(view.state.lacksReplicas) == true
+        guard !lacksReplicas, outage(of: group) == nil, let own = view.state.failures[member.id],
             let cause = view.state.impairments[member.id]?.cause ?? own.symptom?.cause
         else { return nil }
         let symptom = FailureRecord.Symptom(
@@ -128,8 +130,7 @@ extension Planner {
         guard restraints.heldShards[group.id] ?? .min < impairment.noticedAt else { return }
         let reason = "node \(group.primary.id.short) \(impairment.cause.predicate)"
         differ(.primaries, group.subject, reason)
-        let takesWrites = outage(of: group) == nil
-        if takesWrites, notePersistentFault(of: group.primary, in: group, .primaries) { return }
+        if notePersistentFault(of: group.primary, in: group, .primaries) { return }
         guard let successor = bestSuccessor(among: healthyReplicas(of: group)) else {
             let message = "\(group.name) has no replica in sync that has been healthy lately"
             return obstruct(.noCandidate, .primaries, group.subject, message)
@@ -153,11 +154,12 @@ extension Planner {
         handOver(index, to: successor, for: .primaries, because: reason)
     }
 
-    /// A replica that has failed lately is still better than a primary that takes no writes.
+    /// A replica that was down once is better than an impaired primary. One that was impaired or
+    /// has kept failing is only better than a primary that takes no writes.
     private func healthyReplicas(of group: Layout.Group) -> [Layout.Member] {
         group.replicas.filter { replica in
             mayLead(replica, group) && replica.inSync != nil
-                && (!replica.isOnProbation || outage(of: group) != nil)
+                && (!hasRecentDefect(replica) || outage(of: group) != nil)
         }
     }
 

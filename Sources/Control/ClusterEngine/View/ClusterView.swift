@@ -108,9 +108,12 @@ package struct ClusterView: Sendable {
     }
 
     /// Nil if the member is healthy or down. This node does not wait for the log to list its own
-    /// overdue fsync, because the log may be on the same disk.
+    /// overdue fsync, because the log may be on the same disk. Nor does the leader wait, because
+    /// nothing is committed while the disks of most voters hang.
     package func impairment(of node: NodeID) -> Impairment? {
-        if let listed = state.impairments[node] { return health(of: node).isPresent ? listed : nil }
+        if let listed = state.impairments[node] ?? condition.pendingImpairments[node] {
+            return health(of: node).isPresent ? listed : nil
+        }
         guard node == selfID, let age = condition.overdueFsync else { return nil }
         var own = Impairment(of: node, .fsyncOverdue, noticedAt: 0)
         own.measured = Int(age.wholeMilliseconds)

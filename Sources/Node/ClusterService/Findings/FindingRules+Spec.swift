@@ -85,7 +85,7 @@ extension FindingRules {
                 + "again with the override loses_keys"
             return (remedy, [Self.showPlan])
         case .faultPersists:
-            let remedy = "check the load on that shard, and the network of its primary"
+            let remedy = "check the size and the load of that shard, and the network of its primary"
             return (remedy, [Self.showPlan])
         case .hotSlot: return ("spread its keys or their load over more slots", [Self.showPlan])
         case .needsShards:

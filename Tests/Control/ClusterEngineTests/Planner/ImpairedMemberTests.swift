@@ -105,6 +105,17 @@ import Testing
         #expect(cluster.history == ["add 4"] && cluster.blockers == [.faultPersists])
     }
 
+    @Test func `a shard that refuses writes gets another spare despite the same fault`() {
+        var cluster = cluster("ab", spares: "bbb")
+        cluster.apply(.configure(SettingsChange(\.durability, .sync)))
+        for node in [1, 4] {
+            cluster.impair(node, .outOfSync)
+            cluster.wait(seconds: 5)
+            cluster.run()
+        }
+        #expect(cluster.history == ["add 4", "release 1", "add 3", "release 4"])
+    }
+
     @Test func `two replicas that fail together are both replaced`() {
         var cluster = cluster("abc", spares: "bc", replicas: 2)
         for node in [1, 2] { cluster.impair(node, .outOfSync) }
@@ -124,6 +135,22 @@ import Testing
         cluster.wait(seconds: 86_400)
         cluster.run()
         #expect(cluster.taken.count == 1)
+    }
+
+    @Test(arguments: [(1, ["hand over 1"]), (2, [])])
+    func `a replica relieves an impaired primary after one crash, but not after two`(
+        crashCount: Int, steps: [String]
+    ) {
+        var cluster = cluster("ab")
+        for _ in 0..<crashCount {
+            cluster.kill(1)
+            cluster.wait(seconds: 2)
+            cluster.revive(1)
+            cluster.wait(seconds: 10)
+        }
+        cluster.impair(0, .diskSlow)
+        cluster.run()
+        #expect(cluster.history == steps)
     }
 
     @Test func `nothing moves if the other nodes are as bad, or the mode is off`() {
