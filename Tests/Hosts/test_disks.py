@@ -50,6 +50,17 @@ def test_a_primary_with_a_stalled_disk_loses_its_shard():
             ledger.outage(primary)
 
 
+def test_the_leader_reports_hanging_disks_of_most_voters_although_it_cannot_commit():
+    with HostedCluster(1, spares=1) as cluster:
+        [(primary, replica)] = cluster.shards().values()
+        [leader] = cluster.spares
+        cluster.make_leader(leader)
+        with (Ledger(cluster.nodes, KEYS[0]), primary.host.hanging_fsync(),
+              replica.host.hanging_fsync()):
+            wait_until(lambda: leader.get("/v1/cluster")["health"] != "healthy",
+                       "the leader's verdict", 20, interval=0.5)
+
+
 def assert_kept_until(moment, ledger, cluster):
     cluster.wait()
     lost, doubled = ledger.audit(cluster)
