@@ -1,4 +1,4 @@
-/// What the cluster is known to hold at the moment when a node changes its shard (DESIGN D15). The
+/// The data that the cluster is known to hold when a node changes its shard (DESIGN D15). The
 /// node deletes the keys of its former shard only as far as this proves that others have them.
 ///
 /// The proof does not depend on why the node has left, or on how many steps it has missed.

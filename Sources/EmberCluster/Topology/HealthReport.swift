@@ -1,4 +1,4 @@
-/// What a node has measured about itself in the last few seconds (DESIGN D34). Shares are in
+/// A node's measurements of itself in the last few seconds (DESIGN D34). Shares are in
 /// percent of the time.
 package struct HealthReport: Hashable, Sendable {
     /// The link to one peer.

@@ -1,7 +1,7 @@
 /// A member that is alive but cannot do its job (DESIGN D34). The leader decides this from the
 /// reports of the nodes and records it in the log, so that all nodes give the same answer.
 public struct Impairment: Identifiable, Hashable, Sendable {
-    /// What is wrong with the member. The raw values are in the log.
+    /// The kind of fault. The raw values are in the log.
     public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
         /// Its disk has no room for keys.
         case diskFull = 0
@@ -49,7 +49,7 @@ public struct Impairment: Identifiable, Hashable, Sendable {
     public let noticedAt: Int64
     /// Whether the other nodes are not clearly better off, so that moving its work would not help.
     public var isWidespread = false
-    /// What the member had measured when the leader noticed the cause: milliseconds for an overdue
+    /// The member's measurement when the leader noticed the cause: milliseconds for an overdue
     /// fsync, percent of the round trips for packet loss, and otherwise percent of the time.
     public var measured = 0
     /// The other ends of the links that lose packets, or the primary that a replica cannot follow.

@@ -1,4 +1,4 @@
-/// What the leader has found wrong with members that are alive. Gossip cannot show that.
+/// The faults that the leader has found in members that are alive. Gossip cannot show them.
 struct LeaderObservations: Hashable, Sendable {
     var outages = OrderedTable<Outage>()
     var impairments = OrderedTable<Impairment>()

@@ -9,7 +9,7 @@ import EmberCluster
 /// Only nodes with a symptom, and those that the log lists, send reports. Without a report the log
 /// stays as it is, so a new leader clears nothing before it has evidence.
 struct HealthJudge: Sendable {
-    /// What the leader knows besides the reports.
+    /// The leader's knowledge besides the reports.
     struct Situation: Sendable {
         let state: ClusterState
         let limits: HealthLimits

@@ -1,9 +1,9 @@
-// What a node measures about its own disk, processor and replication (DESIGN D34). The control
+// Each node measures its own disk, processor and replication (DESIGN D34). The control
 // thread takes a sample in each of its turns, so the threads of clients pay nothing for it.
 
 package import EmberCluster
 
-/// What the writer of the key files is doing, whether or not clients wait for it.
+/// The activity of the key files' writer, whether or not clients wait for it.
 package struct KeyDiskActivity: Hashable, Sendable {
     /// When the fsync began that is under way; nil if none is.
     package var flushingSince: Instant?
