@@ -11,7 +11,8 @@ every second round it is also the Raft leader. These parts have three rounds:
   starved       it is stopped for 400 of every 420 ms
   loss          30 % of the packets to it are lost
 
-With durability sync, a spare must replace the only replica. These parts have three rounds too:
+With durability sync, a spare must replace the only replica. In every second round the primary is
+also the leader. These parts have three rounds too:
 
   replica-full  the replica's disk is full
   replica-cut   the link between the primary and the replica is cut
@@ -184,11 +185,10 @@ def flap(cluster, options, turn):
 # --- An impaired replica ------------------------------------------------------------------------
 
 
-def impair_replica(fault, cluster, options, _):
+def impair_replica(fault, cluster, options, turn):
     [(shard_id, (primary, replica))], [spare] = cluster.shards().items(), cluster.spares
-    # Otherwise a cut between the two members would also be a cut from the leader.
     wait_until(lambda: spare in cluster.voters(), "the spare votes", 60)
-    cluster.make_leader(spare)
+    cluster.make_leader(primary if turn % 2 == 1 else spare)
     write_megabytes(primary, KEYS[0], options.size(50, 1))
     cluster.configure(durability="sync")
     with writers(cluster.nodes, Ledger) as ledgers:

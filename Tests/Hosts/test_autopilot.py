@@ -152,12 +152,14 @@ def test_the_autopilot_avoids_a_node_whose_clock_is_ahead():
         assert replica.ask("GET", "session") == b"1"
 
 
-def test_a_primary_that_is_cut_off_from_all_its_replicas_gets_a_spare():
+@pytest.mark.parametrize("is_leader", [False, True])
+def test_a_primary_that_is_cut_off_from_all_its_replicas_gets_a_spare(is_leader):
     with HostedCluster(1, 2, spares=2) as cluster:
         cluster.configure(durability="sync")
         [(primary, first, second)] = cluster.shards().values()
         spares = {spare.id for spare in cluster.spares}
-        cluster.make_leader(cluster.spares[0])
+        wait_until(lambda: len(cluster.voters()) == 5, "five voters", 60)
+        cluster.make_leader(primary if is_leader else cluster.spares[0])
         with (lossless_writes(cluster) as (ledger, *_), first.host.cut_from(primary.host),
               second.host.cut_from(primary.host)):
             wait_until(lambda: spares & cluster.copies(primary.shard_id), "a spare in sync", 40,

@@ -85,7 +85,11 @@ extension ClusterEngine {
         condition.isStorageFull = disk.isFull
         condition.writingSince = disk.isFlushLate ? disk.pendingSince : disk.writingSince
         condition.overdueFsync = overdueFsync
-        if raft.isLeader { condition.pendingImpairments = controllers.pendingImpairments }
+        if raft.isLeader {
+            condition.pendingImpairments = controllers.pendingImpairments
+        } else if let announcement = guide.announcement {
+            condition.pendingImpairments = announcement.impairments
+        }
         condition.isDiskHanging = disk.isHanging
         condition.stuckThread = dataPath.stuck
         if guide.isLeaderMissing { condition.askedForLeader = guide.asked }

@@ -107,6 +107,10 @@ extension ClusterEngine {
         case .findClone, .formation: break
         case .report: reportAsked(as: id, by: peer, at: now)
         case .health(let report): healthReported(report, by: peer, at: now)
+        case .relayedHealth(let report, let node, let boot):
+            if process(of: node) == boot { recordHealth(report, of: node, boot: boot, at: now) }
+        case .pendingImpairments(let impairments):
+            impairmentsAnnounced(impairments, by: peer, at: now)
         case .transfer(let node): transfer(to: node, for: origin, at: now)
         case .quiesce(let quiesce): quiesceRequested(quiesce, as: id, by: peer, at: now)
         case .resume(let shard): resumeAsked(shard, at: now)

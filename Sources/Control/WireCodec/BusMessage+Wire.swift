@@ -98,6 +98,10 @@ extension BusRequest: WireCodable {
         case .query(.preview(let order)): writer.kind(40, order)
         case .report: writer.uint8(30)
         case .health(let report): writer.kind(31, report)
+        case .relayedHealth(let report, let node, let boot):
+            writer.kind(32, report, node)
+            writer.value(boot)
+        case .pendingImpairments(let impairments): writer.kind(33, list: impairments)
         case .formation(let status, let cluster):
             writer.kind(38, status)
             writer.optional(cluster)
@@ -126,6 +130,11 @@ extension BusRequest: WireCodable {
         case 10: self = .resume(try reader.value())
         case 30: self = .report
         case 31: self = .health(try reader.value())
+        case 32:
+            self = .relayedHealth(try reader.value(), of: try reader.value(), try reader.value())
+        case 33:
+            self = .pendingImpairments(
+                try reader.list("impairments", limit: ClusterState.nodeLimit))
         case 38: self = .formation(try reader.value(), joining: try reader.optional("cluster"))
         case 11: self = .query(.weights(try reader.value()))
         case 12: self = .query(.moves)

@@ -89,6 +89,10 @@ package enum BusRequest: Equatable, Sendable {
     /// To the leader, about once a second while the sender has a symptom or is listed as impaired.
     /// It gets no answer.
     case health(HealthReport)
+    /// A node that does not lead passes the ``health(_:)`` of this process on to the leader.
+    case relayedHealth(HealthReport, of: NodeID, Boot)
+    /// From the leader, about once a second while it cannot commit these. It gets no answer.
+    case pendingImpairments([Impairment])
     /// A node that has founders describes itself to one of them, and may ask to be enrolled in the
     /// receiver's cluster. It repeats this as a poll.
     case formation(FormationStatus, joining: ClusterID?)

@@ -28,6 +28,12 @@ package enum NodeClock {
         return Int64(time.tv_sec) &* 1_000_000_000 &+ Int64(time.tv_nsec)
     }
 
+    /// The processor time that all threads of this process have used. Each call is a system call.
+    package static func processTime() -> Duration {
+        let time = read(CLOCK_PROCESS_CPUTIME_ID)
+        return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
+    }
+
     /// Does not convert to nanoseconds first: 64 bits of them end in 2262. A machine with an empty
     /// clock battery may start in any year.
     static func milliseconds(of time: timespec) -> Int64 {

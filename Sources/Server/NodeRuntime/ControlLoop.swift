@@ -270,6 +270,7 @@ final class ControlLoop: BusReceiver {
 
     private func tick() {
         clearSecretFailure(at: NodeClock.now())
+        engine.processor(hasRunFor: NodeClock.processTime())
         engine.sampleThreads(at: NodeClock.now(), published.serving.threads.sample)
         input { engine, now in engine.tick(at: now, wallClock: NodeClock.wallMilliseconds()) }
     }

@@ -115,6 +115,45 @@ import WireCodec
         #expect(history(cluster).map(\.cause) == (serves ? [.outOfSync] : []))
     }
 
+    @Test func `a stalled replica that is cut off from the leader reports through another node`()
+        throws
+    {
+        let cluster = try replicated(isInSync: false)
+        let leader = try #require(cluster.leaders.first)
+        try #require(leader != 1)
+        cluster.cuts = [[1, leader], [leader, 1]]
+        cluster.nodes[1].engine?.replication(isStalled: true)
+        #expect(cluster.run(for: .seconds(10)) { impairments(cluster).first?.cause == .outOfSync })
+        cluster.nodes[1].engine?.replication(isStalled: false)
+        #expect(cluster.run(for: .seconds(15)) { impairments(cluster).isEmpty })
+    }
+
+    @Test func `a cut link does not clear a lossy node`() throws {
+        let cluster = try replicated()
+        cluster.cuts = [[2, 3], [3, 2]]
+        cluster.loss = { _, to in to == 3 ? 30 : 0 }
+        cluster.run(for: .seconds(20))
+        #expect(history(cluster).map(\.id) == [cluster.id(3)])
+    }
+
+    @Test func `a healthy follower knows that the disks of most voters hang`() throws {
+        let cluster = VirtualCluster.bootstrapped(5, seed: 1)
+        let leader = try #require(cluster.leaders.first)
+        cluster.run(for: .seconds(30))
+        var followers = cluster.nodes.indices.filter { $0 != leader }
+        let healthy = followers.removeLast()
+        for node in followers {
+            cluster.hangDisk(of: node, for: .seconds(20))
+            fsync(of: node, hangs: true, in: cluster)
+        }
+        cluster.run(for: .seconds(19))
+        #expect(cluster.state(healthy)?.impairments.isEmpty == true)
+        #expect(cluster.view(healthy)?.impairments.isEmpty == false)
+        for node in followers { fsync(of: node, hangs: false, in: cluster) }
+        cluster.run(for: .seconds(20))
+        #expect(cluster.view(healthy)?.impairments == [])
+    }
+
     @Test func `a spare with a full disk is impaired until it is down`() throws {
         let cluster = try replicated()
         cluster.nodes[3].engine?.keysAreWritten(since: nil, isFull: true)

@@ -50,6 +50,8 @@ extension Draw {
             ("statistics", .query(.statistics)),
             ("drain", .query(.drain(slot(), opening: counter()))),
             ("catch up", .catchUp(counter())), ("preview", .query(.preview(keyJobOrder()))),
+            ("relayed health", .relayedHealth(healthReport(), of: node(), boot())),
+            ("pending impairments", .pendingImpairments(list(0...2) { $0.impairment() })),
         ] + SlotMeasure.allCases.map { ("weigh \($0)", .query(.weights($0))) }
     }
 

@@ -20,6 +20,8 @@ struct LeaderGuide: Sendable {
     private var isMissingReported = false
     /// Whether no leader has been heard of for a lease length, as of the last check.
     private(set) var isLeaderMissing = true
+    /// Impairments that the leader cannot commit, and until when its last message about them holds.
+    private(set) var announcement: (impairments: OrderedTable<Impairment>, end: Instant)?
 
     /// Another node names the leader.
     ///
@@ -32,9 +34,14 @@ struct LeaderGuide: Sendable {
         return known?.leader != leader || known?.term != term
     }
 
+    mutating func announced(_ impairments: [Impairment], until end: Instant) {
+        announcement = (impairments.reduce(into: OrderedTable()) { $0[$1.id] = $1 }, end)
+    }
+
     /// Drops second-hand information when the leader itself is heard, or when the information is
     /// older than a lease. A change that is sent to a leader that is gone may still be in its log.
     mutating func forget(isFed: Bool, after length: Duration, at now: Instant) {
+        if let end = announcement?.end, end <= now { announcement = nil }
         guard let hint else { return }
         if isFed || hint.confirmedAt.advanced(by: length) <= now { self.hint = nil }
     }

@@ -16,6 +16,9 @@ extension ClusterEngine {
         dataPath.replication(isStalled: isStalled)
     }
 
+    /// Says how much processor time all threads of this process have used since its start.
+    package mutating func processor(hasRunFor time: Duration) { meter.processorTime = time }
+
     /// Call this at the end of each turn.
     mutating func measureHealth(at now: Instant) {
         guard !isSilent, !local.isAdopting, !local.hasLeft, !dataPath.isLoading else { return }
@@ -39,14 +42,18 @@ extension ClusterEngine {
         let primarySince = ownShard.flatMap { $0.primary == local.id ? nil : $0.primarySince }
         guard meter.endInterval(following: primarySince ?? 0, limits) else { return }
         if !wasOverdue, let age = overdueFsync { outbox.log(.fsyncOverdue(for: age)) }
+        announcePendingImpairments()
         let isListed = state.impairments[local.id] != nil && meter.hasFullWindow
         guard isListed || limits.hasSymptom(meter.report) || limits.hasSymptom(former), let leader
         else { return }
-        if raft.isLeader {
-            healthReported(meter.report, by: peerIdentity, at: now)
-        } else {
-            outbox.ask(.health(meter.report), as: 0, to: address(of: leader))
+        if raft.isLeader { return healthReported(meter.report, by: peerIdentity, at: now) }
+        outbox.ask(.health(meter.report), as: 0, to: address(of: leader))
+        // The symptom may be a cut link to the leader, so the report takes a second route.
+        guard !isFed(at: now) || meter.report.stalledShare > 0 else { return }
+        let relays = state.nodes.filter {
+            $0.id != local.id && RaftID($0.raftID) != leader && isAlive($0.id)
         }
+        outbox.ask(.health(meter.report), as: 0, to: relays.randomElement(using: &random)?.address)
     }
 
     /// The age of this node's fsync, if it is overdue. The node shows this by itself, because the

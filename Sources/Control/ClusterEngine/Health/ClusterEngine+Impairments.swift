@@ -7,10 +7,37 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// A former leader drops the report. The sender's next one goes to the new leader.
     mutating func healthReported(_ report: HealthReport, by peer: PeerIdentity, at now: Instant) {
-        guard raft.isLeader, state.nodes[peer.node] != nil else { return }
-        controllers.health.heard(report, from: peer.node, boot: peer.boot, at: now)
+        guard !raft.isLeader else {
+            return recordHealth(report, of: peer.node, boot: peer.boot, at: now)
+        }
+        outbox.ask(.relayedHealth(report, of: peer.node, peer.boot), as: 0, to: leaderAddress)
+    }
+
+    /// A former leader drops a relayed report. The next one goes to the new leader.
+    mutating func recordHealth(
+        _ report: HealthReport, of node: NodeID, boot: Boot, at now: Instant
+    ) {
+        guard raft.isLeader, state.nodes[node] != nil else { return }
+        controllers.health.heard(report, from: node, boot: boot, at: now)
+    }
+
+    /// Nothing is committed while the disks of most voters hang. Without this message, the nodes
+    /// with good disks would go on calling the cluster healthy.
+    mutating func announcePendingImpairments() {
+        let pending = controllers.pendingImpairments.filter { state.impairments[$0.id] == nil }
+        guard raft.isLeader, !pending.isEmpty else { return }
+        for node in state.nodes where node.id != local.id && isAlive(node.id) {
+            outbox.ask(.pendingImpairments(pending), as: 0, to: node.address)
+        }
+    }
+
+    mutating func impairmentsAnnounced(
+        _ impairments: [Impairment], by peer: PeerIdentity, at now: Instant
+    ) {
+        guard let leader, addresses.node(of: leader) == peer.node else { return }
+        guide.announced(impairments, until: now.advanced(by: healthLimits.window))
+        outbox.invalidateView()
     }
 
     /// - Returns: Whether an entry was proposed.

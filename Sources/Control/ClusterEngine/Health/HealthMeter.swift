@@ -45,10 +45,22 @@ struct HealthMeter: Sendable {
         }
     }
 
+    /// The counters of the process at one moment.
+    private struct Totals: Sendable {
+        let at: Instant
+        let writtenByteCount: UInt64
+        let processorTime: Duration
+    }
+
+    /// A process that uses this share of one processor is busy, and not starved. A container that
+    /// has used up its quota is stopped too, but so would be its successor.
+    private static let busyProcessorShare = 0.4
     /// A disk that takes so many bytes a second is busy, and not slow.
     private static let busyDiskRate = 4e6
 
     var links = LossMeter()
+    /// Of all threads, since the start of the process.
+    var processorTime = Duration.zero
     /// As of the last interval.
     private(set) var report = HealthReport()
     private var full = Share()
@@ -58,8 +70,8 @@ struct HealthMeter: Sendable {
     private var fsyncAges = RecentValues()
     private var longestFsync = Duration.zero
     private var intervalCount = 0
-    private var intervalStart: (at: Instant, writtenByteCount: UInt64)?
-    private var last: (at: Instant, writtenByteCount: UInt64)?
+    private var intervalStart: Totals?
+    private var last: Totals?
     private var nextTurn: Instant?
     /// Time up to here has been counted as a stall or as a slow write.
     private var countedUntil = Instant.zero
@@ -72,7 +84,9 @@ struct HealthMeter: Sendable {
     /// The engine has a turn.
     mutating func take(_ sample: Sample, _ limits: HealthLimits, at now: Instant) {
         let gap = max(.zero, last?.at.duration(to: now) ?? .zero)
-        last = (now, sample.keyDisk.writtenByteCount)
+        last = Totals(
+            at: now, writtenByteCount: sample.keyDisk.writtenByteCount, processorTime: processorTime
+        )
         if intervalStart == nil { intervalStart = last }
         if let due = nextTurn.take(), due < now, due.duration(to: now) >= limits.stallMin {
             starved.lost += due.duration(to: now)
@@ -107,6 +121,8 @@ struct HealthMeter: Sendable {
         intervalCount += 1
         let written = Double(last.writtenByteCount) - Double(start.writtenByteCount)
         if written >= Self.busyDiskRate * (length / .seconds(1)) { slowWrites.lost = .zero }
+        let used = last.processorTime - start.processorTime
+        if used / length >= Self.busyProcessorShare { starved.lost = .zero }
         if primarySince == 0 || primarySince != report.primarySince { stalled = Share() }
         fsyncAges.add(Int(exchange(&longestFsync, with: .zero).wholeMilliseconds))
         report.diskFullShare = full.endInterval(of: length)

@@ -20,6 +20,8 @@ struct LossMeter: Sendable {
         var lastAnswered: UInt64 = 0
         var answeredCount = 0
         var lostCount = 0
+        /// Whether the peer has answered no ping for an interval.
+        var isSilent = false
         var recent: RecentValues
     }
 
@@ -53,6 +55,7 @@ struct LossMeter: Sendable {
         guard Self.isExtra(sequence) else { return }
         links.update(peer) { link in
             link.answeredCount += 1
+            link.isSilent = false
             link.lastAnswered = max(link.lastAnswered, sequence)
         }
     }
@@ -72,6 +75,8 @@ struct LossMeter: Sendable {
                 earnedRounds = min(earnedRounds + 2, Self.earnedRoundLimit)
             } else if age < limits.interval {
                 unanswered.append(ping)
+            } else {
+                links.update(ping.peer) { $0.isSilent = true }
             }
         }
         return earnedRounds > 0 && nextRound <= now
@@ -100,7 +105,8 @@ struct LossMeter: Sendable {
         return pings
     }
 
-    /// - Returns: The median loss of each link.
+    /// - Returns: The median loss of each link. A cut link has no loss, and would clear a lossy
+    ///   node. So it is left out, if two others remain to show which end loses the packets.
     mutating func endInterval() -> [HealthReport.Link] {
         links.updateAll { link in
             // One lost ping is a large share of a few, and may be chance.
@@ -109,6 +115,8 @@ struct LossMeter: Sendable {
             link.lostCount = 0
             link.answeredCount = 0
         }
-        return links.map { HealthReport.Link(to: $0.id, loss: $0.recent.median) }
+        let answering = links.filter { !$0.isSilent }
+        let reported = answering.count >= 2 ? answering : links.elements
+        return reported.map { HealthReport.Link(to: $0.id, loss: $0.recent.median) }
     }
 }

@@ -108,8 +108,8 @@ package struct ClusterView: Sendable {
     }
 
     /// Nil if the member is healthy or down. This node does not wait for the log to list its own
-    /// overdue fsync, because the log may be on the same disk. Nor does the leader wait, because
-    /// nothing is committed while the disks of most voters hang.
+    /// overdue fsync, because the log may be on the same disk. The leader's verdict also counts
+    /// before it is committed, because the disks of most voters may hang.
     package func impairment(of node: NodeID) -> Impairment? {
         if let listed = state.impairments[node] ?? condition.pendingImpairments[node] {
             return health(of: node).isPresent ? listed : nil

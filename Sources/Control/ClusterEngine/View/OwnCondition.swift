@@ -10,7 +10,7 @@ package struct OwnCondition: Hashable, Sendable {
     package var isDiskHanging = false
     /// The age of an fsync that is overdue, whether or not clients wait for it.
     package var overdueFsync: Duration?
-    /// On the leader: the impairments that it has found, and has not been able to commit yet.
+    /// The impairments that the leader has found, and has not been able to commit yet.
     package var pendingImpairments: OrderedTable<Impairment> = OrderedTable()
     /// A thread of the data path that has not answered for ``EngineSettings/threadTimeout``.
     package var stuckThread: WatchedThread?

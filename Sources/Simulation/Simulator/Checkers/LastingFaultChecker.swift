@@ -67,7 +67,7 @@ final class LastingFaultChecker: Checker {
         let voterCount = firstVoterCount ?? census.voterCount
         firstVoterCount = voterCount
         let hasQuorum = census.conditions.count * 2 < voterCount || census.isWidespread
-        guard hasQuorum, !census.isLeaderCut else { return [] }
+        guard hasQuorum else { return [] }
         return census.shards.flatMap { problems(of: $0, in: census) }
             + (misjudgedNodes(in: census) + wrongVerdicts(in: census)).map {
                 Problem(rule: "H2", text: $0, limit: Self.reactionTime)
@@ -174,7 +174,7 @@ final class LastingFaultChecker: Checker {
     private func count(_ record: FailoverRecord, in census: FaultCensus) {
         if !census.isHealthy(record.formerPrimary) { deposed.insert(record.formerPrimary) }
         // With a second fault in the shard, the flapping node may be its best member.
-        guard faultyMembers[record.shard]?.count == 1, !census.isLeaderCut,
+        guard faultyMembers[record.shard]?.count == 1,
             let id = [record.formerPrimary, record.primary].first(where: {
                 census.conditions[$0] == .flapping
             })

@@ -61,14 +61,6 @@ struct FaultCensus {
     /// The manual: "More than a third of the nodes are down. No step is taken."
     var isMassFailure: Bool { view.absentMembers.count * 3 > state.nodes.count }
 
-    /// A node has no second route to the leader yet.
-    var isLeaderCut: Bool {
-        world.nodes.contains { leader in
-            leader.process?.summary.isLeader == true
-                && world.nodes.contains { world.network.isBlockedEitherWay(leader.index, $0.index) }
-        }
-    }
-
     func isCut(_ first: NodeID, _ second: NodeID) -> Bool {
         guard let first = index(of: first), let second = index(of: second) else { return false }
         return world.network.isBlockedEitherWay(first, second)

@@ -71,7 +71,7 @@ extension Plan {
     private mutating func addLastingFaults(_ random: inout SplitMix64) {
         let all = nodeCount + spareCount
         let firstReplica = all - replicaCount
-        var leader = random.below(all)
+        let leader = random.below(all)
         var at = 2 * Self.second + Int64(random.below(2_000)) * 1_000_000
         faultDuration = 50 * Self.second
         switch random.below(10) {
@@ -80,7 +80,6 @@ extension Plan {
             let latency = random.pick([100_000, 150_000])
             for node in 0..<all { schedule.add(Fault(at: at, .slowWrites(node, latency))) }
         case 1:
-            leader = random.pick((1..<all).filter { $0 != firstReplica })
             schedule.add(Fault(at: at, .split(1, 1 << UInt64(firstReplica))))
         default:
             let victim = random.chance(400) ? random.below(nodeCount) : random.below(all)

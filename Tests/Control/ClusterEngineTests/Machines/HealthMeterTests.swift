@@ -9,7 +9,7 @@ import Testing
 
     /// The causes that reach their threshold in a minute of an otherwise idle node.
     private func causes(
-        lease: Int = 1_500, isStopped: (Int) -> Bool = { _ in false },
+        lease: Int = 1_500, processorShare: Double = 0, isStopped: (Int) -> Bool = { _ in false },
         sample: (Int) -> HealthMeter.Sample = { _ in HealthMeter.Sample() }
     ) -> Set<Impairment.Cause> {
         let limits = HealthLimits(lease: .milliseconds(lease))
@@ -17,6 +17,7 @@ import Testing
         var found: Set<Impairment.Cause> = []
         var due = 0
         for now in 1...60_000 where now >= due && !isStopped(now) {
+            meter.processorTime = Duration.milliseconds(now) * processorShare
             meter.take(sample(now), limits, at: time(now))
             due = now + (meter.wantsMoreSamples(limits, at: time(now)) ? 51 : 201)
             meter.expectTurn(by: time(due))
@@ -36,6 +37,11 @@ import Testing
         let found = causes(
             isStopped: { $0 % 420 < 400 }, sample: { writing(410, every: 420, at: $0) })
         #expect(found == [.cpuStarved])
+    }
+
+    @Test func `a process that uses up a quota of half a processor is busy, and not starved`() {
+        #expect(causes(processorShare: 0.5, isStopped: { $0 % 420 < 400 }) == [])
+        #expect(causes(processorShare: 0.1, isStopped: { $0 % 420 < 400 }) == [.cpuStarved])
     }
 
     @Test func `single freezes and single long writes do not count`() {
