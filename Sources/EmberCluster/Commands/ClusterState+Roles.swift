@@ -130,10 +130,12 @@ extension ClusterState {
         if let refusal = refusal(of: failover, in: shard) { return .refused(refusal) }
         let successor = failover.successor
         let former = shard.primary
-        // A primary that is stopped on purpose hands over first.
-        if failover.account.cause != .requested, successor.id != former,
-            nodesUnderMaintenance[former] == nil
-        {
+        // A primary that is stopped on purpose hands over first. So does one whose disk is full,
+        // and that happens before the leader has its report.
+        let creator = failover.account.job.flatMap { jobs[$0]?.createdBy }
+        let hasFailed =
+            failover.account.cause != .requested || creator == Job.creator(forFullDiskOf: former)
+        if hasFailed, successor.id != former, nodesUnderMaintenance[former] == nil {
             noteFailure(of: former, at: failover.account.beganAt, index)
         }
         shards.update(shard.id) { shard in

@@ -118,6 +118,6 @@ extension DataDriver {
             .createJob(
                 Job(
                     id: JobID(at: wallClock, using: &generator), kind: .failover(order),
-                    createdAt: wallClock, createdBy: "disk-full:\(replicator.node)")))
+                    createdAt: wallClock, createdBy: Job.creator(forFullDiskOf: replicator.node))))
     }
 }

@@ -128,6 +128,19 @@ import WireCodec
         #expect(cluster.run(for: .seconds(15)) { impairments(cluster).isEmpty })
     }
 
+    @Test func `a former leader whose disk hangs still learns the decisions of the next one`()
+        throws
+    {
+        let cluster = try replicated()
+        let former = try #require(cluster.leaders.first)
+        cluster.hangDisk(of: former, for: .seconds(60))
+        fsync(of: former, hangs: true, in: cluster)
+        cluster.run(for: .seconds(15))
+        #expect(cluster.leaders.count == 1 && cluster.leaders != [former])
+        cluster.nodes[3].engine?.keysAreWritten(since: nil, isFull: true)
+        #expect(cluster.run(for: .seconds(12)) { cluster.state(former)?.impairments.count == 2 })
+    }
+
     @Test func `a cut link does not clear a lossy node`() throws {
         let cluster = try replicated()
         cluster.cuts = [[2, 3], [3, 2]]
