@@ -41,7 +41,8 @@ class Timeline(Repeater):
         self.lines.append(f"{time.strftime('%T', time.gmtime())} {text}")
 
     def step(self):
-        with contextlib.suppress(*REFUSALS):
+        # A node that is killed in the middle of its headers seems to send an empty body.
+        with contextlib.suppress(*REFUSALS, json.JSONDecodeError):
             found = {f"{each['code']} {each['subject']}": each for each in self.cluster.findings()}
             for name in self.current.keys() - found.keys():
                 self.note(f"- {name}")

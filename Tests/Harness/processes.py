@@ -1,6 +1,7 @@
 """Child processes, threads, ports, and waiting for a condition."""
 
 import contextlib
+import http.client
 import itertools
 import os
 import pathlib
@@ -21,8 +22,8 @@ HOST = "127.0.0.1"
 HTTP_OFFSET, BUS_OFFSET = 1_000, 10_000
 # With both offsets they stay below the ports that the kernel gives to clients.
 PORTS = range(20_000, 21_000)
-# What a request raises while a server is away or not ready.
-REFUSALS = OSError, redis.RedisError
+# What a request raises while a server is away or not ready, or when it ends during its reply.
+REFUSALS = OSError, redis.RedisError, http.client.IncompleteRead
 
 
 def wait_until(claim, what, seconds=20, process=None, interval=0.05):

@@ -15,7 +15,7 @@ REPOSITORY = pathlib.Path(__file__).resolve().parents[2]
 PACKAGES = {
     "chromium": "chromium", "curl": "curl", "dpkg-source": "dpkg-dev", "etcd": "etcd-server",
     "etcdctl": "etcd-client", "haproxy": "haproxy", "ip": "iproute2",
-    "java": "default-jre-headless", "mkfs.ext4": "e2fsprogs", "nft": "nftables",
+    "java": "default-jre-headless", "jq": "jq", "mkfs.ext4": "e2fsprogs", "nft": "nftables",
     "lintian": "lintian", "man": "man-db", "nginx": "nginx", "node": "nodejs",
     "objcopy": "binutils", "openssl": "openssl", "php": "php-cli", "prometheus": "prometheus",
     "redis-benchmark": "redis-tools", "redis-cli": "redis-tools", "redis-server": "redis-server",

@@ -80,6 +80,7 @@ class ZonedCluster(Cluster):
                 and node.ask("DBSIZE") == 0)
 
     def await_removal(self, node):
+        """Of three or five members none is removed, because the cluster would lose voters."""
         wait_until(lambda: node.address not in self.members(), f"{node.address} is removed", 60)
 
 

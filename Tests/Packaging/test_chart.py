@@ -12,7 +12,7 @@ from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import HOST, HTTP_OFFSET, Process, free_ports, wait_until
 from Tests.Harness.resp import TLSConnection
 from Tests.Harness.servers import credentials, with_tls
-from Tests.Harness.tools import REPOSITORY, attempt, conda_tools, product, run
+from Tests.Harness.tools import REPOSITORY, attempt, conda_tools, product, require, run
 
 CHART = REPOSITORY / "deploy/helm/ember-cluster"
 BUCKET = {"url": "s3://backups/ember"}
@@ -150,6 +150,7 @@ def test_wrong_values_are_refused(helm, values, message):
 
 
 def test_the_hook_sets_the_schedules_of_the_manual_and_can_be_repeated(render, tmp_path):
+    require("jq")
     page = (REPOSITORY / "deploy/docs/kubernetes.md").read_text()
     values = yaml.safe_load(re.search(r"```yaml\n(archive:.*?)```", page, re.DOTALL)[1])
     values["archive"]["schedules"]["often"] = {"cron": "*/30 * * * *", "keep": 2, "keepFor": "1d"}
