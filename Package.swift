@@ -372,7 +372,7 @@ let simulation: [Target] = [
         "SimulatorTests",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "DurableLog",
-            "ClusterEngine", "Simulator", "ember-sim",
+            "ClusterEngine", "KeyStorage", "Keyspace", "Simulator", "ember-sim",
         ], exclude: ["corpus.txt", "kill-table.txt"]),
 ]
 

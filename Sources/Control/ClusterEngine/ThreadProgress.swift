@@ -2,7 +2,7 @@
 // the same command to the successor. So while a probe has no answer, the watchdog checks what each
 // thread of the data path is doing.
 
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 
 /// The state of one thread of the data path at one moment.
 package struct ThreadSample: Sendable {
@@ -51,6 +51,7 @@ struct ThreadProgress: Sendable {
             return nil
         }
         func isComputing(_ last: Record, _ sample: ThreadSample) -> Bool {
+            if Mutant.longCommandTakenForHang.isPlanted { return false }
             let used = sample.processorTime - last.sample.processorTime
             return sample.isOccupied && !sample.isWaiting && used * Self.processorShareDivisor > gap
         }

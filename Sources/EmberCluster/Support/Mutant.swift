@@ -157,6 +157,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case unfitServesOn = "D5-unfit-serves-on"
     case engineSpeaksForThreads = "D5-engine-speaks-for-threads"
     case stuckThreadKeepsLease = "D5-stuck-thread-keeps-lease"
+    case longCommandTakenForHang = "D5-long-command-taken-for-hang"
     case quarantineReleasedEarly = "D5-quarantine-released-early"
     case newLeaderForgetsLeases = "D5-new-leader-forgets-leases"
     case ownLeaseLengthCounts = "D5-own-lease-length-counts"

@@ -334,6 +334,12 @@ package struct Scenario: Sendable {
         Scenario("autopilot-harm", "the same lasting faults, with and without the autopilot") {
             .lastingFaults(.compared, &$0)
         },
+        Scenario("late-returns", "a replaced primary returns with writes that its shard lacks") {
+            .lateReturn(&$0)
+        },
+        Scenario("long-commands", "a primary computes for seconds, and is stuck later") {
+            .longCommand(&$0)
+        },
         Scenario("maintenance", "scripts race for maintenances, and kill what they get") {
             .maintaining(&$0)
         },

@@ -36,4 +36,16 @@ import Testing
         #expect(try failsOver(Fault.Action.stallData, for: 8))
         #expect(try !failsOver(Fault.Action.stall, for: 1))
     }
+
+    @Test func `a long command causes no failover, and a later hang does`() throws {
+        let plan = try #require(Scenario.named("long-commands")).plan(seed: 1)
+        let hang = try #require(plan.schedule.faults.last)
+        let world = World(plan: plan, seed: 1)
+        let failovers = FailoverLog()
+        world.checkers = standardCheckers() + [failovers]
+        world.runToEnd()
+        #expect(world.violation == nil)
+        let hangBegin = world.time - plan.faultDuration + hang.at
+        #expect(try #require(failovers.time) > hangBegin)
+    }
 }

@@ -4,7 +4,7 @@ import EmberCluster
 
 /// The first spec of a run, and where its nodes stand. The arrays are by ``SimNode/index``.
 struct AutopilotPlan: Sendable {
-    let spec: ClusterSpec
+    var spec: ClusterSpec
     let zones: [String]
     let hosts: [String]
     /// Nil if the clients are all the load that there is.

@@ -2,7 +2,8 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 
-/// D5: a primary with a stuck thread and a replica in sync loses its lease.
+/// D5: a primary with a stuck thread and a replica in sync loses its lease. A thread that executes
+/// a long command is not stuck.
 final class WatchdogChecker: Checker {
     private struct Stall {
         let since: Int64
@@ -21,11 +22,20 @@ final class WatchdogChecker: Checker {
 
     func ended(_ node: SimNode, in world: World) { stalls[node.index] = nil }
 
+    /// "A thread counts as stuck only if it has neither finished a command nor used the CPU for
+    /// `--thread-timeout-ms`" (`failover.md`).
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard case .log(.threadStuck) = action,
+            node.process?.isInLongCommand(at: world.time) == true
+        else { return }
+        world.fail("D5", "\(world.describe(node)) takes a long command for a stuck thread")
+    }
+
     func stepped(_ node: SimNode, in world: World) {
         guard let process = node.process else { return }
         let last = stalls.removeValue(forKey: node.index)
         let until = max(process.endOfWork(of: .io), process.endOfWork(of: .data))
-        guard world.time < until else { return }
+        guard world.time < until, !process.isInLongCommand(at: world.time) else { return }
         let view = process.published.view
         guard let shard = view.selfNode.flatMap({ view.state.shards[$0.shard] }),
             shard.primary == view.selfID, shard.hasOtherInSync

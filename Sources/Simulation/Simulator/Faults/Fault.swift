@@ -22,6 +22,9 @@ package struct Fault: Hashable, Sendable {
         case stall(Int)
         /// The same for its data thread.
         case stallData(Int)
+        /// The node's I/O thread uses the processor for one command, for the duration. That must be
+        /// less than the 24 timeouts after which a command counts as an endless loop.
+        case longCommand(Int)
         /// No way between the groups for the duration. Bit masks of node numbers.
         case split(UInt64, UInt64)
         /// One way is cut for the duration.
@@ -179,6 +182,7 @@ extension Fault.Action: CustomStringConvertible {
         case .recurring(let kind, let node, let time): "\(kind.rawValue) n\(node) \(time)"
         case .stall(let node): "stall n\(node)"
         case .stallData(let node): "stalldata n\(node)"
+        case .longCommand(let node): "longcommand n\(node)"
         case .split(let left, let right): "split \(names(left)) \(names(right))"
         case .cut(let from, let to): "cut n\(from) n\(to)"
         case .misdirect(let group): "misdirect \(names(group))"
@@ -296,6 +300,7 @@ extension Fault.Action: CustomStringConvertible {
         case "pause": self = .pause(node)
         case "stall": self = .stall(node)
         case "stalldata": self = .stallData(node)
+        case "longcommand": self = .longCommand(node)
         case "failflush": self = .failFlush(node)
         case "hangflush": self = .hangFlush(node)
         case "full": self = .full(node)

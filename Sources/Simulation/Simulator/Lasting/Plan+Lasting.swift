@@ -24,9 +24,18 @@ extension Plan {
         (3, 1, 0), (3, 1, 1),
     ]
 
-    /// The primaries are the first nodes. The spares follow, and then the replicas.
     static func lastingFaults(_ mode: LastingMode, _ random: inout SplitMix64) -> Plan {
-        let layout = random.pick(lastingLayouts)
+        var plan = inShape(random.pick(lastingLayouts), mode, &random)
+        plan.addLastingFaults(&random)
+        return plan
+    }
+
+    /// A cluster without faults yet. The primaries are the first nodes. The spares follow, and then
+    /// the replicas.
+    static func inShape(
+        _ layout: (shards: Int, replicas: Int, spares: Int), _ mode: LastingMode,
+        _ random: inout SplitMix64
+    ) -> Plan {
         var plan = varied(nodeCount: layout.shards, &random)
         plan.drawReplicas(&random)
         plan.replicaCount = layout.shards * layout.replicas
@@ -49,7 +58,6 @@ extension Plan {
         plan.autopilot = AutopilotPlan(
             spec: spec, zones: numbers.map { AutopilotPlan.zoneNames[$0 % 3] },
             hosts: numbers.indices.map { "host\($0)" }, lasting: mode)
-        plan.addLastingFaults(&random)
         return plan
     }
 

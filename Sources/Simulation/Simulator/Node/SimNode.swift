@@ -165,6 +165,8 @@ package final class SimProcess {
     var busyUntil: Int64 = 0
     /// The same, if that command holds the lock of its partition.
     var lockedUntil: Int64 = 0
+    /// The true times in which this thread uses the processor.
+    var longCommands: [Range<Int64>] = []
     var expiry = ActiveExpiry()
     /// Replies of data clients whose effects are not safe yet.
     var held = HeldReplies<HeldReply>()

@@ -198,6 +198,7 @@ extension World {
     // MARK: Inputs
 
     func tick(_ node: SimNode) {
+        sampleThreads(of: node)
         let milliseconds = node.clock.wallMilliseconds(at: time)
         input(node) { engine, now in engine.tick(at: now, wallClock: milliseconds) }
     }

@@ -44,6 +44,22 @@ extension World {
         }
     }
 
+    /// The command begins when the I/O thread has finished its present work.
+    func beginLongCommand(at node: SimNode, for duration: Int64) {
+        guard let process = node.process else { return }
+        let begin = max(process.busyUntil, time)
+        process.busyUntil = begin + duration
+        process.longCommands.append(begin..<process.busyUntil)
+    }
+
+    /// The runtime does this before each tick. Here it starts with a process's first long command,
+    /// because no other work of a simulated thread uses the processor.
+    func sampleThreads(of node: SimNode) {
+        guard let process = node.process, !process.longCommands.isEmpty else { return }
+        let samples = WatchedThread.allCases.map { process.sample(of: $0, at: time) }
+        process.engine.sampleThreads(at: node.clock.now(at: time)) { samples }
+    }
+
     /// - Returns: Nanoseconds until the next cycle.
     private func expireKeys(at node: SimNode, _ process: SimProcess) -> Int64 {
         guard process.keyspace.nextExpiry() != nil else {
@@ -74,5 +90,19 @@ extension SimProcess {
         case .io: busyUntil
         case .data: dataThread.busyUntil
         }
+    }
+
+    func isInLongCommand(at time: Int64) -> Bool { longCommands.contains { $0.contains(time) } }
+
+    fileprivate func sample(of thread: WatchedThread, at time: Int64) -> ThreadSample {
+        let end = endOfWork(of: thread)
+        var sample = ThreadSample()
+        sample.isOccupied = time < end
+        // Each step has another end, and the watchdog only checks whether the count has changed.
+        sample.stepCount = UInt64(end)
+        for command in longCommands where thread == .io {
+            sample.processorTime += .nanoseconds(command.clamped(to: 0..<time).count)
+        }
+        return sample
     }
 }

@@ -43,6 +43,7 @@ extension World {
         case .recurring: repeatFault(number, isAway: true)
         case .stall(let index): stall(.io, of: nodes[index], for: fault.duration)
         case .stallData(let index): stall(.data, of: nodes[index], for: fault.duration)
+        case .longCommand(let index): beginLongCommand(at: nodes[index], for: fault.duration)
         case .split(let left, let right): forEachPair(left, right) { network.block($0, $1) }
         case .cut(let from, let to): network.block(from, to)
         case .misdirect(let group): misdirect(group)
@@ -131,7 +132,7 @@ extension World {
         case .restart, .drift, .jump, .failFlush, .reset, .copy, .join, .remove, .voting, .transfer,
             .meet, .gather, .handOver, .takeOver, .migrate, .cancel, .steer, .ambush, .stall,
             .stallData, .hangKeys, .interrupt, .setLease, .destroy, .order, .maintain, .archive,
-            .loseShard, .object:
+            .loseShard, .object, .longCommand:
             break
         }
     }

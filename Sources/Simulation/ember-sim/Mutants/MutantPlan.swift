@@ -73,9 +73,10 @@ enum MutantPlan {
         }
     }
 
-    /// The bugs of the store, of replication and of migration.
+    /// The bugs of commands, of the store, of replication and of migration.
     private static func scenarios(forKeys mutant: Mutant) -> [String] {
         switch mutant {
+        case .longCommandTakenForHang: ["long-commands"]
         case .oldKeysServed: ["slots-return"]
         case .backlogSentAgain, .effectsSkipped, .forkIgnored, .copyMissesEffects, .copyOffByOne,
             .unfinishedInSync, .handoverEarly, .leastDataWins, .formerPrimaryHeard,
@@ -89,7 +90,7 @@ enum MutantPlan {
         case .unwrittenAcknowledged: ["full-key-disks"]
         case .damageTakenForTornEnd, .damagedPrimaryLeads: ["damaged-keys"]
         case .completeFilesForgotten, .divergedWritesDropped: ["broken-copies", "failovers"]
-        case .departedWritesDropped: ["autopilot", "reshaping"]
+        case .departedWritesDropped: ["late-returns"]
         case .oldHashReported, .pausedStillServes, .attemptsMix: ["slot-moves"]
         // Not slot-moves: the target compares the keys of a slot that moves alone.
         case .moveMissesWrites: ["migrations", "migration-steps"]
