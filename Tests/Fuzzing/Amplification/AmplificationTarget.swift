@@ -19,7 +19,7 @@ import Keyspace
 /// If `EMBER_NODE` names a program, some cases are a ``WorkCase`` on a real node instead.
 enum AmplificationTarget: FuzzTarget {
     static let name = "sizes"
-    static let casesPerSecond = 0.7
+    static let casesPerSecond = 0.3
     static let summary = "commands, transactions and scripts with long names, counts and values"
     static let memoryLimit = 1_024
     static let timeLimit: UInt32 = _isDebugAssertConfiguration() ? 900 : 240

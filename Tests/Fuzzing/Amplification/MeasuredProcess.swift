@@ -57,7 +57,10 @@ final class MeasuredProcess {
         process.waitUntilExit()
     }
 
-    func connect() throws -> ServerConnection { try ServerConnection(port: port) }
+    /// The timeout is long, because a busy machine must not cause a finding.
+    func connect() throws -> ServerConnection {
+        try ServerConnection(port: port, timeoutSeconds: 120)
+    }
 
     /// Sends requests as an admin.
     @discardableResult

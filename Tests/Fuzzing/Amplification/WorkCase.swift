@@ -8,6 +8,11 @@ import EmberCluster
 /// read in no time, and their copies cost the client almost nothing.
 struct WorkCase {
     private static let unitCount = 12
+    /// A case tries so many requests with few repetitions, to find those that are worth more.
+    private static let probeCount = 60
+    private static let probeRepetitions = 5_000
+    /// Of the longest requests. A node takes slightly more words.
+    private static let requestLimit = (words: 1_000_000, bytes: 16 << 20)
     /// For one command, beside 100 ns for each byte. A transaction or a script gets twice as much.
     private static let nanosecondLimit = 3_000_000_000
     /// The largest packed sets, hashes and HyperLogLogs at the default limits, and a large value.
@@ -21,7 +26,12 @@ struct WorkCase {
     static func run(_ program: String, seed: UInt64) throws(Flaw) {
         do {
             var work = WorkCase(node: try MeasuredProcess(program), random: SplitMix64(seed: seed))
-            if work.random.chance(60) { try work.runOnKeys() } else { try work.runWithoutKeys() }
+            // A case ends at its first finding, so each kind of work has cases of its own.
+            switch work.random.below(4) {
+            case 0: try work.runOnCopies()
+            case 1: try work.runWithoutKeys()
+            default: try work.runWithManyArguments()
+            }
         } catch {
             throw Flaw("\(error)")
         }
@@ -29,31 +39,62 @@ struct WorkCase {
 
     // MARK: Commands on keys
 
-    private mutating func runOnKeys() throws {
-        for _ in 0..<Self.unitCount {
-            let usesCopies = random.chance(30)
-            var request = drawRequest(
-                repeating: usesCopies ? 3_000 : random.pick([1_000, 250_000, 500_000, 500_000]),
-                keys: usesCopies)
-            let count = usesCopies && random.chance(70) ? 50_000 : random.pick(Self.elementCounts)
-            let keys = try fillKeys(of: &request, elementCount: count, usingCopies: usesCopies)
-            try check(request, "on values of \(count) elements")
-            try node.send([Request(words: "DEL") + keys])
+    private mutating func runOnCopies() throws {
+        for _ in 0..<Self.unitCount / 2 {
+            let request = drawRequest { $0.count(where: Self.isKey) }
+            let count = random.chance(70) ? 50_000 : random.pick(Self.elementCounts)
+            try check(request(3_000), elementCount: count, usingCopies: true)
         }
     }
 
-    /// - Parameter keys: Whether the repeated part must have a key.
-    private mutating func drawRequest(repeating count: Int, keys: Bool) -> Request {
+    /// Few pairs of a command and a value are slow, and they pass the bar only with nearly the most
+    /// arguments that a node takes. So short probes choose the requests that are sent in full.
+    private mutating func runWithManyArguments() throws {
+        for _ in 0..<Self.probeCount {
+            let request = drawRequest { $0.count }
+            let count = random.pick(Self.elementCounts)
+            let probe = request(Self.probeRepetitions)
+            let factor = min(
+                Self.requestLimit.words / probe.count, Self.requestLimit.bytes / probe.byteCount)
+            let cost = try check(probe, elementCount: count, mayRepeat: false)
+            // A probe does not show work that grows faster than the request.
+            guard cost.nanoseconds * factor > Self.nanosecondLimit || random.chance(5) else {
+                continue
+            }
+            try check(request(Self.probeRepetitions * max(1, factor)), elementCount: count)
+            if random.chance(30) { try check(request(1_000), elementCount: count) }
+        }
+    }
+
+    /// - Parameter size: What the repetitions must add to.
+    /// - Returns: One request, for any length of its repetitions.
+    private mutating func drawRequest(growing size: (Request) -> Int) -> (Int) -> Request {
         var generator = CommandGenerator(seed: random.next())
         generator.mutationInterval = nil
-        generator.repetitionCount = count
         // The node has a real clock, and absolute times must lie in its future.
         generator.now = 4_000_000_000_000
         while true {
-            let request = generator.next()
-            let repeats = keys ? request.count(where: Self.isKey) : request.count
-            if repeats >= count, request.byteCount < 16 << 20 { return request }
+            let request = { [generator] (count: Int) in
+                var same = generator
+                same.repetitionCount = count
+                return same.next()
+            }
+            let once = request(1)
+            let fits = once.byteCount * Self.probeRepetitions < Self.requestLimit.bytes
+            if fits, size(request(2)) > size(once) { return request }
+            _ = generator.next()
         }
+    }
+
+    @discardableResult
+    private mutating func check(
+        _ request: Request, elementCount: Int, usingCopies: Bool = false, mayRepeat: Bool = true
+    ) throws -> Cost {
+        var request = request
+        let keys = try fillKeys(of: &request, elementCount: elementCount, usingCopies: usingCopies)
+        let cost = try check(request, "on values of \(elementCount) elements", mayRepeat: mayRepeat)
+        try node.send([Request(words: "DEL") + keys])
+        return cost
     }
 
     private static func isKey(_ word: [UInt8]) -> Bool { word.starts(with: LargeRequests.tag.utf8) }
@@ -108,10 +149,14 @@ struct WorkCase {
 
     // MARK: The bar
 
-    private mutating func check(_ request: Request, _ setting: String) throws {
+    /// - Parameter mayRepeat: Whether a transaction or a script may repeat the request.
+    @discardableResult
+    private mutating func check(
+        _ request: Request, _ setting: String, mayRepeat: Bool = true
+    ) throws -> Cost {
         var unit = [request]
         // Lua passes at most 8,000 arguments to a command.
-        let isCompound = request.count < 8_000 && random.chance(50)
+        let isCompound = mayRepeat && request.count < 8_000 && random.chance(50)
         if isCompound {
             unit =
                 random.chance(70)
@@ -122,7 +167,9 @@ struct WorkCase {
         let bar = Cost(nanoseconds: Self.nanosecondLimit * (isCompound ? 2 : 1) + 100 * size)
         let words = Request(request.prefix(8)).commandLine
         do {
-            try node.measure(unit).check(against: bar, unit[0].name)
+            let cost = try node.measure(unit)
+            try cost.check(against: bar, unit[0].name)
+            return cost
         } catch {
             throw Flaw("\(error) (\(words); \(request.count) words) \(setting)")
         }

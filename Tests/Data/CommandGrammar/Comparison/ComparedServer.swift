@@ -11,7 +11,7 @@ package final class ServerConnection: ComparedServer {
     private let descriptor: Int32
     private var reader: ReplyReader
 
-    package init(port: UInt16) throws {
+    package init(port: UInt16, timeoutSeconds: Int = 30) throws {
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         self.descriptor = descriptor
         var chunk = [UInt8](repeating: 0, count: 65_536)
@@ -21,7 +21,7 @@ package final class ServerConnection: ComparedServer {
             }
             return chunk[..<max(count, 0)]
         }
-        var limit = timeval(tv_sec: 30, tv_usec: 0)
+        var limit = timeval(tv_sec: timeoutSeconds, tv_usec: 0)
         for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
             setsockopt(
                 descriptor, SOL_SOCKET, option, &limit, socklen_t(MemoryLayout<timeval>.size))
