@@ -61,7 +61,8 @@ struct ThreadProgress: Sendable {
             guard sample.isOccupied, sample.stepCount == last.sample.stepCount else {
                 return record
             }
-            record.timeInStep = last.timeInStep + gap
+            // A thread may wait for many long commands in a row. Each of them has its own limit.
+            record.timeInStep = last.timeInStep + (sample.isWaiting ? lost : gap)
             if !isComputing(last, sample) {
                 record.timeWithoutProgress = last.timeWithoutProgress + lost
             }

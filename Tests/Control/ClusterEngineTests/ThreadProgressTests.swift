@@ -46,6 +46,10 @@ import Testing
         #expect(secondOfVerdict { _ in [.serving, .gettingLocks] } == nil)
     }
 
+    @Test func `a thread may wait for any number of long commands`() {
+        #expect(secondOfVerdict { _ in [.runningLongCommands, .waitingForLock] } == nil)
+    }
+
     @Test func `a thread that blocks after a long command is stuck one timeout later`() {
         #expect(secondOfVerdict { [$0 < 20 ? .computing : .blocked] } == 24)
     }
