@@ -45,9 +45,11 @@ package struct Transaction {
         mayExceedBudget && count > 1 || hasWrites && (isHuge || maySelect && count > 1)
     }
     /// Whether its fast commands alone can take seconds, so that the time limit holds for them too.
-    var isHuge: Bool { ranges.count > 1 << 21 || searchCount > 1 << 16 }
+    var isHuge: Bool { ranges.count > 1 << 21 || searchCount > 1 << 16 || trimCount > 16 }
     /// The arguments of commands on other values than strings. Each may search a packed value.
     private var searchCount = 0
+    /// The `XADD`s with options. Each may trim a whole stream, and `COPY` makes those cheaply.
+    private var trimCount = 0
     /// Bytes of the compressed values that the commands restore.
     private(set) var uncompressedByteCount = 0
 
@@ -143,6 +145,7 @@ package struct Transaction {
         touchesAllKeys = touchesAllKeys || id.touchesAllKeys
         spansDatabase = spansDatabase || !id.isKeyed && id.staysInDatabase
         if id.isKeyed, !spec.categories.contains(.string) { searchCount += frame.count }
+        if spec.categories.contains(.stream), frame.mayTrimWhileAdding { trimCount += 1 }
         if spec.isCostly { costlyCount += 1 }
         flushes = flushes || id.touchesAllKeys && id.isWrite
         if id.isWrite {

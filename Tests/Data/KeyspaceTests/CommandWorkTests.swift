@@ -46,6 +46,34 @@ import Testing
         #expect(store.send("OBJECT", "ENCODING", "h").contains("listpack"))
     }
 
+    @Test(arguments: ["SINTERCARD", "ZINTERCARD"])
+    func `an intersection with a limit is charged for the members that it visits`(name: String) {
+        let store = StoreHarness()
+        let padding = String(repeating: "x", count: 10_000)
+        _ = store.send(["SADD", "{a}"] + (0..<100).map { "\($0)" + padding })
+        let keys = (0..<1_500).map { "{a}\($0)" }
+        for key in keys { _ = store.send("COPY", "{a}", key) }
+        let request = [name, "1500"] + keys + ["LIMIT", "2"]
+        #expect(store.send(request) == ":2\r\n")
+        // No member is common now, so the limit ends nothing.
+        _ = store.send("DEL", keys[0])
+        _ = store.send(["SADD", keys[0]] + (100..<199).map { "\($0)" + padding })
+        #expect(store.send(request).hasPrefix("-ERR the keys have too many members"))
+    }
+
+    @Test(arguments: [0, 1, 88, 344, 599])
+    func `a trim drops many chunks at once, and leaves a copy whole`(length: Int) {
+        let store = StoreHarness()
+        let value = String(repeating: "v", count: 2_100)
+        for number in 1...600 { _ = store.send("XADD", "{a}", "\(number)", "f", value) }
+        _ = store.send("COPY", "{a}", "{a}copy")
+        #expect(store.send(line: "XTRIM {a} MAXLEN \(length)") == ":\(600 - length)\r\n")
+        let kept = store.send(line: "XRANGE {a}copy \(601 - length) +")
+        #expect(store.send(line: "XRANGE {a} - +") == kept)
+        #expect(store.send(line: "XINFO STREAM {a}").contains("tree-keys\r\n:\(length)\r\n"))
+        #expect(store.send(line: "XRANGE {a}copy - +").hasPrefix("*600\r\n"))
+    }
+
     @Test func `a long PFADD stores the same bytes as short ones`() {
         let store = StoreHarness()
         let elements = (0..<2_000).map { "e\($0 % 700)" }

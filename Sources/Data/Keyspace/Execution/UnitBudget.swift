@@ -22,6 +22,8 @@ package struct UnitBudget: Sendable {
     /// The bytes that one command may read where its work is a product, such as members times
     /// keys. That takes a second or two. Lower: large unions must be split. Higher: longer stalls.
     static let workLimit = 1 << 30
+    /// The work for an element beside its own bytes.
+    static let workPerElement = 64
     /// Effects wait in memory several times over, so they follow the memory limit down to this.
     private static let smallStoreByteCount = 32 << 20
     /// The effects of a small request may be so much larger than the request.
@@ -124,8 +126,8 @@ extension ReplyWriter {
 }
 
 extension Entry {
-    /// The work of reading the whole value, in bytes. An element counts as 64 more than it has.
-    func work(elementCount: Int) -> Int { byteCount + 64 * elementCount }
+    /// The work of reading the whole value, in bytes.
+    func work(elementCount: Int) -> Int { byteCount + UnitBudget.workPerElement * elementCount }
 }
 
 /// Limits the work of a request that names keys more than once, and reads them each time.

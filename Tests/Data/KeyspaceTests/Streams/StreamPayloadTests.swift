@@ -139,6 +139,33 @@ import Testing
         #expect(acceptedCount > 50)
     }
 
+    @Test func `a node with very many entries is split, or refused if its names are long`() {
+        let store = StoreHarness()
+        func payload(nameByteCount: Int) -> [UInt8] {
+            var node = ListpackWriter()
+            func add(_ numbers: Int64...) { for number in numbers { node.add(number) } }
+            func add(textOf count: Int) {
+                [UInt8](repeating: 120, count: count).withUnsafeBytes { node.add($0) }
+            }
+            add(5_000, 0, 1)
+            add(textOf: nameByteCount)
+            add(0)
+            for sequence: Int64 in 1...5_000 {
+                add(2, 0, sequence)
+                // The large value keeps a copy in proportion to the stream.
+                add(textOf: sequence == 5_000 ? 1 << 20 : 0)
+                add(4)
+            }
+            var value = bytes("01 10 \(Self.id(1))")
+            node.finish().withUnsafeBytes { RDBString.append($0, to: &value) }
+            return value + bytes("5388 01 5388 00")
+        }
+        #expect(restore(payload(nameByteCount: 1), as: .stream, into: store) == ok)
+        #expect(store.send(line: "XINFO STREAM s").contains("tree-keys\r\n:3\r\n"))
+        let reply = restore(payload(nameByteCount: 40_000), as: .stream, into: store)
+        #expect(reply.hasPrefix("-ERR the stream has too many entries"))
+    }
+
     @Test func `commands rebuild what the commands of Redis cannot`() throws {
         let store = StoreHarness()
         for number in 1...600 {

@@ -114,8 +114,12 @@ struct RandomRequest {
         guard count < 0 else {
             return source.sample(total, using: &generator) { write($0, into: &reply) }
         }
+        // In a table that has lost most of its elements, each draw may pass many empty buckets.
+        var listed: [ElementPair] = []
+        if total > source.count { source.forEach { listed.append(($0, $1)) } }
         for _ in 0..<total {
-            write(source.random(using: &generator), into: &reply)
+            let pair = listed.randomElement(using: &generator) ?? source.random(using: &generator)
+            write(pair, into: &reply)
             if reply.hasOverflowed { break }
         }
     }

@@ -95,7 +95,9 @@ extension PartitionView {
                 return false
             }
             // No stream that `XADD` makes with the default settings comes near this.
-            guard overhead <= 256 * value.byteCount else {
+            guard overhead <= 256 * value.byteCount,
+                stream.value.entries.chunks.allSatisfy({ $0.count <= StreamChunk.entryLimit })
+            else {
                 reply.error("ERR the stream has too many entries that share long field names")
                 return false
             }

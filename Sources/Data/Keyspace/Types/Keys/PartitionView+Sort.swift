@@ -85,7 +85,8 @@ private struct SortedElements {
             items.sort {
                 $0.score != $1.score
                     ? $0.score < $1.score
-                    : bytes[$0.range].lexicographicallyPrecedes(bytes[$1.range])
+                    : compareBytes(
+                        .init(rebasing: bytes[$0.range]), .init(rebasing: bytes[$1.range])) < 0
             }
         }
     }

@@ -6,6 +6,9 @@ import RESPCodec
 enum SetOperation {
     case union, intersection, difference
 
+    static let refusal = ArgumentError(
+        "ERR the keys have too many members; combine fewer keys at a time")
+
     /// Throws if the operation would read too much. `COPY` makes a large input at almost no cost,
     /// so the memory of a node is no bound. The two largest inputs are free, so that any result can
     /// be computed in steps.
@@ -21,8 +24,21 @@ enum SetOperation {
             work = work.map { _ in work[smallest] }
         case .difference: work = work.map { min($0, work[0]) }
         }
-        guard work.sorted().dropLast(2).reduce(0, +) > UnitBudget.workLimit else { return }
-        throw ArgumentError("ERR the keys have too many members; combine fewer keys at a time")
+        if work.sorted().dropLast(2).reduce(0, +) > UnitBudget.workLimit { throw Self.refusal }
+    }
+}
+
+/// Counts the work of an intersection while it runs. A request with `LIMIT` may stop early, so the
+/// sizes of its inputs say too little.
+struct IntersectionWork {
+    private var room = UnitBudget.workLimit
+
+    var isExcessive: Bool { room < 0 }
+
+    /// Counts the searches for one member of the smallest input. Two inputs are free.
+    mutating func admits(_ name: UnsafeRawBufferPointer, inputCount: Int) -> Bool {
+        room -= (name.count + UnitBudget.workPerElement) * max(0, inputCount - 2)
+        return !isExcessive
     }
 }
 
@@ -84,13 +100,19 @@ extension PartitionView {
             }
             limit = asked == 0 ? .max : Int(asked)
         }
-        guard let sets = findSets(call, keys, for: .intersection, into: &reply) else { return }
-        reply.integer(min(limit, intersect(sets, limit: limit) { _ in }))
+        let checked: SetOperation? = limit == .max ? .intersection : nil
+        guard let sets = findSets(call, keys, for: checked, into: &reply) else { return }
+        var work = IntersectionWork()
+        let count = intersect(
+            sets, limit: limit, while: { work.admits($0, inputCount: $1) }, { _ in })
+        work.isExcessive ? reply.reject(SetOperation.refusal) : reply.integer(count)
     }
 
     /// The sets at these positions, with nil for missing keys. Nil after an error.
+    ///
+    /// - Parameter operation: Nil if the caller limits its work itself.
     private mutating func findSets(
-        _ call: KeyspaceCall, _ positions: Range<Int>, for operation: SetOperation,
+        _ call: KeyspaceCall, _ positions: Range<Int>, for operation: SetOperation?,
         into reply: inout ReplyWriter
     ) -> [Entry?]? {
         var sets: [Entry?] = []
@@ -100,7 +122,7 @@ extension PartitionView {
             }
             sets.append(lookup.entry)
         }
-        guard sets.count > 2, call.hasWorkLimit else { return sets }
+        guard let operation, sets.count > 2, call.hasWorkLimit else { return sets }
         var seen = Set<UnsafeMutableRawPointer?>()
         let inputs = sets.filter { seen.insert($0?.base).inserted }.map {
             (entry: $0, count: $0.map(setCount) ?? 0)
@@ -126,12 +148,15 @@ private func distinct(_ sets: some Sequence<Entry?>) -> [Entry] {
     return sets.compactMap { $0 }.filter { seen.insert($0.base).inserted }
 }
 
-/// Visits the members that all sets have, and stops soon after `limit` of them.
+/// Visits the members that all sets have, and stops after `limit` of them.
 ///
+/// - Parameter admits: Is asked before the searches for each member. False ends the visit.
 /// - Returns: The number of visited members.
 @discardableResult
 private func intersect(
-    _ sets: [Entry?], limit: Int = .max, _ body: (UnsafeRawBufferPointer) -> Void
+    _ sets: [Entry?], limit: Int = .max,
+    while admits: (UnsafeRawBufferPointer, _ setCount: Int) -> Bool = { _, _ in true },
+    _ body: (UnsafeRawBufferPointer) -> Void
 ) -> Int {
     guard !sets.contains(nil) else { return 0 }
     let sorted = distinct(sets).map { (set: $0, count: setCount($0)) }.sorted {
@@ -139,13 +164,17 @@ private func intersect(
     }
     var cursor: UInt64 = 0
     var count = 0
+    var goesOn = true
     repeat {
         cursor = scanMembers(ofSet: sorted[0].set, from: cursor) { name in
-            guard sorted.dropFirst().allSatisfy({ setContains($0.set, name) }) else { return }
+            goesOn = goesOn && count < limit && admits(name, sorted.count)
+            guard goesOn, sorted.dropFirst().allSatisfy({ setContains($0.set, name) }) else {
+                return
+            }
             body(name)
             count += 1
         }
-    } while cursor != 0 && count < limit
+    } while cursor != 0 && goesOn
     return count
 }
 

@@ -119,7 +119,7 @@ private struct Combination {
     }
 
     /// Calls `body` with each common member for as long as it returns true.
-    func visitIntersection(while body: (ScoredMember) -> Bool) {
+    private func visitIntersection(while body: (ScoredMember) -> Bool) {
         operands[0].visit { member in
             var member = member
             for operand in operands.dropFirst() {
@@ -211,11 +211,14 @@ extension PartitionView {
             return
         }
         var count: Int64 = 0
-        request.visitIntersection { _ in
-            count += 1
-            return count != request.limit
+        var work = IntersectionWork()
+        let operands = request.operands
+        operands[0].visit { member in
+            guard work.admits(member.name, inputCount: operands.count) else { return false }
+            if operands.dropFirst().allSatisfy({ $0.score(of: member.name) != nil }) { count += 1 }
+            return request.limit == 0 || count < request.limit
         }
-        reply.integer(count)
+        work.isExcessive ? reply.reject(SetOperation.refusal) : reply.integer(count)
     }
 
     /// Looks up the inputs and reads the options.
@@ -237,8 +240,8 @@ extension PartitionView {
             }
             request.operands.append(Operand(entry))
         }
-        if keyCount > 2, call.hasWorkLimit { try request.checkWork() }
         try request.readOptions(frame, from: first + Int(keyCount), for: output)
+        if keyCount > 2, call.hasWorkLimit, request.limit == 0 { try request.checkWork() }
         // The sort of the standard library is stable.
         if operation != .difference { request.operands.sort { $0.count < $1.count } }
         return request

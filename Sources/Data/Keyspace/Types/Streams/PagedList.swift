@@ -88,6 +88,16 @@ struct PagedList<Element>: BidirectionalCollection, MutableCollection {
         return element
     }
 
+    /// Removes the elements in front of the index. Whole pages go without being copied.
+    mutating func removeAll(before end: Index) {
+        guard end != startIndex else { return }
+        count -= pages[..<end.page].reduce(end.offset) { $0 + $1.count }
+        pages.removeFirst(end.page)
+        guard end.offset > 0 else { return }
+        pages[0].removeFirst(end.offset)
+        compact(0)
+    }
+
     /// See ``ValueObject/relocate(_:by:)``. A piece is a page.
     ///
     /// - Parameter relocateElement: Moves the blocks that an element refers to.

@@ -1,5 +1,5 @@
 @_spi(Mutants) import EmberCluster
-import RESPCodec
+package import RESPCodec
 
 /// The options of `XADD` and `XTRIM`.
 private struct TrimOptions {
@@ -100,6 +100,13 @@ private struct TrimOptions {
         let next = milliseconds == last.milliseconds ? last.sequence &+ 1 : 0
         let id = StreamID(milliseconds, sequence ?? next)
         return id > last ? id : nil
+    }
+}
+
+extension CommandFrame {
+    /// Whether this is an `XADD` with options. They begin with a letter, and an id does not.
+    package var mayTrimWhileAdding: Bool {
+        count > 2 && equalsIgnoringCase(self[0], "xadd") && self[2].first ?? 0 >= UInt8(ascii: "A")
     }
 }
 

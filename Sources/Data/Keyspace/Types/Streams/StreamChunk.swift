@@ -47,6 +47,8 @@ struct PackedStrings: Sequence, IteratorProtocol {
 /// A chunk ends where Redis would end a node, so that trimming with `~` removes the same entries.
 struct StreamChunk {
     static let byteLimit = EncodingLimits.streamNodeBytesMax
+    /// A search for an id walks its chunk. `XADD` stays below this number with any settings.
+    static let entryLimit = 4_096
 
     /// No entry has a smaller id.
     let base: StreamID

@@ -187,11 +187,15 @@ struct StreamEntries {
     mutating func trim(_ trim: StreamTrim) -> Int {
         let before = count
         let first = chunks.startIndex
-        while !chunks.isEmpty, isFirstChunk(below: trim.threshold),
-            before - count + chunks[first].count <= trim.limit
+        var end = first
+        while end != chunks.endIndex, isOldestChunk(at: end, below: trim.threshold),
+            before - count + chunks[end].count <= trim.limit
         {
-            removeChunk(at: first)
+            count -= chunks[end].count
+            packedByteCount -= chunks[end].packedByteCount
+            end = chunks.index(after: end)
         }
+        chunks.removeAll(before: end)
         guard !trim.isApproximate, count > 0 else { return before - count }
         let excess =
             switch trim.threshold {
@@ -206,11 +210,12 @@ struct StreamEntries {
         return before - count
     }
 
-    private func isFirstChunk(below threshold: StreamTrim.Threshold) -> Bool {
+    private func isOldestChunk(at index: ChunkIndex, below threshold: StreamTrim.Threshold) -> Bool
+    {
         switch threshold {
         case .maxLength(let length):
-            count > length && count - chunks[chunks.startIndex].count >= length
-        case .minID(let id): chunks[chunks.startIndex].lastAddedID < id
+            count > length && count - chunks[index].count >= length
+        case .minID(let id): chunks[index].lastAddedID < id
         }
     }
 

@@ -96,8 +96,11 @@ private struct StreamBuilder {
 
     /// A node becomes one chunk, or several if it is large. Each of them repeats the names, so it
     /// takes at least as many bytes of entries. Otherwise a small payload could fill the memory.
+    /// Tiny entries count as larger ones, so that only long names let a chunk pass its entry limit.
     private mutating func append(_ id: StreamID, hasNames: Bool) {
-        if (chunkByteCount ?? .max) > max(StreamChunk.byteLimit, names.count) - body.count {
+        let leastByteCount = StreamChunk.byteLimit / StreamChunk.entryLimit
+        let room = max(StreamChunk.byteLimit, names.count) - max(body.count, leastByteCount)
+        if (chunkByteCount ?? .max) > room {
             let start = base > previousID ? base : id
             names.withUnsafeBytes { stream.entries.beginChunk(at: start, names: PackedStrings($0)) }
             chunkByteCount = 0
@@ -105,7 +108,7 @@ private struct StreamBuilder {
         body.withUnsafeBytes {
             stream.entries.append(id, body: PackedStrings($0), hasNames: hasNames)
         }
-        chunkByteCount? += body.count + 3
+        chunkByteCount? += max(body.count + 3, leastByteCount)
         previousID = id
     }
 
