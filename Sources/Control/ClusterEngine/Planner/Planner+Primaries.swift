@@ -1,5 +1,6 @@
 // The fourth goal: primaries stand in the preferred zones, and are spread over zones and hosts.
-// Only handovers serve it.
+// Only handovers serve it. They are planned for the cluster as the earlier steps will leave it, and
+// wait for those steps. Otherwise other shards would hand over instead, and later hand back.
 
 import EmberCluster
 
@@ -20,7 +21,8 @@ extension Planner {
         // a chain of them, in shards that have had no fault.
         let replicas = layout.serving.flatMap { layout.groups[$0].replicas }
         guard !replicas.contains(where: { $0.isOnProbation && $0.status != .lost }) else { return }
-        for scope in PrimarySpread.Scope.allCases { spread(over: scope) }
+        var isDeferred = false
+        for scope in PrimarySpread.Scope.allCases { spread(over: scope, &isDeferred) }
     }
 
     private mutating func preferZones() {
@@ -33,17 +35,20 @@ extension Planner {
             for other in layout.serving { counts[layout.groups[other].primary.site.zone] += 1 }
             let preferred = successors(in: group).filter(isPreferred)
             let sound = preferred.filter { isSound($0, group) }
+            if sound.isEmpty, group.isTouched { continue }
             if sound.isEmpty, let replica = preferred.first {
                 let cause = replica.isOnProbation ? "has failed recently" : "is not fit to lead"
                 let message = "\(reason), because node \(replica.id.short) \(cause)"
                 differ(.primaries, group.subject, message, isAdvice: true)
                 continue
             }
-            differ(.primaries, group.subject, reason)
+            if !group.isTouched { differ(.primaries, group.subject, reason) }
             let fewest = sound.map { counts[$0.site.zone] }.min()
             let best = bestSuccessor(among: sound.filter { counts[$0.site.zone] == fewest })
             if let successor = best {
-                handOver(index, to: successor, for: .primaries, because: reason)
+                handOver(
+                    index, to: successor, for: .primaries, because: reason,
+                    isDeferred: group.isTouched)
             } else {
                 let zones = spec.preferredZones.joined(separator: " or ")
                 obstruct(
@@ -53,7 +58,9 @@ extension Planner {
         }
     }
 
-    private mutating func spread(over scope: PrimarySpread.Scope) {
+    /// - Parameter isDeferred: Set if one handover must wait for an earlier step. All others then
+    ///   wait too, because a part of a chain of handovers improves nothing.
+    private mutating func spread(over scope: PrimarySpread.Scope, _ isDeferred: inout Bool) {
         var spread = PrimarySpread(over: scope, nameCount: layout.nameCount)
         let candidates = layout.groups.map { group in
             group.isServing && isMovable(group)
@@ -66,10 +73,13 @@ extension Planner {
         }
         let handovers = spread.handovers()
         let reason = "the primaries are not spread over the \(scope.rawValue)"
-        if !handovers.isEmpty { differ(.primaries, wholeCluster, reason) }
+        if handovers.contains(where: { layout.groups[$0.shard].isTouched }) { isDeferred = true }
+        if !handovers.isEmpty, !isDeferred { differ(.primaries, wholeCluster, reason) }
         for handover in handovers {
             let successor = candidates[handover.shard][handover.successor]
-            handOver(handover.shard, to: successor, for: .primaries, because: reason)
+            handOver(
+                handover.shard, to: successor, for: .primaries, because: reason,
+                isDeferred: isDeferred)
         }
     }
 
@@ -77,7 +87,8 @@ extension Planner {
     /// failovers are paused or blocked. An impaired primary has its own rules.
     private func isMovable(_ group: Layout.Group) -> Bool {
         let restraint = view.state.restraint(on: group.id, at: view.wallMilliseconds)
-        return !group.isTouched && group.primary.isUsable && group.primary.node.promotion != .prefer
+        return !group.isChanging && group.primary.isUsable
+            && group.primary.node.promotion != .prefer
             && restraints.heldShards[group.id] == nil && restraint != .paused
             && restraint != .blocked && view.state.impairments[group.primary.id] == nil
     }

@@ -124,8 +124,11 @@ extension Planner {
     }
 
     /// Hands the group over to one of its replicas.
+    ///
+    /// - Parameter isDeferred: Whether the step must wait for earlier ones.
     mutating func handOver(
-        _ index: Int, to successor: Layout.Member, for goal: Goal, because reason: String
+        _ index: Int, to successor: Layout.Member, for goal: Goal, because reason: String,
+        isDeferred: Bool = false
     ) {
         let group = layout.groups[index]
         let setback = view.state.shards[group.id].flatMap(view.state.handoverSetback)
@@ -137,6 +140,7 @@ extension Planner {
         let isReady =
             successor.inSync != nil && (isUrgent || isStable && group.primary.aliveFor != nil)
             && !group.isChanging && layout.handoverCount < Self.handoverLimit && delay == nil
+            && !isDeferred
             && accept(harms(ofHandingOver: group, to: successor.id, isUrgent: isUrgent), goal)
         // A forced failover may lose writes, so it needs the same permission as an automatic one.
         let isForced =

@@ -111,6 +111,17 @@ import Testing
         #expect(cluster.primaryZones == "bbcc" && cluster.plan == ClusterPlan())
     }
 
+    @Test(arguments: [[], ["b"]])
+    func `the plan of a shrink shows the handovers that follow it`(zones: [String]) {
+        var cluster = PlannedCluster("ab ba ab", spec(2, 1))
+        cluster.spec.preferredZones = zones
+        for node in [2, 3] { cluster.describe(node) { $0.isLeaving = true } }
+        let planned = cluster.plan.steps.filter { $0.goal == .primaries }
+        #expect(!planned.isEmpty && !planned.contains { $0.isReady })
+        cluster.run()
+        #expect(cluster.taken.filter { $0.goal == .primaries }.map(\.job) == planned.map(\.job))
+    }
+
     @Test func `primaries are spread over the hosts of a zone`() {
         var spec = spec(2, 1)
         spec.failureDomain = .host
