@@ -42,6 +42,12 @@ package struct SuccessorRank: Comparable, Sendable {
 }
 
 extension ClusterState {
+    /// The replicas that may be promoted without an operator, the best first.
+    package func rankedSuccessors(in shard: Shard) -> [NodeID] {
+        shard.replicas.map { (rank: SuccessorRank(of: $0, in: self), id: $0) }
+            .filter { $0.rank.promotion != .mustNot }.sorted { $0 < $1 }.map(\.id)
+    }
+
     /// The rank of each replica of the shard.
     package func successorRanks(in shard: Shard) -> [NodeID: SuccessorRank] {
         shard.replicas.reduce(into: [:]) { $0[$1] = SuccessorRank(of: $1, in: self) }

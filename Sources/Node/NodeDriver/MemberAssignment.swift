@@ -10,8 +10,8 @@ package struct MemberAssignment: Hashable, Sendable {
     /// The members that may be promoted, without the primary.
     package let inSync: [InSyncMember]
     package let settings: ClusterSettings
-    /// Replicas that only an operator may promote.
-    package var unpromotable: [NodeID] = []
+    /// The replicas that may be promoted without an operator, the best `SuccessorRank` first.
+    package var successors: [NodeID] = []
     /// Automatic failovers are paused until this time, in Unix milliseconds.
     package var failoverPauseEnd: Int64 = 0
     /// The only nodes that may follow this primary; nil: any node may.
@@ -50,7 +50,7 @@ package struct MemberAssignment: Hashable, Sendable {
                 role, of: shard.id, since: shard.primarySince, as: view.boot,
                 in: view.state.settings.keyspace),
             inSync: shard.inSync.filter { $0.node != shard.primary }, view.state.settings)
-        unpromotable = shard.replicas.filter { view.state.nodes[$0]?.promotion == .mustNot }
+        if isPrimary { successors = view.state.rankedSuccessors(in: shard) }
         failoverPauseEnd = view.state.pause(of: .failover, at: 0)?.expiresAt ?? 0
         guard view.state.automation.hasHadSpec else { return }
         // A node that joins again replays its former roles. As a spare it would give up its keys.

@@ -24,7 +24,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     private var settings = ClusterSettings()
     private var rule = ReplyRule.all
     /// See ``MemberAssignment``.
-    private var restraints: (unpromotable: [NodeID], pauseEnd: Int64) = ([], 0)
+    private var restraints: (successors: [NodeID], pauseEnd: Int64) = ([], 0)
     /// The store's count of copies when this member got its primary, or was last in sync.
     private var formerCopyCount = 0
     /// Called when the rule changes, before the store takes a write under the new rule.
@@ -54,7 +54,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
         let isOtherPromise = settings.durability != self.settings.durability
         self.settings = settings
-        restraints = (asked.unpromotable, asked.failoverPauseEnd)
+        restraints = (asked.successors, asked.failoverPauseEnd)
         inSync.apply(asked.inSync)
         // A new primary takes writes at once, and a former one takes none any more.
         let isPromoted = assignment.isPrimary && isOther
@@ -164,16 +164,16 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         return inSync.awaited.map { replicator.acknowledged(by: $0) ?? 0 }.min() ?? .max
     }
 
-    /// A replica in sync whose disk would take writes, and that may be promoted without an
+    /// The best replica in sync whose disk would take writes, and that may be promoted without an
     /// operator.
     ///
     /// - Parameter wallClock: Unix milliseconds.
     func successorWithRoom(at wallClock: Int64) -> NodeID? {
         guard restraints.pauseEnd <= wallClock else { return nil }
-        return inSync.committed.first { member in
-            !restraints.unpromotable.contains(member.node)
-                && replicator.replicas.contains { $0.replica?.node == member.node && $0.hasRoom }
-        }?.node
+        return restraints.successors.first { node in
+            inSync.committed.contains { $0.node == node }
+                && replicator.replicas.contains { $0.replica?.node == node && $0.hasRoom }
+        }
     }
 
     /// Whether a replica has a whole copy, and the log does not list it as in sync.

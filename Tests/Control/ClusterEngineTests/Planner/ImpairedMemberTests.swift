@@ -153,6 +153,14 @@ import Testing
         #expect(cluster.history == steps)
     }
 
+    @Test func `an impaired replica is the last successor, and a forbidden one is none`() {
+        var cluster = cluster("abcd", replicas: 3)
+        cluster.impair(1, .diskSlow)
+        cluster.describe(2) { $0.promotion = .mustNot }
+        let successors = cluster.state.rankedSuccessors(in: cluster.shard(of: 0))
+        #expect(successors == [3, 1].map(PlannedCluster.id))
+    }
+
     @Test func `nothing moves if the other nodes are as bad, or the mode is off`() {
         var cluster = cluster("ab", spares: "b")
         for node in [0, 1] { cluster.impair(node, .cpuStarved, isWidespread: true) }
