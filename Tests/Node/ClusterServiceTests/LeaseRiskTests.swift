@@ -12,6 +12,14 @@ import Testing
         return ReportAnswer(node: id, report: report, clockOffset: 0...0)
     }
 
+    @Test func `the freezes of one node call for no longer lease`() {
+        let view = ViewDraft.three.view
+        var rules = FindingRules(view, ClusterSummary(view), wallTime: 60_000)
+        rules.answers = [answer(of: node(2), stall: 5_000)]
+        let checks = FindingRules.showChecks(of: node(2))
+        #expect(rules.findings(.leaseAtRisk).map(\.commands) == [[checks]])
+    }
+
     @Test func `one finding has the delays of the node that needs the longest lease`() throws {
         let view = ClusterService(ScriptedControl(.three)).view
         var rules = FindingRules(view, ClusterSummary(view), wallTime: 60_000)

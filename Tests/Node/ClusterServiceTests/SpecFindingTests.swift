@@ -192,8 +192,50 @@ struct SpecFindingTests {
         let failures = FindingRules.failures(of: plan, in: state)
         #expect(
             failures.map { "\($0.name): \($0.message)" } == [
-                "spec_blocked:hot_slot: a; b; c (and 1 more)", "steps_advised: uneven",
+                "spec_blocked:hot_slot: a; b; c (and 1 more)", "steps_advised:load: uneven",
             ])
+    }
+
+    @Test func `the replacement of a replica with too little memory is advised`() throws {
+        let draft = cluster(replicas: [2, 1, 1]) { $0.shapeMode = .advise }
+        let spec = try #require(draft.state.automation.spec)
+        var readings = PlannerReadings()
+        for number in 1...7 {
+            let limit = NodeMemory.Limit(byteCount: number == 4 ? 1_000 : 0)
+            readings.memory[node(number)] = NodeMemory(byteCount: 2_000, limit: limit)
+        }
+        let plan = ClusterPlan(for: spec, in: draft.view, readings: readings, at: .zero)
+        let failures = FindingRules.failures(of: plan, in: draft.state)
+        let report = FindingHistory().report(failures, release: "1.0", at: 0)
+        var rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 0)
+        rules.plan = ClusterPlan()
+        rules.answers = [ReportAnswer(node: node(1), report: report, clockOffset: 0...0)]
+        let finding = try #require(rules.findings(.stepsAdvised).first)
+        #expect(finding.severity == .warning && finding.evidence.contains("too little memory"))
+    }
+
+    @Test(arguments: [(3, ClusterSpec.Goal.primaries), (6, .copies)])
+    func `no other node is advised for a fault that persists`(number: Int, goal: ClusterSpec.Goal) {
+        var draft = cluster(replicas: [1, 1, 1])
+        let impairment = Impairment(of: node(number), .diskSlow, noticedAt: 5)
+        draft.apply(.automate(.diagnose([impairment], clocks: [])))
+        let obstacle = ClusterPlan.Obstacle(
+            code: .faultPersists, goal: goal, subject: "shard:\(shard(3))", message: "again")
+        var rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 10)
+        rules.plan = ClusterPlan(obstacles: [obstacle])
+        #expect(rules.findings(.nodeImpaired).map(\.commands) == [[FindingRules.showPlan]])
+    }
+
+    @Test(arguments: [Outage.Kind.memoryFull, .diskFull])
+    func `a single node that is full is offered no rebalance and no drain`(kind: Outage.Kind) throws
+    {
+        var draft = cluster(replicas: [0], wanted: 0)
+        let only = try #require(draft.state.shards[shard(1)])
+        let outage = Outage(of: only.id, primarySince: only.primarySince, kind, noticedAt: 0)
+        draft.apply(.automate(.report([outage])))
+        let rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 0)
+        let finding = try #require(rules.findings(.writesRefused).first)
+        #expect(!"\(finding.commands)".contains("POST"))
     }
 
     @Test func `the leader's plan ends with its age, its role and its spec`() {

@@ -6,6 +6,8 @@ package struct LeaseRisk: Hashable, Sendable {
     package static let delayCountMin = 3
     /// For so long a delay counts.
     package static let window = Duration.seconds(600)
+    /// A lease fits if it is so many times as long as the delays.
+    package static let margin: Int64 = 3
 
     /// The length in force.
     package let lease: Duration
@@ -22,7 +24,7 @@ package struct LeaseRisk: Hashable, Sendable {
 
     /// Three times the longer delay, rounded up to 50 ms. So a somewhat longer one fits, too.
     package var fittingLease: Duration {
-        let needed = max(stall ?? .zero, roundTrip ?? .zero).wholeMilliseconds * 3
+        let needed = max(stall ?? .zero, roundTrip ?? .zero).wholeMilliseconds * Self.margin
         let rounded = (needed + 49) / 50 * 50
         return .milliseconds(min(rounded, ClusterSettings.leaseLengthRange.upperBound))
     }

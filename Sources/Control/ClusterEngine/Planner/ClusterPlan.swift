@@ -78,6 +78,8 @@ package struct ClusterPlan: Hashable, Sendable {
     package internal(set) var obstacles: [Obstacle] = []
     /// The losses of keys that the steps would cause, and that the spec accepts.
     package internal(set) var acceptedHarms: [Harm] = []
+    /// The goals that a node's lack of memory affects. A plan without readings lacks their steps.
+    package internal(set) var goalsShortOfMemory: Set<Goal> = []
 
     /// Whether the cluster matches its spec in all goals that are not off, apart from advice.
     package var isInShape: Bool { differences.allSatisfy(\.isAdvice) }

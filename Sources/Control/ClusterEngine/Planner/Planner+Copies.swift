@@ -21,6 +21,7 @@ extension Planner {
             }
             for member in group.members where member.node.isLeaving || member.defect != nil {
                 differ(.copies, "node:\(member.id)", departure(of: member))
+                if member.defect == .tooSmall { plan.goalsShortOfMemory.insert(.copies) }
             }
         }
         for member in layout.spares + layout.idle.flatMap({ layout.groups[$0].members })

@@ -150,6 +150,7 @@ extension Planner {
         }
         guard let successor = bestSuccessor(among: larger) else { return }
         let reason = "node \(group.primary.id.short) is out of memory, and a replica has room"
+        plan.goalsShortOfMemory.insert(.primaries)
         differ(.primaries, group.subject, reason)
         handOver(index, to: successor, for: .primaries, because: reason)
     }

@@ -18,7 +18,10 @@ extension Planner {
                     + "slot moves")
         }
         let typical = ShardLoads(load, shards, held: restraints.heldSlots)
-        guard typical.sums.contains(where: { $0 >= spec.measure.idleLimit }) else { return }
+        // When the load ends, the median stays high for half a window.
+        let latest = ShardLoads(
+            readings.loadReports.last ?? load, or: load, shards, held: restraints.heldSlots)
+        guard !typical.isIdle(by: spec.measure), !latest.isIdle(by: spec.measure) else { return }
         var overloaded = shards.indices.filter { typical.isOverloaded($0, beyond: threshold) }
         var hot = shards.indices.filter { typical.hasHotSlot($0, beyond: threshold) }
         for report in readings.loadReports where !overloaded.isEmpty || !hot.isEmpty {
@@ -186,6 +189,10 @@ private struct ShardLoads {
             if weight > heaviest[owner]?.weight ?? 0 { heaviest[owner] = (slot, weight) }
         }
         mean = sums.reduce(0, +) / Double(shards.count)
+    }
+
+    func isIdle(by measure: ClusterSpec.Measure) -> Bool {
+        sums.allSatisfy { $0 < measure.idleLimit }
     }
 
     /// Whether the shard is too far above the least that moves could leave it.

@@ -17,6 +17,8 @@ extension FindingRules {
         if impairment.isWidespread {
             evidence += "; other nodes have the same problem, so moving its work would not help"
             offer = nil
+        } else if hasPersistentFault(node) {
+            offer = ("see in the plan why another node would not help", [Self.showPlan])
         }
         let stopsWrites = !isReplica && impairment.cause == .diskFull
         return Finding(

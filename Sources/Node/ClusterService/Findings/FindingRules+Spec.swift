@@ -36,16 +36,19 @@ extension FindingRules {
     var stepsAdvised: [Finding] {
         guard let plan else { return [] }
         let steps = plan.advisedSteps(in: state)
-        let reported = leaderFailure(Finding.Code.stepsAdvised.rawValue)
-        guard let reasons = (steps.map(\.reason) + [reported?.message].compactMap(\.self)).abridged
+        let reported = ClusterPlan.Goal.allCases.compactMap { leaderFailure($0.check) }
+        guard let reasons = (steps.map(\.reason) + reported.map(\.message)).abridged
         else { return [] }
+        let concernsShape =
+            steps.contains { $0.goal <= .shards }
+            || leaderFailure(ClusterPlan.Goal.copies.check) != nil
         return [
             Finding(
-                .stepsAdvised, of: cluster, since: steps.isEmpty ? reported?.since : nil,
+                .stepsAdvised, of: cluster, since: steps.isEmpty ? reported.first?.since : nil,
                 "steps of the plan wait for an operator: \(reasons)",
                 remedy: "review the plan and apply it, or set the mode auto in the spec",
                 [Self.showPlan, Self.applyPlan]
-            ).lowered(to: .info, if: steps.allSatisfy { $0.goal > .shards })
+            ).lowered(to: .info, if: !concernsShape)
         ]
     }
 
@@ -104,6 +107,15 @@ extension FindingRules {
         state.shapingSpec?.replicasPerShard == 0 && !state.settings.requiresReplicas
     }
 
+    /// Whether the plan says that another node in the same role would get the same impairment.
+    func hasPersistentFault(_ node: NodeID) -> Bool {
+        guard let plan, let shard = state.nodes[node]?.shard else { return false }
+        let goal: ClusterPlan.Goal = state.role(of: node) == .replica ? .copies : .primaries
+        return plan.obstacles.contains {
+            $0.code == .faultPersists && $0.goal == goal && $0.subject == "shard:\(shard)"
+        }
+    }
+
     /// The findings that may say why the autopilot does not repair the shard.
     func repairBlockers(of shard: ShardID) -> [Finding.Whole] {
         guard let plan, let spec = state.shapingSpec else { return [] }
@@ -149,9 +161,10 @@ extension FindingRules {
             blockers.filter { $0.code == code }.map(\.message).abridged
                 .map { (name: code.check, message: $0) }
         }
-        let steps = plan.advisedSteps(in: state).filter { $0.goal == .load }
-        if let reasons = steps.map(\.reason).abridged {
-            failures.append((Finding.Code.stepsAdvised.rawValue, reasons))
+        let steps = plan.advisedSteps(in: state)
+        for goal in plan.goalsShortOfMemory.union([.load]).sorted() {
+            let reasons = steps.filter { $0.goal == goal }.map(\.reason).abridged
+            if let reasons { failures.append((goal.check, reasons)) }
         }
         return failures
     }
@@ -181,6 +194,11 @@ extension ClusterPlan {
 extension ClusterPlan.Obstacle.Code {
     /// The name of its failure in the leader's report.
     fileprivate var check: String { "\(Finding.Code.specBlocked.rawValue):\(rawValue)" }
+}
+
+extension ClusterSpec.Goal {
+    /// The name of its advised steps in the leader's report.
+    fileprivate var check: String { "\(Finding.Code.stepsAdvised.rawValue):\(name)" }
 }
 
 extension [String] {

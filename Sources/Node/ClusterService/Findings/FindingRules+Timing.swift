@@ -27,6 +27,17 @@ extension FindingRules {
         var evidence = "\(name(worst.node)): \(worst.message)"
         let others = risks.map { $0.node }.filter { $0 != worst.node }
         if !others.isEmpty { evidence += "; likewise \(names(others))" }
+        // A lease that outlasts the freezes of one machine would delay the failovers of all shards.
+        let stalling = risks.filter { LeaseRisk.hasStalls(in: $0.message) }.map { $0.node }
+        let lease = state.settings.leaseLength ?? ClusterSettings.defaultLeaseLength
+        let outlastsLease = .milliseconds(need(worst.message)) > lease * LeaseRisk.margin
+        if stalling == [worst.node], outlastsLease, state.nodes.count > 1 {
+            let remedy =
+                "check the machine of that node for pauses, swapping and a CPU limit, or replace "
+                + "the node; no other node stalls, and a longer lease would delay every failover"
+            let checks = Self.showChecks(of: worst.node)
+            return [Finding(.leaseAtRisk, of: cluster, evidence, remedy: remedy, [checks])]
+        }
         let length = LeaseRisk.fittingLease(in: worst.message).map { "\($0)" } ?? "MILLISECONDS"
         let remedy = "remove the cause, such as a limit of CPU or a slow network, or raise lease_ms"
         let raise = Finding.Command.shell("emberctl config set lease_ms=\(length)")
@@ -50,8 +61,12 @@ extension LeaseRisk {
         if let roundTrip { kinds.append("round trips of \(roundTrip.wholeMilliseconds) ms") }
         let message =
             "it has had repeated \(kinds.joined(separator: " and ")) or more; lease_ms is "
-            + "\(lease.wholeMilliseconds), and should be \(fittingLease.wholeMilliseconds)"
+            + "\(lease.wholeMilliseconds), and these delays need \(fittingLease.wholeMilliseconds)"
         return (Finding.Code.leaseAtRisk.rawValue, message)
+    }
+
+    fileprivate static func hasStalls(in message: String) -> Bool {
+        message.split(separator: " ").contains("stalls")
     }
 
     /// The milliseconds at the end of a message of ``failure``.

@@ -134,12 +134,13 @@ package struct FindingRules: Sendable {
     ///
     /// - Parameter keys: How the clause names them.
     func relief(of keys: String) -> (remedy: String, commands: [Finding.Command]) {
+        let usage = Finding.Command.request(method: "GET", path: "/v1/nodes/stats")
         guard !state.hasDatabases else {
-            let usage = Finding.Command.request(method: "GET", path: "/v1/nodes/stats")
             return (
                 "restore a backup of database 0 into a cluster with the keyspace slots", [usage]
             )
         }
+        guard servingShards.count > 1 else { return ("add a shard for some of \(keys)", [usage]) }
         let rebalance = Finding.Command.request(
             method: "POST", path: "/v1/rebalances", body: #"{"strategy": "memory"}"#)
         return ("spread \(keys) by their size", [rebalance])
@@ -390,10 +391,12 @@ package struct FindingRules: Sendable {
                 remedy: "raise maxmemory of \(name(shard.primary)), delete keys, or \(remedy)",
                 commands)
         case .diskFull:
+            let canDrain = !shard.replicas.isEmpty || servingShards.count > 1
             return Finding(
                 .writesRefused, of: "shard:\(id)", since: state.outage(of: shard)?.noticedAt,
-                evidence, remedy: "make room on \(name(shard.primary)), or drain it",
-                [Self.drain(shard.primary)])
+                evidence,
+                remedy: "make room on \(name(shard.primary))" + (canDrain ? ", or drain it" : ""),
+                [canDrain ? Self.drain(shard.primary) : Self.showChecks(of: shard.primary)])
         }
     }
 

@@ -53,7 +53,9 @@ extension ClusterService {
     package func plan(for spec: ClusterSpec, in view: ClusterView) async -> ClusterPlan {
         let sampled = sampledReadings(for: spec, in: view)
         let draft = ClusterPlan(for: spec, in: view, readings: sampled, at: now())
-        guard draft.needsMemory(in: view.state) else { return draft }
+        let isShort =
+            published.plans.leaderPlan(in: view, at: now())?.goalsShortOfMemory.isEmpty == false
+        guard isShort || draft.needsMemory(in: view.state) else { return draft }
         let readings = await readings(for: draft, in: view, beside: sampled)
         return ClusterPlan(for: spec, in: view, readings: readings, at: now())
     }

@@ -244,6 +244,15 @@ private func zipf(stride: Int) -> [Int: Double] {
         #expect(plan.blockers.map { $0.message.hasSuffix("the hottest: a, b") } == [true])
     }
 
+    @Test func `a slot is no longer hot after the first report of an idle cluster`() {
+        var test = LoadedCluster([7: 500])
+        test.watch()
+        #expect(test.plan.hotSlots.count == 1)
+        test.load = [7: 1]
+        test.watch(1)
+        #expect(test.plan == ClusterPlan())
+    }
+
     // MARK: Memory
 
     @Test func `a shard that is nearly full gives slots, and the load brings none back`() {
