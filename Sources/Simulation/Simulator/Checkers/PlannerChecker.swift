@@ -155,7 +155,10 @@ final class PlannerChecker: Checker {
             }
             let isAllowed = order.mode == .forced && failedCount >= 2 && isRelief(order, in: state)
             return isAllowed ? nil : ("P1", "may lose writes")
-        case .failover(let order) where goal == .primaries && !isRelief(order, in: state):
+        case .failover(let order) where goal == .primaries:
+            // "An impaired primary hands its shard over at once to a healthy replica in sync"
+            // (`spec.md`).
+            if isRelief(order, in: state) { return nil }
             // The manual: "A hold is measured by the clocks of the nodes, so it ends early if a
             // clock is wrong by more than the length of the hold, at its start or later."
             guard world.nodes.allSatisfy({ $0.clock.wallError == 0 }) else { return nil }
@@ -229,6 +232,9 @@ final class PlannerChecker: Checker {
         // For a maintenance, "the autopilot first makes a spare another replica of the shard"
         // (`maintenance.md`).
         guard goal == .copies, !census.lacksCopyForMaintenance(shard) else { return nil }
+        // "An impaired replica is replaced after the `--repair-wait`", and "if a replica never
+        // stays healthy for a whole repair wait, its failures add up, and it is replaced when they
+        // reach the wait" (`spec.md`). Only unit tests check the length of these two waits.
         func lack(_ shard: Shard) -> Int {
             let reliable = census.staying(in: shard).count {
                 $0.id == shard.primary || !census.isUnreliable($0.id)
@@ -236,10 +242,12 @@ final class PlannerChecker: Checker {
             return max(0, census.copyCount - reliable)
         }
         if lack(shard) == 0 { return ("P2", "replaces a member that was not down for the wait") }
+        // "A replica that is being replaced does not count for the failure domains of its shard"
+        // (`spec.md`), and the census does not know whether its wait is over.
+        if shard.replicas.contains(where: census.isUnreliable) { return nil }
         // Steps that are not ready yet may have taken the better spares.
         let better = census.separatingSpares(for: shard).map(\.id)
-        guard lack(shard) == 1, !shard.replicas.contains(where: census.isUnreliable),
-            !better.contains(node.id),
+        guard lack(shard) == 1, !better.contains(node.id),
             better.count >= census.serving.map(lack).reduce(0, +)
         else { return nil }
         return ("P5", "passes over \(better.map(\.short)) in another failure domain")
