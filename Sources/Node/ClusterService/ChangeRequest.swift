@@ -42,7 +42,9 @@ extension ClusterService {
             return withPlannerSteps(change, after: command) { $0.nodes[id] }
         case .removeNode(let id):
             return PlannedChange { view throws(ClusterError) in
-                try Self.planRemoval(of: id, in: view)
+                var plan = try Self.planRemoval(of: id, in: view)
+                if await hasSetAsideData(id, in: view) { plan.warnings.append(.leavesSetAsideData) }
+                return plan
             } commit: { () throws(ClusterError) in
                 try await removeNode(id)
             }

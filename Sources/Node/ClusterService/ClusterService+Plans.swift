@@ -58,6 +58,8 @@ package struct ChangePlan: Hashable, Sendable {
         case everySlotIsAssigned
         case removesThisNode
         case nodeIsAbsent
+        /// The node has data that was set aside, and its findings would end with its membership.
+        case leavesSetAsideData
         case ownsSlotsAlready(ShardID)
         case ownsNoneOfThem
         /// Keys stay on a node that does not serve them, until the shard gets the slots back.

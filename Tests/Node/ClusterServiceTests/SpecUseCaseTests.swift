@@ -238,6 +238,18 @@ import Testing
         }
     }
 
+    @Test func `the removal of a spare warns of the data that it has set aside`() async throws {
+        let entry = SetAsideData(id: "diverged-1", reason: "diverged", files: [], byteCount: 9)
+        for entries in [[], [entry]] {
+            let report = FindingHistory().report(
+                FindingRules.failures(of: entries), release: "1.0", at: 0)
+            let answer = ReportAnswer(node: node(7), report: report, clockOffset: 0...0)
+            let control = ScriptedControl(Self.seven, answers: [.success(.reports([answer]))])
+            let plan = try await dryRun(ClusterService(control), perform(.removeNode(node(7))))
+            #expect(plan.warnings.contains(.leavesSetAsideData) != entries.isEmpty)
+        }
+    }
+
     @Test func `a change toward the spec is allowed`() async throws {
         let add = perform(.replicate(node(7), primary: node(1)))
         try await service(spec(replicas: 3)).run(on: ChangeTerms(), add)

@@ -50,6 +50,18 @@ extension ClusterService {
         return answers
     }
 
+    /// Whether the member reports data that it has set aside. False if it does not answer.
+    func hasSetAsideData(_ id: NodeID, in view: ClusterView) async -> Bool {
+        if id == view.selfID { return persistence?.knownSetAside.isEmpty == false }
+        guard let address = view.state.nodes[id]?.address, address != .none,
+            view.health(of: id) == .alive,
+            case let answer?? = await reports(of: [address]).first, answer.node == id
+        else { return false }
+        return answer.report.failures.contains {
+            $0.check.hasPrefix(FindingRules.setAsideCheckPrefix)
+        }
+    }
+
     private func rules(for view: ClusterView) -> FindingRules {
         var rules = FindingRules(
             view, ClusterSummary(view), wallTime: wallMilliseconds(), instant: now())

@@ -5,7 +5,7 @@ import EmberCluster
 
 extension FindingRules {
     /// The entry's id follows.
-    private static let setAsideCheckPrefix = "set_aside:"
+    static let setAsideCheckPrefix = "set_aside:"
     /// The keys of a large shard can be hundreds of entries, and a report has a limit.
     private static let setAsideLimit = 4
 

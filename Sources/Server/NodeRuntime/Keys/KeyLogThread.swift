@@ -69,6 +69,7 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
     /// The last estimate of a new base.
     private let knownKeyByteCount = Atomic<Int>(0)
     private let lastSetAside = Mutex<[SetAsideData]>([])
+    private let hasListingFailed = Atomic<Bool>(false)
     private let baseTiming = Mutex(RunTiming())
     /// The archiver reads on a thread of its own, so that no flush waits for it. The first read
     /// starts that thread.
@@ -101,7 +102,7 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
         loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
             self.tick()
             // Operators also move such files away by hand.
-            _ = try? self.readSetAside()
+            self.refreshSetAside()
         }
     }
 
@@ -278,6 +279,19 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
 
     var knownSetAside: [SetAsideData] { lastSetAside.withLock { $0 } }
 
+    /// It runs every second, so only the first of several failures in a row is logged.
+    private func refreshSetAside() {
+        do {
+            _ = try readSetAside()
+            hasListingFailed.store(false, ordering: .relaxed)
+        } catch {
+            guard !hasListingFailed.exchange(true, ordering: .relaxed) else { return }
+            log.warning(
+                "the data that is set aside cannot be listed, so its findings may be out of date",
+                metadata: ["error": "\(error)"])
+        }
+    }
+
     private func readSetAside() throws -> [SetAsideData] {
         let entries = try SetAsideFiles.list(on: disk).map { files in
             SetAsideData(
@@ -294,7 +308,7 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
             let found = try SetAsideFiles.list(on: disk).first { "\($0.id)" == id }
             try found?.remove(from: disk)
             tick()
-            _ = try? readSetAside()
+            refreshSetAside()
             return found != nil
         }
     }
