@@ -29,6 +29,22 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        ("spec", #"{"replicas_per_shard":null}"#, "/replicas_per_shard"),
+        ("spec", #"{"shards":null,"modes":{"load":null}}"#, "/modes/load"),
+        ("config", #"{"parameters":null}"#, "/parameters"),
+    ])
+    func `a patch refuses a null without a meaning`(resource: String, body: String, pointer: String)
+        async throws
+    {
+        try await RunningAPI.run { api in
+            Exchanges.allowSpec(api.cluster)
+            let reply = try await api.send(.patch("/v1/cluster/\(resource)", body))
+            #expect(reply.status == 400 && reply.text.contains("must not be null"))
+            #expect(reply.text.contains(pointer))
+        }
+    }
+
     @Test func `a patch keeps the other fields, and a dry run lists those that change`()
         async throws
     {

@@ -15,7 +15,8 @@ extension ControlHandlers {
 
     func updateConfig(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
-        let settings = try request.json(ClusterConfigChangeDocument.self).change
+        let settings = try request.json(ClusterConfigChangeDocument.self, nullable: "/parameters/")
+            .change
         return try service.change(.configure(settings)).replying { try config(localReading) }
     }
 

@@ -22,7 +22,7 @@ extension ControlHandlers {
 
     func updateSpec(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
-        let edit = try request.json(SpecChangeDocument.self).edit()
+        let edit = try request.json(SpecChangeDocument.self, nullable: "/shards").edit()
         return try await service.changeSpec(edit).replying { try spec(localReading) }
     }
 

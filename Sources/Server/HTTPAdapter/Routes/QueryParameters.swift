@@ -110,7 +110,22 @@ extension HTTPRequest {
     }
 
     /// The body as `T`. Absence is a problem of its own.
-    package func json<T: Decodable>(_ type: T.Type) throws(Problem) -> T {
+    ///
+    /// Many clients expect that `null` in a `PATCH` resets a field, but a decoder takes it for a
+    /// missing field. So a `PATCH` with `null` is refused, instead of doing nothing.
+    ///
+    /// - Parameter nullable: The start of the JSON pointers at which `null` has a meaning.
+    package func json<T: Decodable>(_ type: T.Type, nullable: String? = nil) throws(Problem) -> T {
+        let document = try decodeBody(as: type)
+        guard method == .patch else { return document }
+        for pointer in try decodeBody(as: NullFields.self).pointers {
+            if let nullable, pointer.hasPrefix(nullable) { continue }
+            throw Problem(fault: "must not be null; leave it out to keep its value", at: pointer)
+        }
+        return document
+    }
+
+    private func decodeBody<T: Decodable>(as type: T.Type) throws(Problem) -> T {
         guard !body.isEmpty else { throw Problem(.invalidArgument, "A JSON body is required.") }
         do {
             // The server has bounded the body already.
@@ -118,6 +133,19 @@ extension HTTPRequest {
         } catch {
             throw Problem(error)
         }
+    }
+}
+
+/// The fields of a JSON value that are `null`, also in nested objects.
+private struct NullFields: Decodable {
+    let pointers: [String]
+
+    init(from decoder: any Decoder) throws {
+        let value = try decoder.singleValueContainer()
+        // This fails for values that are not objects.
+        let fields = (try? value.decode([String: NullFields].self)) ?? [:]
+        let nested = fields.flatMap { name, field in field.pointers.map { "/\(name)\($0)" } }
+        pointers = value.decodeNil() ? [""] : nested.sorted()
     }
 }
 
