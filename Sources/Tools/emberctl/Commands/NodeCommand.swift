@@ -251,7 +251,9 @@ struct NodeCommand: ParsableCommand {
         func run() throws {
             let client = try options.client()
             let member: NodeDocument
-            do { member = try client.node(named: node) } catch {
+            do {
+                member = try client.node(named: node)
+            } catch let error as CommandError where error.status != .unavailable {
                 guard let id = try missingNode(client) else { throw error }
                 return try remove(formerMember: id, with: client)
             }
