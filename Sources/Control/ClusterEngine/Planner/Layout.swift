@@ -237,7 +237,8 @@ private struct Census {
         var isCopy = health == .alive && isWhole
         if Mutant.deadCopyCounted.isPlanted { isCopy = isWhole }
         var isOnProbation =
-            view.state.failures[node.id]?.isOnProbation(at: view.wallMilliseconds) ?? false
+            view.state.failures[node.id].map { view.wallTimes.contains(where: $0.isOnProbation) }
+            ?? false
         if Mutant.failedNodeLeadsAgain.isPlanted { isOnProbation = false }
         return Layout.Member(
             node: node, site: sites.site(of: node),

@@ -16,11 +16,11 @@ struct Restraints {
     /// The jobs behind both.
     private(set) var holds: [OperatorHold] = []
     private let spec: ClusterSpec
-    private let now: Int64
+    private let times: [Int64]
 
     init(in view: ClusterView, _ spec: ClusterSpec) {
         self.spec = spec
-        now = view.wallMilliseconds
+        times = view.wallTimes
         if Mutant.operatorOverruled.isPlanted { return }
         let memory = view.state.automation.memory
         for handovers in memory.handovers {
@@ -47,17 +47,33 @@ struct Restraints {
         }
         guard setback.failureCount > retryCount else { return nil }
         let backoff = spec.repairWait * (1 << (setback.failureCount - retryCount - 1))
-        guard setback.end.age(at: now) < min(backoff, PlannerMemory.Setback.backoffLimit) else {
+        guard isRecent(setback.end, within: min(backoff, PlannerMemory.Setback.backoffLimit)) else {
             return nil
         }
         let message = "operation \(job) has failed: \(error); \(outlook)"
         return Delay(code: .stepFailed, message: message)
     }
 
-    private func isHeld(_ end: PlannerMemory.Ending) -> Bool { end.age(at: now) < spec.holdTime }
+    private func isHeld(_ end: PlannerMemory.Ending) -> Bool {
+        isRecent(end, within: spec.holdTime)
+    }
+
+    private func isRecent(_ end: PlannerMemory.Ending, within span: Duration) -> Bool {
+        times.contains { end.age(at: $0) < span }
+    }
 
     private mutating func hold(_ subject: OperatorHold.Subject, since start: PlannerMemory.Ending) {
         let end = start.time &+ spec.holdTime.wholeMilliseconds
         holds.append(OperatorHold(job: start.job, subject: subject, end: end))
+    }
+}
+
+extension ClusterView {
+    /// The time on this node's wall clock and, if that is wrong, on the clocks of the others.
+    ///
+    /// Either clock may have dated a hold or a probation, so these end only when both say so.
+    package var wallTimes: [Int64] {
+        guard let skew = state.clockSkews[selfID] else { return [wallMilliseconds] }
+        return [wallMilliseconds, wallMilliseconds &- skew.milliseconds]
     }
 }

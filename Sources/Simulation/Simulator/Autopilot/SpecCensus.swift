@@ -55,7 +55,7 @@ struct SpecCensus {
     }
 
     func isOnProbation(_ id: NodeID) -> Bool {
-        state.failures[id]?.isOnProbation(at: view.wallMilliseconds) == true
+        view.wallTimes.contains { state.failures[id]?.isOnProbation(at: $0) == true }
     }
 
     /// Whether it has been down for the wait, and has no granted maintenance.

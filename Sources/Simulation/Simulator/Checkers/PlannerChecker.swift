@@ -159,8 +159,8 @@ final class PlannerChecker: Checker {
             // "An impaired primary hands its shard over at once to a healthy replica in sync"
             // (`spec.md`).
             if isRelief(order, in: state) { return nil }
-            // The manual: "A hold is measured by the clocks of the nodes, so it ends early if a
-            // clock is wrong by more than the length of the hold, at its start or later."
+            // The manual: "A hold is measured by the clocks of the nodes, so it can end early if
+            // the leader's clock is wrong at its start, or jumps later."
             guard world.nodes.allSatisfy({ $0.clock.wallError == 0 }) else { return nil }
             let hold = census.spec.holdTime.wholeMilliseconds - Self.wallTolerance
             let choice = state.jobs.first { job in

@@ -41,6 +41,30 @@ import Testing
         #expect(cluster.history == ["hand over 0"])
     }
 
+    @Test(arguments: [-7_200_000, 7_200_000] as [Int64], [false, true])
+    func `a leader with a wrong clock keeps holds and probations`(skew: Int64, isHold: Bool) {
+        var cluster = cluster("ab")
+        cluster.spec.preferredZones = ["a"]
+        if isHold {
+            let order = FailoverOrder(
+                shard: cluster.shard(of: 0).id, successor: PlannedCluster.id(1), mode: .graceful)
+            cluster.start(.failover(order))
+            cluster.finish()
+        } else {
+            cluster.kill(0)
+            cluster.revive(0)
+        }
+        let leader = cluster.view.selfID
+        cluster.state.clockSkews[leader] = ClockSkew(of: leader, milliseconds: skew)
+        for (seconds, stepCount) in [(60, 0), (3_540, 1)] {
+            cluster.wait(seconds: seconds)
+            var view = cluster.view
+            view.wallMilliseconds += skew
+            #expect(
+                ClusterPlan(for: cluster.spec, in: view, at: cluster.now).steps.count == stepCount)
+        }
+    }
+
     @Test func `each healthy hour halves the probation`() {
         var cluster = cluster("ab ba")
         for (pause, minutes) in [(60, 5), (60, 10), (60, 20), (3_600, 20), (7_200, 10), (7_200, 5)]
