@@ -56,6 +56,18 @@ import WireCodec
         #expect(history(cluster).map(\.cause) == [.fsyncOverdue])
     }
 
+    @Test func `a leader with a wrong clock resigns if the cluster has a spec`() throws {
+        let cluster = try replicated()
+        let leader = try #require(cluster.leaders.first)
+        _ = cluster.call(leader, .propose(.automate(.specify(nil))))
+        cluster.clockSkews[leader] = 3_600_000
+        cluster.run(for: .seconds(10))
+        #expect(cluster.leaders == [leader] && cluster.state(2)?.clockSkews.count == 1)
+        _ = cluster.call(leader, .propose(.automate(.specify(ClusterSpec(replicasPerShard: 1)))))
+        cluster.run(for: .seconds(5))
+        #expect(cluster.leaders.count == 1 && cluster.leaders != [leader])
+    }
+
     @Test func `a fault of the whole shard is widespread from its beginning to its end`() throws {
         let cluster = try replicated()
         for hangs in [true, false] {

@@ -65,6 +65,8 @@ final class VirtualCluster {
     private var random: SplitMix64
     /// Pairs that cannot talk.
     var cuts: Set<[Int]> = []
+    /// The milliseconds by which the wall clock of a node is ahead.
+    var clockSkews: [Int: Int64] = [:]
     /// Sees every message before it is sent; false loses it.
     var filter: (BusMessage, _ from: Int) -> Bool = { _, _ in true }
     /// The percentage of the datagrams from one node to another that are lost.
@@ -286,8 +288,9 @@ final class VirtualCluster {
 
     private func tickDueNodes() {
         for index in nodes.indices where nodes[index].nextDeadline() <= now {
+            let skew = clockSkews[index] ?? 0
             nodes[index].engine?.tick(
-                at: now, wallClock: 1_700_000_000_000 + now.nanoseconds / 1_000_000)
+                at: now, wallClock: 1_700_000_000_000 + now.nanoseconds / 1_000_000 + skew)
             carryOut(index)
         }
     }

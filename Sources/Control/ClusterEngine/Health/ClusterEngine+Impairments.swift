@@ -88,15 +88,18 @@ extension ClusterEngine {
     }
 
     /// All leases depend on the leader, so an impaired one hands leadership to a healthy voter.
+    /// So does a leader whose clock would give holds and probations the wrong dates.
     /// An attempt stops proposals for an election timeout, so there is one in a window at most.
     mutating func resignIfImpaired(at now: Instant) {
-        guard state.impairments[local.id]?.slowsConsensus == true, raft.transferTarget == nil,
+        let isSlow = state.impairments[local.id]?.slowsConsensus == true
+        guard isSlow || state.misleadsPlanner(local.id), raft.transferTarget == nil,
             controllers.nextResignation <= now
         else { return }
         let heirs = state.nodes.filter { node in
             let id = RaftID(node.raftID)
             return raft.configuration.isVoter(id) && state.impairments[node.id] == nil
                 && isAlive(node.id) && state.nodesUnderMaintenance[node.id] == nil
+                && (isSlow || state.clockSkews[node.id] == nil)
                 && raft.peerStatus(of: id)?.match == raft.lastIndex
         }
         guard let heir = heirs.randomElement(using: &random) else { return }
@@ -113,6 +116,16 @@ extension ClusterEngine {
         for impairment in former where state.impairments[impairment.id] == nil {
             outbox.log(.impairmentEnded(impairment.id))
         }
+    }
+}
+
+extension ClusterState {
+    /// A skew of fewer milliseconds is small beside a repair wait, a probation or a hold.
+    private static let plannerSkewLimit: UInt64 = 10_000
+
+    fileprivate func misleadsPlanner(_ node: NodeID) -> Bool {
+        guard let skew = clockSkews[node], automation.spec != nil else { return false }
+        return skew.milliseconds.magnitude >= Self.plannerSkewLimit
     }
 }
 
