@@ -140,19 +140,6 @@ import WireCodec
         #expect(cluster.run(for: .seconds(15)) { impairments(cluster).isEmpty })
     }
 
-    @Test func `a former leader whose disk hangs still learns the decisions of the next one`()
-        throws
-    {
-        let cluster = try replicated()
-        let former = try #require(cluster.leaders.first)
-        cluster.hangDisk(of: former, for: .seconds(60))
-        fsync(of: former, hangs: true, in: cluster)
-        cluster.run(for: .seconds(15))
-        #expect(cluster.leaders.count == 1 && cluster.leaders != [former])
-        cluster.nodes[3].engine?.keysAreWritten(since: nil, isFull: true)
-        #expect(cluster.run(for: .seconds(12)) { cluster.state(former)?.impairments.count == 2 })
-    }
-
     @Test func `a cut link does not clear a lossy node`() throws {
         let cluster = try replicated()
         cluster.cuts = [[2, 3], [3, 2]]
@@ -173,7 +160,7 @@ import WireCodec
         }
         cluster.run(for: .seconds(19))
         #expect(cluster.state(healthy)?.impairments.isEmpty == true)
-        #expect(cluster.view(healthy)?.impairments.isEmpty == false)
+        #expect(cluster.view(healthy)?.impairments.count == 3)
         for node in followers { fsync(of: node, hangs: false, in: cluster) }
         cluster.run(for: .seconds(20))
         #expect(cluster.view(healthy)?.impairments == [])

@@ -8,10 +8,10 @@ import EmberCluster
 /// read in no time, and their copies cost the client almost nothing.
 struct WorkCase {
     private static let unitCount = 12
-    /// A case tries so many requests with few repetitions, to find those that are worth more.
+    /// A case tries this many requests with few repetitions, to find those that are worth more.
     private static let probeCount = 60
     private static let probeRepetitions = 5_000
-    /// Of the longest requests. A node takes slightly more words.
+    /// The largest requests that are sent. A node accepts slightly more words.
     private static let requestLimit = (words: 1_000_000, bytes: 16 << 20)
     /// For one command, beside 100 ns for each byte. A transaction or a script gets twice as much.
     private static let nanosecondLimit = 3_000_000_000

@@ -15,8 +15,7 @@ extension ClusterEngine {
         guard raft.leadsWithFullKnowledge else { return }
         decideFailovers(at: now)
         keepVoters(at: now)
-        guard !calls.hasEngineChange else { return }
-        if diagnoseMembers(at: now) { return }
+        if diagnoseMembers(at: now) || calls.hasEngineChange { return }
         resignIfImpaired(at: now)
         watchLevels(at: now)
         attendArrivals(at: now)

@@ -10,14 +10,8 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// Whether the leader itself keeps this node up to date. A follower whose disk hangs
-    /// acknowledges nothing, so the leader stops sending entries. It must still learn its role.
+    /// Whether the leader itself keeps this node up to date.
     func isFed(at now: Instant) -> Bool {
-        hearsLeader(at: now) && (raft.isLeader || !disk.isHanging)
-    }
-
-    /// Whether this node leads, or gets the leader's heartbeats.
-    func hearsLeader(at now: Instant) -> Bool {
         guard !local.awaitsReadmission else { return false }
         if raft.isLeader { return true }
         guard let heard = raft.lastHeardLeader else { return false }
@@ -42,7 +36,7 @@ extension ClusterEngine {
 
     /// Whether nothing has been heard of a leader for so long that a lease would have run out.
     func isLost(at now: Instant) -> Bool {
-        if hearsLeader(at: now) { return false }
+        if isFed(at: now) { return false }
         if raft.configuration.isVoter(local.raftID), raft.leader != nil { return false }
         let confirmed = guide.hint?.confirmedAt ?? .zero
         return confirmed.advanced(by: leaderTimeout) <= now
@@ -59,7 +53,7 @@ extension ClusterEngine {
     func standing(applied shown: LogIndex? = nil, at now: Instant) -> NodeStanding {
         var hint = stateMachine.topologyHint
         if Mutant.oldHashReported.isPlanted { hint.revision = state.revision }
-        let leader = hearsLeader(at: now) ? raft.leader : nil
+        let leader = isFed(at: now) ? raft.leader : nil
         return NodeStanding(
             leader: isForcedSoleVoter ? local.raftID : leader, term: raft.term,
             applied: shown ?? applied, hint: hint)

@@ -49,7 +49,7 @@ extension ClusterEngine {
         if raft.isLeader { return healthReported(meter.report, by: peerIdentity, at: now) }
         outbox.ask(.health(meter.report), as: 0, to: address(of: leader))
         // The symptom may be a cut link to the leader, so the report takes a second route.
-        guard !hearsLeader(at: now) || meter.report.stalledShare > 0 else { return }
+        guard !isFed(at: now) || meter.report.stalledShare > 0 else { return }
         let relays = state.nodes.filter {
             $0.id != local.id && RaftID($0.raftID) != leader && isAlive($0.id)
         }

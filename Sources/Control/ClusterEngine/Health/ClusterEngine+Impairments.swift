@@ -40,16 +40,19 @@ extension ClusterEngine {
         outbox.invalidateView()
     }
 
+    /// Judges also while another entry of the engine waits, because that may wait for sick voters.
+    ///
     /// - Returns: Whether an entry was proposed.
     mutating func diagnoseMembers(at now: Instant) -> Bool {
-        surveyClocks(at: now)
-        let clocks = controllers.clocks.judge(state)
         var impairments = state.impairments
         if controllers.health.hasReports || !impairments.isEmpty {
             impairments = controllers.health.judge(healthSituation(at: now), at: now)
         }
         controllers.pendingImpairments =
             impairments == state.impairments ? OrderedTable() : impairments
+        guard !calls.hasEngineChange else { return false }
+        surveyClocks(at: now)
+        let clocks = controllers.clocks.judge(state)
         guard impairments != state.impairments || clocks != state.clockSkews else { return false }
         proposeInternally(
             .automate(.diagnose(impairments.elements, clocks: clocks.elements)), at: now)

@@ -52,8 +52,10 @@ struct HealthMeter: Sendable {
         let processorTime: Duration
     }
 
-    /// A process that uses this share of one processor is busy, and not starved. A container that
-    /// has used up its quota is stopped too, but so would be its successor.
+    /// A container that has used up its CPU quota is stopped for the rest of a period of 100 ms.
+    private static let quotaStallMax = Duration.milliseconds(150)
+    /// If the process uses this share of one processor, such stalls are load. They would hit its
+    /// successor too.
     private static let busyProcessorShare = 0.4
     /// A disk that takes so many bytes a second is busy, and not slow.
     private static let busyDiskRate = 4e6
@@ -66,6 +68,8 @@ struct HealthMeter: Sendable {
     private var full = Share()
     private var slowWrites = Share()
     private var starved = Share()
+    /// The part of the interval's starvation that a CPU quota could explain.
+    private var shortStalls = Duration.zero
     private var stalled = Share()
     private var fsyncAges = RecentValues()
     private var longestFsync = Duration.zero
@@ -89,7 +93,9 @@ struct HealthMeter: Sendable {
         )
         if intervalStart == nil { intervalStart = last }
         if let due = nextTurn.take(), due < now, due.duration(to: now) >= limits.stallMin {
-            starved.lost += due.duration(to: now)
+            let stall = due.duration(to: now)
+            starved.lost += stall
+            if stall <= Self.quotaStallMax { shortStalls += stall }
             // A write that the stall has interrupted says nothing about the disk.
             countedUntil = now
         }
@@ -122,7 +128,8 @@ struct HealthMeter: Sendable {
         let written = Double(last.writtenByteCount) - Double(start.writtenByteCount)
         if written >= Self.busyDiskRate * (length / .seconds(1)) { slowWrites.lost = .zero }
         let used = last.processorTime - start.processorTime
-        if used / length >= Self.busyProcessorShare { starved.lost = .zero }
+        if used / length >= Self.busyProcessorShare { starved.lost -= shortStalls }
+        shortStalls = .zero
         if primarySince == 0 || primarySince != report.primarySince { stalled = Share() }
         fsyncAges.add(Int(exchange(&longestFsync, with: .zero).wholeMilliseconds))
         report.diskFullShare = full.endInterval(of: length)

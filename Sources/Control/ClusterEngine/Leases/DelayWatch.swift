@@ -6,7 +6,7 @@ package struct LeaseRisk: Hashable, Sendable {
     package static let delayCountMin = 3
     /// For so long a delay counts.
     package static let window = Duration.seconds(600)
-    /// A lease fits if it is so many times as long as the delays.
+    /// A lease fits if it is this many times as long as the delays.
     package static let margin: Int64 = 3
 
     /// The length in force.

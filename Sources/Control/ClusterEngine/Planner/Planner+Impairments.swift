@@ -135,11 +135,27 @@ extension Planner {
             let message = "\(group.name) has no replica in sync that has been healthy lately"
             return obstruct(.noCandidate, .primaries, group.subject, message)
         }
+        guard impairment.cause != .fsyncOverdue || canSparePrimary(of: group) else {
+            let message =
+                "\(group.name) needs a spare before it can hand over, because a node whose fsync "
+                + "hangs cannot become the replica that its writes require"
+            return obstruct(.needsNodes, .primaries, group.subject, message)
+        }
         guard recentReliefCount + layout.handoverCount < reliefLimit else {
             let message = "\(group.name) waits, because many primaries have just handed over"
             return obstruct(.waiting, .primaries, group.subject, message)
         }
         handOver(index, to: successor, for: .primaries, because: reason)
+    }
+
+    /// Whether the shard would take writes without its primary, or takes none now. A node whose
+    /// fsync hangs cannot store the entry that makes it a replica, so a handover costs its copy.
+    private func canSparePrimary(of group: Layout.Group) -> Bool {
+        let followerCount = group.replicas.count {
+            $0.inSync != nil && view.state.impairments[$0.id]?.cause != .fsyncOverdue
+        }
+        return !view.state.settings.requiresReplicas || outage(of: group) != nil
+            || followerCount > 1 || bestSpare(for: group) != nil
     }
 
     private mutating func handOverToLargerReplica(_ index: Int) {

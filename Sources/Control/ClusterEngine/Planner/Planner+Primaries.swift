@@ -87,10 +87,17 @@ extension Planner {
     /// failovers are paused or blocked. An impaired primary has its own rules.
     private func isMovable(_ group: Layout.Group) -> Bool {
         let restraint = view.state.restraint(on: group.id, at: view.wallMilliseconds)
-        return !group.isChanging && group.primary.isUsable
+        return !group.isChanging && !isStuck(group) && group.primary.isUsable
             && group.primary.node.promotion != .prefer
             && restraints.heldShards[group.id] == nil && restraint != .paused
             && restraint != .blocked && view.state.impairments[group.primary.id] == nil
+    }
+
+    /// Whether an earlier step for the group cannot be taken. Other shards must not wait for it.
+    private func isStuck(_ group: Layout.Group) -> Bool {
+        guard group.isTouched else { return false }
+        return group.members.contains { layout.overdueCopies.contains($0.id) }
+            || plan.obstacles.contains { $0.code == .harmful && $0.subject == group.subject }
     }
 
     /// A better spread is not worth any risk. So the replica must not have failed lately, must take

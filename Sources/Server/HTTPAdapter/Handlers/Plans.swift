@@ -142,7 +142,7 @@ extension ChangePlan.Warning {
         case .waitsForReplica: "no replica is in sync yet; the operation waits for one"
         case .leavesSetAsideData:
             "the node has set aside data that no other node is known to hold, and the cluster will "
-                + "no longer report it; list it with GET /v1/set_aside, and restore what you need first"
+                + "no longer report it; check it first with GET /v1/set_aside"
         case .keepsOneReplica:
             "replicas_per_shard is 0, but with the durability sync a shard without a replica "
                 + "refuses writes; each shard keeps one"

@@ -96,7 +96,10 @@ final class LastingFaultChecker: Checker {
             add("H1", "could take writes, and takes none")
         }
         guard mayAct, let spec = census.state.automation.spec else { return found }
-        if census.sickness(of: shard.primary) != nil, !good.isEmpty {
+        // "If the shard would then refuse writes for lack of a replica, the handover waits for a
+        // spare" (`spec.md`).
+        let waitsForSpare = census.sickness(of: shard.primary) == .fsyncOverdue && !couldServe
+        if census.sickness(of: shard.primary) != nil, !good.isEmpty, !waitsForSpare {
             add("H3", "keeps its sick primary \(census.world.describe(shard.primary))")
         }
         // A flapping replica is a copy for most of the time.

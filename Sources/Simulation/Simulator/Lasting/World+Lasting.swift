@@ -42,13 +42,15 @@ extension World {
         log.sink?("\(seconds(time)) census: \(summary) | \(census.shownPlan)")
     }
 
-    /// Copies beyond the spec do not count.
+    /// Copies beyond the spec do not count. Nor do those on a disk that hangs: "A node whose fsync
+    /// hangs cannot record its new role, so it is no copy after the handover" (`spec.md`).
     private func countRedundancy(in census: FaultCensus) {
         var record = autopilotRun.service
         record.voterCount = max(record.voterCount, census.voterCount)
         let wanted = 1 + plan.replicaCount / plan.nodeCount
         for (index, entry) in record.shards.enumerated() {
-            let count = census.state.shards[entry.id].map { census.copies(of: $0).count } ?? 0
+            let copies = census.state.shards[entry.id].map(census.copies) ?? []
+            let count = copies.count { census.sickness(of: $0) != .fsyncOverdue }
             record.shards[index].copyCount = max(entry.copyCount, min(count, wanted))
         }
         autopilotRun.service = record

@@ -40,8 +40,9 @@ import Testing
     }
 
     @Test func `a process that uses up a quota of half a processor is busy, and not starved`() {
-        #expect(causes(processorShare: 0.5, isStopped: { $0 % 420 < 400 }) == [])
-        #expect(causes(processorShare: 0.1, isStopped: { $0 % 420 < 400 }) == [.cpuStarved])
+        #expect(causes(processorShare: 0.5, isStopped: { $0 % 140 < 130 }) == [])
+        #expect(causes(processorShare: 0.1, isStopped: { $0 % 140 < 130 }) == [.cpuStarved])
+        #expect(causes(processorShare: 0.5, isStopped: { $0 % 420 < 400 }) == [.cpuStarved])
     }
 
     @Test func `single freezes and single long writes do not count`() {
