@@ -118,6 +118,18 @@ import Testing
         #expect(cluster.history == ["add 3", "release 1"] && cluster.plan.isInShape)
     }
 
+    @Test(arguments: ["", "c"])
+    func `with sync, a primary whose fsync hangs hands over only if there is a spare`(
+        spares: String
+    ) {
+        var cluster = cluster("ab", spares: spares)
+        cluster.apply(.configure(SettingsChange(\.durability, .sync)))
+        cluster.impair(0, .fsyncOverdue)
+        cluster.run()
+        #expect(cluster.history == (spares.isEmpty ? [] : ["hand over 1"]))
+        #expect(cluster.blockers == (spares.isEmpty ? [.needsNodes] : []))
+    }
+
     @Test func `a replacement with the same fault ends the search`() {
         var cluster = cluster("ab", spares: "bbb")
         for node in [1, 4] {
