@@ -89,7 +89,8 @@ import Testing
     @Test func `the time limit holds for a transaction that trims many streams`() async throws {
         try await withNode(configure: { $0.transactionTimeLimit = .zero }) { _, client in
             let adds = Array(repeating: "XADD k * f v", count: 20)
-            #expect(try await exec(adds, on: client).hasPrefix("*20"))
+            let reply = try await exec(adds, on: client)
+            #expect(reply.hasPrefix("*20"))
             let trims = Array(repeating: "XADD k MAXLEN 0 * f v", count: 20)
             #expect(try await exec(trims, on: client).hasPrefix("-EXECABORT"))
         }
