@@ -148,7 +148,7 @@ package struct ClusterEngine: Sendable {
         if let end = packet.streamEnd, let shard = replicatedShard(of: packet.sender, packet.boot) {
             evidence.streamEnded(at: end, in: shard)
         }
-        if !takeMeasurement(packet) { gossip.receive(packet, at: now) }
+        if !takeMeasurement(packet, at: now) { gossip.receive(packet, at: now) }
         clock.markDirty(at: now)
     }
 

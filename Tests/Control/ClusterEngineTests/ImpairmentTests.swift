@@ -131,9 +131,9 @@ import WireCodec
         throws
     {
         let cluster = try replicated(isInSync: false)
-        let leader = try #require(cluster.leaders.first)
-        try #require(leader != 1)
-        cluster.cuts = [[1, leader], [leader, 1]]
+        _ = cluster.answer(0, .transferLeadership(to: cluster.id(0)))
+        try #require(cluster.leaders == [0])
+        cluster.cuts = [[0, 1], [1, 0]]
         cluster.nodes[1].engine?.replication(isStalled: true)
         #expect(cluster.run(for: .seconds(10)) { impairments(cluster).first?.cause == .outOfSync })
         cluster.nodes[1].engine?.replication(isStalled: false)

@@ -74,7 +74,7 @@ extension ClusterEngine {
         // Each packet to a suspect must carry the accusation, so only gossip talks to it.
         let suspects = peers.filter { !isAlive($0) }
         for ping in meter.links.beginRound(to: peers, skipping: suspects, healthLimits, at: now) {
-            sendBare(.ping(sequence: ping.sequence, target: ping.peer), to: ping.peer)
+            sendBare(.ping(sequence: ping.sequence, target: ping.peer), to: ping.peer, at: now)
         }
     }
 
@@ -91,7 +91,7 @@ extension ClusterEngine {
     /// Notes the answer to a ping, and answers an extra ping.
     ///
     /// - Returns: Whether gossip has no use for the packet.
-    mutating func takeMeasurement(_ packet: GossipPacket) -> Bool {
+    mutating func takeMeasurement(_ packet: GossipPacket, at now: Instant) -> Bool {
         switch packet.body {
         case .ack(let sequence):
             meter.links.answered(sequence, by: packet.sender)
@@ -100,14 +100,16 @@ extension ClusterEngine {
             guard LossMeter.isExtra(sequence), target == local.id, isAlive(packet.sender) else {
                 return false
             }
-            sendBare(.ack(sequence: sequence), to: packet.sender)
+            sendBare(.ack(sequence: sequence), to: packet.sender, at: now)
             return true
         case .pingRequest, .nack, .gossip: return false
         }
     }
 
     /// A rumor is sent only a few times, and these packets would spend them all on one peer.
-    private mutating func sendBare(_ body: GossipPacket.Body, to node: NodeID) {
+    private mutating func sendBare(_ body: GossipPacket.Body, to node: NodeID, at now: Instant) {
+        // The packet must not overtake those that gossip has made earlier in this turn.
+        drainGossip(at: now)
         guard let address = state.nodes[node]?.address, address != .none else { return }
         let packet = GossipPacket(
             sender: local.id, boot: local.boot, topologyHint: .none, body: body, rumors: [])
