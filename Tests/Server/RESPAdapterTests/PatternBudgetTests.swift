@@ -36,6 +36,12 @@ import Testing
         #expect(counts.map { (20..<100).contains($0) } == [true, true, true, false, false])
     }
 
+    @Test func `patterns that fail at their first byte use up the budget too`() {
+        var budget = PatternBudget(steps: 0)
+        _ = matches(of: (0..<1_000).map { "x\($0)" }, within: &budget)
+        #expect(budget.hasSkippedPatterns)
+    }
+
     @Test func `usual patterns follow any number of messages`() {
         var budget = PatternBudget(steps: 0)
         let names = matches(of: ["other*", "ch*l", "*"], within: &budget)

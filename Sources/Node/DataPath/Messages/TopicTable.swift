@@ -7,6 +7,8 @@ package struct PatternBudget: Sendable {
     package static let usualSteps = 1 << 26
     /// Each message adds so many steps, so some usual patterns follow any number of messages.
     fileprivate static let stepsPerMessage = 1 << 10
+    /// A pattern that fails at its first byte has still taken some time.
+    fileprivate static let stepsPerPattern = 8
     /// A match makes a push, which takes about as long as so many steps.
     fileprivate static let stepsPerMatch = 128
 
@@ -103,7 +105,7 @@ package struct TopicTable<Value: Sendable>: Sendable {
                 body(entry)
                 budget.steps -= PatternBudget.stepsPerMatch
             }
-            budget.steps -= matcher.stepsTaken
+            budget.steps -= PatternBudget.stepsPerPattern + matcher.stepsTaken
         }
         return true
     }
