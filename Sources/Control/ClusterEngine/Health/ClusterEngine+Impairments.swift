@@ -94,15 +94,17 @@ extension ClusterEngine {
     /// So does a leader whose clock would give holds and probations the wrong dates.
     /// An attempt stops proposals for an election timeout, so there is one in a window at most.
     mutating func resignIfImpaired(at now: Instant) {
-        let isSlow = state.impairments[local.id]?.slowsConsensus == true
-        guard isSlow || state.misleadsPlanner(local.id), raft.transferTarget == nil,
+        let own = state.impairments[local.id]
+        // A replica that cannot reach its primary may be unable to renew that primary's lease.
+        let isUrgent = own?.slowsConsensus == true || own?.cause == .outOfSync
+        guard isUrgent || state.misleadsPlanner(local.id), raft.transferTarget == nil,
             controllers.nextResignation <= now
         else { return }
         let heirs = state.nodes.filter { node in
             let id = RaftID(node.raftID)
             return raft.configuration.isVoter(id) && state.impairments[node.id] == nil
                 && isAlive(node.id) && state.nodesUnderMaintenance[node.id] == nil
-                && (isSlow || state.clockSkews[node.id] == nil)
+                && (isUrgent || state.clockSkews[node.id] == nil)
                 && raft.peerStatus(of: id)?.match == raft.lastIndex
         }
         guard let heir = heirs.randomElement(using: &random) else { return }
