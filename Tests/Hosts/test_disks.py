@@ -4,6 +4,7 @@ import contextlib
 import time
 
 import pytest
+import redis
 
 from Tests.Harness.hosted import DEFAULT_REPAIR_WAIT, HostedCluster, write_megabytes
 from Tests.Harness.machines import power_cut
@@ -48,6 +49,17 @@ def test_a_primary_with_a_stalled_disk_loses_its_shard():
         primary = cluster.single_out(ledger.owner)
         with primary.host.stalled_disk():
             ledger.outage(primary)
+
+
+def test_a_former_primary_whose_fsync_hangs_sends_clients_to_its_successor():
+    with HostedCluster(1, spares=1) as cluster, lossless_writes(cluster) as (ledger, *_):
+        [(primary, replica)] = cluster.shards().values()
+        with cluster.single_out(primary).host.hanging_fsync():
+            wait_until(lambda: ledger.owner is replica, "the handover", 30)
+            wait_until(lambda: primary.ask("CLUSTER", "SLOTS") == replica.ask("CLUSTER", "SLOTS"),
+                       "the current slot map", 10)
+            with pytest.raises(redis.ResponseError, match=replica.address):
+                primary.ask("GET", KEYS[0])
 
 
 def test_the_leader_reports_hanging_disks_of_most_voters_although_it_cannot_commit():

@@ -46,6 +46,7 @@ extension ClusterEngine {
             if hint.revision == state.revision {
                 topologyDiffers(from: node, hint, at: now)
             } else {
+                follower.preview.heard(of: hint.revision, at: state.nodes[node]?.address)
                 want(LogIndex(hint.revision), from: state.nodes[node]?.address, at: now)
             }
         case .bootSuperseded(let later): superseded(by: later, at: now)

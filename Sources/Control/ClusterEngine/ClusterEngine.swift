@@ -317,6 +317,7 @@ package struct ClusterEngine: Sendable {
         watchSecondLeaders(at: now)
         seekLeader(at: now)
         pullTopology(at: now)
+        previewTopology(at: now)
         seekClone(at: now)
         // 4) What this node owes to the applied state, or to a timeout.
         recordLevel()

@@ -126,6 +126,10 @@ package struct ReadinessCheck: Sendable {
 
     private static func lease(_ view: ClusterView, isHeld: Bool) -> ReadinessCheck {
         let slots = view.state.slots(servedBy: view.selfID).count
+        if slots > 0, view.preview?.slots(servedBy: view.selfID).isEmpty == true {
+            let message = "another node has taken the shard over, and this disk cannot record that"
+            return ReadinessCheck(.lease, false, message)
+        }
         return ReadinessCheck(
             .lease, isHeld || slots == 0,
             isHeld

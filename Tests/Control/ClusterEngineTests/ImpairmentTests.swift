@@ -140,6 +140,23 @@ import WireCodec
         #expect(cluster.run(for: .seconds(15)) { impairments(cluster).isEmpty })
     }
 
+    @Test func `a former primary whose log hangs redirects to its successor`() throws {
+        let cluster = try replicated()
+        let slot = try #require(HashSlot(0))
+        cluster.hangDisk(of: 0, for: .seconds(20))
+        cluster.nodes[0].engine?.keysAreWritten(since: cluster.now)
+        cluster.run(for: .seconds(15))
+        let view = try #require(cluster.view(0))
+        #expect(view.state.role(of: view.selfID) == .primary)
+        #expect(view.forClients.state.role(of: view.selfID) == .replica)
+        let routing = RoutingSnapshot(
+            state: view.state, selfID: view.selfID, member: view.raft.selfID, preview: view.preview)
+        #expect(routing.route(slot) == .moved(0))
+        cluster.nodes[0].engine?.keysAreWritten(since: nil)
+        cluster.run(for: .seconds(15))
+        #expect(cluster.view(0)?.preview == nil)
+    }
+
     @Test func `a cut link does not clear a lossy node`() throws {
         let cluster = try replicated()
         cluster.cuts = [[2, 3], [3, 2]]

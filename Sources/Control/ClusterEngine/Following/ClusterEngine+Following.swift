@@ -72,6 +72,7 @@ extension ClusterEngine {
     mutating func topologyCame(
         _ reply: TopologyReply, to id: UInt64, from peer: PeerIdentity, at now: Instant
     ) {
+        if follower.preview.awaits(id) { return previewCame(reply, from: peer, at: now) }
         guard follower.takeAnswer(id) else { return }
         let committed = raft.commitIndex
         let gathered = follower.gatheredByteCount
@@ -104,6 +105,38 @@ extension ClusterEngine {
         } else {
             resolveDispute(with: whole, at: chunk.point.index, at: now)
         }
+    }
+
+    // MARK: While the disk hangs
+
+    /// See ``TopologyPreview``.
+    mutating func previewTopology(at now: Instant) {
+        follower.preview.forget(through: state.revision)
+        guard disk.isHanging || overdueFsync != nil, !isForcedSoleVoter,
+            let (address, part) = follower.preview.takeDueRequest(at: now)
+        else { return }
+        askForPreview(part, from: address, at: now)
+    }
+
+    private mutating func askForPreview(
+        _ part: StatePosition, from address: NodeAddress, at now: Instant
+    ) {
+        let id = local.nextRequestID()
+        follower.preview.asked(as: id, at: now)
+        let request = TopologyRequest(
+            committed: raft.commitIndex, last: raft.lastPosition, state: part)
+        outbox.ask(.topology(request), as: id, to: address)
+    }
+
+    private mutating func previewCame(
+        _ reply: TopologyReply, from peer: PeerIdentity, at now: Instant
+    ) {
+        guard case .state(let chunk) = reply.content else { return }
+        let limit = settings.raft.snapshotByteLimit
+        if let next = follower.preview.gather(chunk, byteLimit: limit, of: local.cluster) {
+            askForPreview(next, from: peer.address, at: now)
+        }
+        outbox.invalidateView()
     }
 
     // MARK: Answering

@@ -32,12 +32,11 @@ struct LogFollower: Sendable {
     private var request: Request?
     /// Attempts in a row that brought nothing.
     private(set) var failureCount = 0
-    /// The received part of a whole state.
-    private var incoming: SnapshotToInstall?
-    private var incomingChecksum = SnapshotChecksum()
+    private var parts = StateAssembler()
     private(set) var dispute: Dispute?
     /// The member that disputes this node's topology.
     var voteVeto = VoteVeto()
+    var preview = TopologyPreview()
 
     /// How long an answer may take before somebody else is asked.
     private static let timeout = Duration.milliseconds(300)
@@ -96,9 +95,7 @@ struct LogFollower: Sendable {
     ) -> StatePosition? {
         precondition(request == nil, "request \(id) while another one is under way")
         request = Request(id: id, address: address, at: now)
-        if let incoming {
-            return StatePosition(index: incoming.point.index, offset: UInt64(incoming.bytes.count))
-        }
+        if let next = parts.nextPart { return next }
         return dispute == nil ? nil : StatePosition(index: applied, offset: 0)
     }
 
@@ -128,7 +125,7 @@ struct LogFollower: Sendable {
     }
 
     /// Bytes of a whole state that have arrived.
-    var gatheredByteCount: Int { incoming?.bytes.count ?? 0 }
+    var gatheredByteCount: Int { parts.byteCount }
 
     /// The answer has brought something, so the same node is asked again at once.
     mutating func progressed(with source: NodeAddress, at now: Instant) {
@@ -144,31 +141,11 @@ struct LogFollower: Sendable {
     }
 
     /// Entries have come, so the whole state is not needed any more.
-    mutating func dropState() { incoming = nil }
+    mutating func dropState() { parts = StateAssembler() }
 
-    /// Adds a part of a whole state.
-    ///
-    /// - Returns: The state, when this was the last part.
+    /// - Returns: The whole state, when this was its last part.
     mutating func gather(_ chunk: SnapshotChunk, byteLimit: Int) -> SnapshotToInstall? {
-        var bytes: [UInt8] = []
-        var checksum = SnapshotChecksum()
-        if let incoming, incoming.point == chunk.point {
-            bytes = incoming.bytes
-            checksum = incomingChecksum
-        }
-        incoming = nil
-        guard chunk.totalByteCount <= UInt64(byteLimit), chunk.offset == UInt64(bytes.count),
-            UInt64(chunk.bytes.count) <= chunk.totalByteCount - chunk.offset
-        else { return nil }
-        bytes += chunk.bytes
-        // Each part confirms everything before it. If that fails, all of it is asked for again.
-        checksum.add(chunk.bytes[...])
-        guard checksum == chunk.checksum else { return nil }
-        incomingChecksum = checksum
-        let snapshot = SnapshotToInstall(point: chunk.point, bytes: bytes)
-        if UInt64(bytes.count) == chunk.totalByteCount { return snapshot }
-        incoming = snapshot
-        return nil
+        parts.gather(chunk, byteLimit: byteLimit)
     }
 
     // MARK: Disputes
@@ -178,7 +155,7 @@ struct LogFollower: Sendable {
         precondition(dispute == nil, "the state is disputed already")
         dispute = Dispute()
         request = nil
-        incoming = nil
+        dropState()
         notBefore = now
     }
 

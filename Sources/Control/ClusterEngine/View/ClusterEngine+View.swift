@@ -16,6 +16,9 @@ extension ClusterEngine {
             raft: raftView, gossip: gossip.counters, localHealthScore: gossip.healthScore,
             remembered: recovery.remembered)
         view.condition = condition
+        if let preview = follower.preview.state, preview.revision > state.revision {
+            view.preview = preview
+        }
         view.wallMilliseconds = clock.lastWallTime
         if showsApplied { stateMachine.viewWasMade() }
         view.history = stateMachine.history

@@ -28,6 +28,8 @@ package struct ClusterView: Sendable {
     /// After a restart: the last state on this node's disk, until the log is applied again. See
     /// ``lastKnown``.
     @Indirect package private(set) var remembered: ClusterState?
+    /// A later state that this node cannot apply, because its disk hangs. See ``forClients``.
+    @Indirect package var preview: ClusterState? = nil
     /// Whether ``state`` comes from this node's disk and is not confirmed since the start.
     package private(set) var isStale = false
 
@@ -57,6 +59,14 @@ package struct ClusterView: Sendable {
             members: members, raft: raft, gossip: gossip, localHealthScore: localHealthScore)
         view.condition = condition
         view.isStale = true
+        return view
+    }
+
+    /// The view that tells Redis clients where the primaries are. No decision may use it.
+    package var forClients: ClusterView {
+        guard let preview else { return lastKnown }
+        var view = self
+        view.state = preview
         return view
     }
 
@@ -143,6 +153,7 @@ package struct ClusterView: Sendable {
             && members.elementsEqual(other.members) {
                 $0.id == $1.id && $0.health == $1.health && $0.boot == $1.boot
             } && state == other.state && remembered == other.remembered
+            && preview?.revision == other.preview?.revision
     }
 
     /// The libraries that clients call. A node that replays its log uses those of its disk, so a

@@ -49,6 +49,35 @@ package final class RoutingSnapshot: Sendable {
     /// The other primaries.
     private let targets: [RedirectTarget]
 
+    /// Makes the values of ``owners``, and collects the targets that they refer to.
+    private struct OwnerCoder {
+        let selfID: NodeID
+        let address: NodeAddress
+        let absent: Set<NodeID>
+        var targets: [RedirectTarget] = []
+
+        mutating func codes(
+            of runs: [(range: SlotRange, shard: ShardID)], in state: ClusterState
+        ) -> [(slots: ClosedRange<Int>, code: UInt16)] {
+            var known: [ShardID: UInt16] = [:]
+            return runs.map { range, shard in
+                let code = known[shard] ?? makeCode(of: state.shards[shard]?.primary, in: state)
+                known[shard] = code
+                return (range.start.index...range.end.index, code)
+            }
+        }
+
+        private mutating func makeCode(of id: NodeID?, in state: ClusterState) -> UInt16 {
+            if id == selfID { return 1 }
+            guard let id, let primary = state.nodes[id], !absent.contains(id),
+                primary.address != .none, primary.address.resp != address.resp
+            else { return goneCode }
+            let code = UInt16(2 + targets.count)
+            targets.append(RedirectTarget(primary))
+            return code
+        }
+    }
+
     /// No client is sent to a primary that is gone. Its address may now belong to a node of another
     /// cluster, or to this node. Clients that keep their slot map find the primary when it returns.
     ///
@@ -58,10 +87,11 @@ package final class RoutingSnapshot: Sendable {
     ///   - address: The address that this node announces.
     ///   - absent: Members that are known to be gone.
     ///   - remembered: The settings on this node's disk, while `state` is older than they are.
+    ///   - preview: A later state. Slots that other nodes serve in it are redirected to them.
     package init(
         state: ClusterState, selfID: NodeID, member: RaftID, number: UInt64 = 1,
         at address: NodeAddress = .none, absent: Set<NodeID> = [],
-        remembered: ClusterSettings? = nil
+        remembered: ClusterSettings? = nil, preview: ClusterState? = nil
     ) {
         let runs = state.slots.runs
         let shard = state.nodes[selfID].flatMap { state.shards[$0.shard] }
@@ -75,39 +105,27 @@ package final class RoutingSnapshot: Sendable {
         self.openRoutes = openRoutes
         hasPausedSlots = !paused.isEmpty
         claimed = SlotSet()
-        var targets: [RedirectTarget] = []
-        var codes: [ShardID: UInt16] = [:]
-        for run in runs where codes[run.shard] == nil {
-            let primary = state.shards[run.shard].flatMap { state.nodes[$0.primary] }
-            if state.shards[run.shard]?.primary == selfID {
-                codes[run.shard] = 1
-            } else if let primary, !absent.contains(primary.id), primary.address != .none,
-                primary.address.resp != address.resp
-            {
-                codes[run.shard] = UInt16(2 + targets.count)
-                targets.append(RedirectTarget(primary))
-            } else {
-                codes[run.shard] = Self.goneCode
-            }
-        }
+        var coder = OwnerCoder(selfID: selfID, address: address, absent: absent)
+        let codes = coder.codes(of: runs, in: state)
+        let laterCodes = preview.map { coder.codes(of: $0.slots.runs, in: $0) } ?? []
         owners = [UInt16](unsafeUninitializedCapacity: HashSlot.count) { owners, count in
             owners.initialize(repeating: 0)
-            for run in runs {
-                owners[run.range.start.index...run.range.end.index].update(
-                    repeating: codes[run.shard]!)
-            }
+            for (slots, code) in codes { owners[slots].update(repeating: code) }
             var waiting = paused
             if Mutant.pausedStillServes.isPlanted { waiting = SlotSet() }
             for slot in waiting.slots { owners[slot.index] = Self.pausedCode }
             for route in openRoutes where route.role == .source {
                 owners[route.id.index] = Self.openCode
             }
+            for (slots, code) in laterCodes where code != 1 {
+                owners[slots].update(repeating: code)
+            }
             if Mutant.stagingServed.isPlanted {
                 for slot in expected.slots { owners[slot.index] = 1 }
             }
             count = HashSlot.count
         }
-        self.targets = targets
+        targets = coder.targets
         parameters = state.settings.parameters
         let settings = state.hasDatabases ? state.settings : remembered ?? state.settings
         keyspace = settings.keyspace

@@ -71,6 +71,7 @@ package final class ServingState: Sendable {
         guard
             isOtherTopology || previous.state.seal != view.state.seal
                 || !previous.hasSameAbsentMembers(as: view)
+                || previous.preview?.revision != view.preview?.revision
                 || previous.remembered?.settings.keyspace != view.remembered?.settings.keyspace
         else {
             if Mutant.pauseTimesOut.isPlanted, routing.hasPausedSlots { dropPauses(of: view) }
@@ -214,6 +215,6 @@ extension RoutingSnapshot {
         self.init(
             state: view.state, selfID: view.selfID, member: view.raft.selfID, number: number,
             at: view.selfAddress, absent: view.absentMembers,
-            remembered: view.remembered?.settings)
+            remembered: view.remembered?.settings, preview: view.preview)
     }
 }

@@ -13,9 +13,10 @@ import RaftConsensus
 /// - H5: the autopilot gives no shard back to a node that has lost it to its fault.
 /// - H6: a flapping node causes at most two failovers.
 /// - H7: the autopilot takes no step when all nodes are equally slow.
+/// - H8: a former primary that still runs sends its clients elsewhere.
 ///
-/// H1 to H4 are broken by a problem that persists beyond its limit. A new fault starts all limits
-/// again.
+/// H1 to H4 and H8 are broken by a problem that persists beyond its limit. A new fault starts all
+/// limits again.
 final class LastingFaultChecker: Checker {
     private struct Problem: Hashable {
         let rule: String
@@ -81,6 +82,9 @@ final class LastingFaultChecker: Checker {
         func add(_ rule: String, _ text: String, extraTime: Int64 = 0) {
             let limit = Self.reactionTime + extraTime
             found.append(Problem(rule: rule, text: "shard \(shard.id.short) \(text)", limit: limit))
+        }
+        for node in census.formerPrimariesClaiming(shard) {
+            add("H8", "is still claimed by \(census.world.describe(node))")
         }
         // "If the successor gets the same impairment within about 15 minutes, the plan reports
         // `fault_persists`, and no third node is tried" (`spec.md`).

@@ -80,6 +80,14 @@ struct FaultCensus {
         }
     }
 
+    /// The other nodes than the shard's primary whose routing says that they own its slots.
+    func formerPrimariesClaiming(_ shard: Shard) -> [NodeID] {
+        let slots = History.watchedSlots.filter { state.slots.owner(of: $0) == shard.id }
+        return world.nodes.compactMap(\.process)
+            .filter { slots.contains(where: $0.published.routing.isOwnedHere) }
+            .map(\.summary.identity.node).filter { $0 != shard.primary && conditions[$0] != .dead }
+    }
+
     /// The members that are in sync, and not dead.
     func copies(of shard: Shard) -> [NodeID] {
         members(of: shard).filter {

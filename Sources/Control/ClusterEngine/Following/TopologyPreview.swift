@@ -1,0 +1,60 @@
+import EmberCluster
+import RaftConsensus
+import WireCodec
+
+/// A newer state than this node can apply, because the disk of its log hangs or is full.
+///
+/// An entry is applied only when it is durable here. A former primary with such a disk would go on
+/// claiming its slots, and its clients would never find the successor. So it fetches the whole
+/// state from another node. It uses that only to send clients elsewhere, and never serves by it.
+struct TopologyPreview: Sendable {
+    /// How long an answer may take before another node is asked.
+    private static let timeout = Duration.milliseconds(300)
+
+    @Indirect private(set) var state: ClusterState? = nil
+    /// A node that has a later revision. Gossip repeats this each second, which makes the retries.
+    private var offer: (revision: Revision, address: NodeAddress)?
+    private var request: (id: UInt64, at: Instant)?
+    private var parts = StateAssembler()
+
+    mutating func heard(of revision: Revision, at address: NodeAddress?) {
+        guard let address, revision > state?.revision ?? 0, revision >= offer?.revision ?? 0
+        else { return }
+        offer = (revision, address)
+    }
+
+    /// The node has applied this revision.
+    mutating func forget(through revision: Revision) {
+        if let known = state?.revision, known <= revision { self = TopologyPreview() }
+        if let offered = offer?.revision, offered <= revision { offer = nil }
+    }
+
+    /// The node to ask now, and the part to ask it for.
+    mutating func takeDueRequest(at now: Instant) -> (address: NodeAddress, part: StatePosition)? {
+        if let request, now < request.at.advanced(by: Self.timeout) { return nil }
+        guard let (revision, address) = offer.take() else { return nil }
+        return (address, parts.nextPart ?? StatePosition(index: LogIndex(revision), offset: 0))
+    }
+
+    mutating func asked(as id: UInt64, at now: Instant) { request = (id, now) }
+
+    func awaits(_ id: UInt64) -> Bool { request?.id == id }
+
+    /// - Returns: The next part to ask the same node for.
+    mutating func gather(
+        _ chunk: SnapshotChunk, byteLimit: Int, of cluster: ClusterID
+    ) -> StatePosition? {
+        request = nil
+        let byteCount = parts.byteCount
+        guard let snapshot = parts.gather(chunk, byteLimit: byteLimit) else {
+            return parts.byteCount > byteCount ? parts.nextPart : nil
+        }
+        // An unreadable state is asked for again when gossip repeats the offer.
+        if let whole = try? ClusterState(wireBytes: snapshot.bytes), whole.id == cluster,
+            whole.revision > state?.revision ?? 0
+        {
+            state = whole
+        }
+        return nil
+    }
+}
