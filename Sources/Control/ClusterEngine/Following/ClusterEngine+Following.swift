@@ -112,7 +112,12 @@ extension ClusterEngine {
     /// See ``TopologyPreview``.
     mutating func previewTopology(at now: Instant) {
         follower.preview.forget(through: state.revision)
-        guard disk.isHanging || overdueFsync != nil, !isForcedSoleVoter,
+        guard disk.isHanging || overdueFsync != nil else {
+            // The log catches up now. After a forced quorum, it may never reach the preview.
+            if follower.preview.state != nil { follower.preview = TopologyPreview() }
+            return
+        }
+        guard !isForcedSoleVoter,
             let (address, part) = follower.preview.takeDueRequest(at: now)
         else { return }
         askForPreview(part, from: address, at: now)

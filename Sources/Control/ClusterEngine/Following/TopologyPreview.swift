@@ -54,6 +54,7 @@ struct TopologyPreview: Sendable {
             whole.revision > state?.revision ?? 0
         {
             state = whole
+            if offer?.revision ?? 0 <= whole.revision { offer = nil }
         }
         return nil
     }

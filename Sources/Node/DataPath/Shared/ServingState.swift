@@ -61,8 +61,9 @@ package final class ServingState: Sendable {
 
     /// Publishes the functions and the routing of `view` if they differ from those of `previous`.
     package func follow(_ view: ClusterView, after previous: ClusterView) {
+        let isOtherPreview = previous.preview?.revision != view.preview?.revision
         let isOtherTopology =
-            previous.topologyVersion != view.topologyVersion
+            isOtherPreview || previous.topologyVersion != view.topologyVersion
             || previous.raft.selfID != view.raft.selfID
         var hasOtherFunctions =
             previous.functions != view.functions || previous.knowsFunctions != view.knowsFunctions
@@ -71,7 +72,6 @@ package final class ServingState: Sendable {
         guard
             isOtherTopology || previous.state.seal != view.state.seal
                 || !previous.hasSameAbsentMembers(as: view)
-                || previous.preview?.revision != view.preview?.revision
                 || previous.remembered?.settings.keyspace != view.remembered?.settings.keyspace
         else {
             if Mutant.pauseTimesOut.isPlanted, routing.hasPausedSlots { dropPauses(of: view) }
@@ -84,6 +84,8 @@ package final class ServingState: Sendable {
             let next = publish(waiting.isEmpty ? routing : waiting.applied(to: routing))
             readers.published(view.topologyVersion, as: next)
         }
+        // Idle threads must end the subscriptions of the slots that have left.
+        if isOtherPreview { readers.whenAllHaveRefreshed {} }
     }
 
     /// Only a planted bug calls this.

@@ -159,7 +159,9 @@ final class LastingFaultChecker: Checker {
         else { return nil }
         let truth = census.sickness(of: node.id)
         guard let cause = census.state.impairments[node.id]?.cause else {
-            let isVisible = truth != nil && census.state.holdsKeys(shard.id)
+            // "A node that writes nothing does not notice that its disk is slow" (`failover.md`).
+            let isIdle = truth == .diskSlow && census.state.writeRefusal(of: shard) != nil
+            let isVisible = truth != nil && census.state.holdsKeys(shard.id) && !isIdle
             return isVisible ? "is sick, and not impaired" : nil
         }
         let isCut = census.state.nodes.contains { census.isCut(node.id, $0.id) }
