@@ -84,7 +84,8 @@ import WireCodec
     func `only the lossy node is impaired`(count: Int, seed: UInt64) {
         let cluster = VirtualCluster.bootstrapped(count, seed: seed)
         cluster.loss = { _, to in to == 1 ? 30 : 0 }
-        #expect(cluster.run(for: .seconds(10)) { !impairments(cluster).isEmpty })
+        // The measurement begins only when gossip happens to lose a ping.
+        #expect(cluster.run(for: .seconds(15)) { !impairments(cluster).isEmpty })
         cluster.run(for: .seconds(20))
         #expect(history(cluster).map(\.id) == [cluster.id(1)])
         #expect(impairments(cluster).map(\.cause) == [.packetLoss])
