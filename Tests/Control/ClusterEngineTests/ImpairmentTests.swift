@@ -158,6 +158,18 @@ import WireCodec
         #expect(cluster.view(0)?.preview == nil)
     }
 
+    @Test func `a shard whose grants never arrive is reported as unserved`() throws {
+        let cluster = try replicated(isInSync: false)
+        try #require(cluster.leaders != [0])
+        cluster.filter = { message, _ in
+            if case .reply(_, .leased) = message { false } else { true }
+        }
+        let outages = { cluster.state(2)?.outages.map(\.kind) }
+        #expect(cluster.run(for: .seconds(8)) { outages() == [.unserved] })
+        cluster.filter = { _, _ in true }
+        #expect(cluster.run(for: .seconds(2)) { outages() == [] })
+    }
+
     @Test func `a cut link does not clear a lossy node`() throws {
         let cluster = try replicated()
         cluster.cuts = [[2, 3], [3, 2]]

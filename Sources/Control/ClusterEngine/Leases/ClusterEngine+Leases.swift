@@ -64,10 +64,15 @@ extension ClusterEngine {
         if dataPath.mustYieldToReplica(in: shard) { return }
         let id = local.nextRequestID()
         holder.requested(key, as: id, at: now, wallClock: clock.wallTime(at: now))
+        // The leader cannot see that its grants are lost or come too late.
+        let wait = holder.unansweredSince?.duration(to: now) ?? .zero
+        let missesGrants =
+            wait >= leaseLength / 2 && holder.deadline(for: key) <= now
+            && !state.slots.slots(of: key.shard).isEmpty
         let request = LeaseRequest(
             shard: key.shard, epoch: shard.epoch, place: local.place, applied: applied.rawValue,
             seen: seenRevision, offset: shard.replicas.isEmpty ? 0 : dataPath.streamOffset,
-            outage: ownOutage)
+            outage: missesGrants ? .unserved : ownOutage)
         if raft.isLeader {
             leaseAsked(request, as: id, by: nil, at: now)
         } else {
@@ -88,6 +93,8 @@ extension ClusterEngine {
             holder.beganToServe(at: now)
             participant.primaryFound(at: now)
             outbox.log(.leaseGained)
+            // The request may have reported an outage, and a long lease is renewed much later.
+            if length > OutageWatch.delay { holder.askSoon() }
         }
         clock.wake(by: max(holder.nextRequest, now))
     }

@@ -29,6 +29,7 @@ struct LeaseHolder: Sendable {
     /// The stalls and round trips that put the lease at risk.
     var delays = DelayWatch()
 
+    /// Beyond this number, a request is kept only while its grant would still give a lease.
     private static let requestLimit = 16
     /// A timer may be this early by the wall clock, in milliseconds.
     private static let tolerance: Int64 = 5
@@ -72,7 +73,10 @@ struct LeaseHolder: Sendable {
         lastRequest = now
         nextRequest = now.advanced(by: .milliseconds(period - passed))
         requests.append(Request(id: id, key: key, sentAt: now))
-        if requests.count > Self.requestLimit { requests.removeFirst() }
+        // On a slow link, the grant for a request comes after many further requests.
+        while requests.count > Self.requestLimit, requests[0].sentAt.advanced(by: length) <= now {
+            requests.removeFirst()
+        }
     }
 
     /// When the oldest request without an answer was sent.
@@ -159,7 +163,11 @@ struct LeaseHolder: Sendable {
 
     /// Stops the process if the holder contradicts itself.
     func checkInvariants() {
-        precondition(requests.count <= Self.requestLimit, "\(requests.count) requests are kept")
+        let span = unansweredSince?.duration(to: lastRequest).wholeMilliseconds ?? 0
+        precondition(
+            requests.count <= Self.requestLimit
+                || span <= ClusterSettings.leaseLengthRange.upperBound,
+            "\(requests.count) requests of \(span) ms are kept")
         for (earlier, later) in zip(requests, requests.dropFirst()) {
             precondition(
                 earlier.id < later.id && earlier.sentAt <= later.sentAt,
