@@ -21,7 +21,7 @@ import WireSpecimens
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...7))
         #expect(
             kinds(draw.requests().map(\.1)) == Array(0...14) + Array(20...23) + [
-                28, 30, 31, 38, 40,
+                28, 30, 31, 32, 33, 38, 40,
             ])
         #expect(kinds(draw.replies().map(\.1)) == Array(0...16) + [22, 23, 28, 30, 38, 40])
         #expect(kinds(draw.questions()) == Array(0...7))
