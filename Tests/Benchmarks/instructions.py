@@ -15,6 +15,8 @@ from Tests.Harness.servers import Node
 from Tests.Harness.tools import Failure, product, require_swift, run
 
 KEYS = 4_000
+# A timer that fires during a sample can add a fifth to it, so the smallest sample counts.
+SAMPLES = 5
 # Requests in one packet.
 PIPELINES = 1, 16
 # Valgrind 3.19 writes to the mask of `sigsuspend`, and that of libdispatch is a constant.
@@ -57,6 +59,12 @@ def count_threads(node):
     return counts
 
 
+def sample(node, command, pipeline):
+    run("callgrind_control", "--zero", node.child.pid)
+    send(node, command, pipeline)
+    return count_threads(node)
+
+
 def count(program, prepare=lambda node: None, form=Node.take_all_slots, **settings):
     """Instructions of the I/O thread per request, by command and pipeline."""
     counts, io_thread = {}, None
@@ -67,9 +75,9 @@ def count(program, prepare=lambda node: None, form=Node.take_all_slots, **settin
         send(node, "SET", 16)
         for command in ("GET", "SET"):
             for pipeline in PIPELINES:
-                run("callgrind_control", "--zero", node.child.pid)
-                send(node, command, pipeline)
-                threads = count_threads(node)
+                samples = [sample(node, command, pipeline) for _ in range(SAMPLES)]
+                threads = {number: min(each.get(number, 0) for each in samples)
+                           for number in samples[0]}
                 # Single requests keep it the busiest. Later, background work may cost more.
                 io_thread = io_thread or max(threads, key=threads.get)
                 counts[f"{command}, P={pipeline}"] = threads[io_thread] / KEYS
