@@ -57,8 +57,8 @@ struct HealthMeter: Sendable {
     /// If the process uses this share of one processor, such stalls are load. They would hit its
     /// successor too.
     private static let busyProcessorShare = 0.4
-    /// A disk that takes so many bytes a second is busy, and not slow.
-    private static let busyDiskRate = 4e6
+    /// Bytes a second. The time that writes would take at this rate is load, and is not counted.
+    private static let expectedDiskRate = 25e6
 
     var links = LossMeter()
     /// Of all threads, since the start of the process.
@@ -126,7 +126,8 @@ struct HealthMeter: Sendable {
         intervalStart = last
         intervalCount += 1
         let written = Double(last.writtenByteCount) - Double(start.writtenByteCount)
-        if written >= Self.busyDiskRate * (length / .seconds(1)) { slowWrites.lost = .zero }
+        let expected = Duration.seconds(max(0, written) / Self.expectedDiskRate)
+        slowWrites.lost = max(.zero, slowWrites.lost - expected)
         let used = last.processorTime - start.processorTime
         if used / length >= Self.busyProcessorShare { starved.lost -= shortStalls }
         shortStalls = .zero

@@ -68,4 +68,13 @@ import Testing
         })
         #expect(flushing == [] && copying == [])
     }
+
+    @Test func `large values do not hide a slow disk`() {
+        let found = causes(sample: { now in
+            var sample = writing(100, every: 100, at: now)
+            sample.keyDisk.writtenByteCount = UInt64(now) * 8_000
+            return sample
+        })
+        #expect(found == [.diskSlow])
+    }
 }
