@@ -88,8 +88,8 @@ extension BusRequest: WireCodable {
             writer.uint8(7)
             writer.optional(node)
         case .findClone(let node, let boot): writer.kind(8, node, boot)
-        case .quiesce(let request): writer.kind(9, request)
-        case .resume(let shard): writer.kind(10, shard)
+        case .quiesce(let request, let term): writer.kind(9, request, term)
+        case .resume(let shard, let term): writer.kind(10, shard, term)
         case .shareImport(let access): writer.kind(20, access)
         case .findImport(let job): writer.kind(21, job)
         case .catchUp(let index): writer.kind(28, varint: index)
@@ -126,8 +126,8 @@ extension BusRequest: WireCodable {
         case 6: self = .topology(try reader.value())
         case 7: self = .transfer(to: try reader.optional("node"))
         case 8: self = .findClone(of: try reader.value(), try reader.value())
-        case 9: self = .quiesce(try reader.value())
-        case 10: self = .resume(try reader.value())
+        case 9: self = .quiesce(try reader.value(), try reader.value())
+        case 10: self = .resume(try reader.value(), try reader.value())
         case 30: self = .report
         case 31: self = .health(try reader.value())
         case 32:

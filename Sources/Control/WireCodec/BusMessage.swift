@@ -68,10 +68,10 @@ package enum BusRequest: Equatable, Sendable {
     /// Asks whether another process of this node is alive, besides this boot. It is repeated until
     /// the answer is certain.
     case findClone(of: NodeID, Boot)
-    /// The leader chooses a shard's next primary, and asks its members to quiesce.
-    case quiesce(QuiesceRequest)
+    /// The leader of this term chooses a shard's next primary, and asks its members to quiesce.
+    case quiesce(QuiesceRequest, Term)
     /// The members of the shard go on. If this is lost, they do so after 2 s.
-    case resume(ShardID)
+    case resume(ShardID, Term)
     /// To the primary of a shard.
     case query(PrimaryQuestion)
     /// The process that runs an import repeats this every second. It gets no answer.

@@ -433,9 +433,10 @@ import WireCodec
         let shard = try #require(cluster.state(1)?.nodes[cluster.node(1)]?.shard)
         let since = try #require(cluster.state(1)?.shards[shard]?.primarySince)
         let request = QuiesceRequest(shard: shard, primarySince: since)
+        let term = try #require(cluster.view(1)?.raft.term)
         func quiesce() -> DataPauseID? {
             cluster.actions(of: 1) {
-                $0.receive(.request(id: 5, .quiesce(request)), from: peer, at: $1)
+                $0.receive(.request(id: 5, .quiesce(request, term)), from: peer, at: $1)
             }.compactMap { if case .quiesce(_, let id) = $0 { id } else { nil } }.first
         }
         func reportCount(after id: DataPauseID) -> Int {
@@ -445,7 +446,7 @@ import WireCodec
         }
         let first = try #require(quiesce())
         _ = cluster.actions(of: 1) {
-            $0.receive(.request(id: 6, .resume(shard)), from: peer, at: $1)
+            $0.receive(.request(id: 6, .resume(shard, term)), from: peer, at: $1)
         }
         let second = try #require(quiesce())
         #expect(reportCount(after: first) == 0)

@@ -159,13 +159,13 @@ extension ClusterEngine {
             if node == local.id {
                 quiesceRequested(request, as: id, by: nil, at: now)
             } else {
-                outbox.ask(.quiesce(request), as: id, to: state.nodes[node]?.address)
+                outbox.ask(.quiesce(request, raft.term), as: id, to: state.nodes[node]?.address)
             }
         case .resume(let node, let shard):
             if node == local.id {
                 resumeAsked(shard, at: now)
             } else if let address = state.nodes[node]?.address {
-                outbox.ask(.resume(shard), as: local.nextRequestID(), to: address)
+                outbox.ask(.resume(shard, raft.term), as: local.nextRequestID(), to: address)
             }
         case .inform(let node): inform(node, at: now)
         case .append(let failover): proposeInternally(.failOver(failover), at: now)

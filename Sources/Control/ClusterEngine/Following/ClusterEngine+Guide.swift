@@ -34,6 +34,10 @@ extension ClusterEngine {
         return hint.term
     }
 
+    /// Whether the leader of `term` has been replaced. One that wakes from a freeze does not know
+    /// that yet. It finds that all leases have expired, and would pause every shard.
+    func knowsLeader(after term: Term) -> Bool { leader != nil && leaderTerm > term }
+
     /// Whether nothing has been heard of a leader for so long that a lease would have run out.
     func isLost(at now: Instant) -> Bool {
         if isFed(at: now) { return false }
