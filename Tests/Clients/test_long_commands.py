@@ -17,10 +17,10 @@ def test_a_long_command_causes_no_failover():
             # The set grows until the command is long enough on this machine.
             while seconds < 6 * TIMEOUT_SECONDS:
                 for _ in range(100):
-                    client("SADD", "{k}", *range(count, count + 10_000))
+                    client("SADD", "{k}set", *range(count, count + 10_000))
                     count += 10_000
                 start = time.monotonic()
-                assert client("ZUNIONSTORE", "{k}union", 2, "{k}", "{k}") == count
+                assert client("ZUNIONSTORE", "{k}union", 2, "{k}set", "{k}set") == count
                 seconds = time.monotonic() - start
             assert client("WAIT", 2, 50_000) == 2
         assert cluster.primary_of("{k}") is primary
