@@ -243,11 +243,16 @@ extension ClusterEngine {
         guard case .snapshot(let chunk) = message.body,
             let bytes = raft.snapshot(completedBy: chunk)
         else { return true }
+        return decodeState(bytes, from: peer) != nil
+    }
+
+    /// Nil, with a line in the log, unless the bytes are a state of this cluster.
+    mutating func decodeState(_ bytes: [UInt8], from peer: PeerIdentity) -> ClusterState? {
         if let whole = try? ClusterState(wireBytes: bytes), whole.id == local.cluster {
-            return true
+            return whole
         }
         outbox.log(.snapshotRefused(from: peer.node))
-        return false
+        return nil
     }
 
     private var entriesSinceSnapshot: UInt64 {

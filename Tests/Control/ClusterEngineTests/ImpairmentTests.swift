@@ -149,7 +149,7 @@ import WireCodec
         cluster.run(for: .seconds(15))
         let view = try #require(cluster.view(0))
         #expect(view.state.role(of: view.selfID) == .primary)
-        #expect(view.forClients.state.role(of: view.selfID) == .replica)
+        #expect(view.lastKnown.state.role(of: view.selfID) == .replica)
         let routing = RoutingSnapshot(
             state: view.state, selfID: view.selfID, member: view.raft.selfID, preview: view.preview)
         #expect(routing.route(slot) == .moved(0))

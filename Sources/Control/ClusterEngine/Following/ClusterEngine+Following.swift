@@ -80,7 +80,7 @@ extension ClusterEngine {
         case .entries(let previous, let entries):
             follower.dropState()
             raft.learn(entries, after: previous, at: now)
-        case .state(let chunk): gather(chunk, at: now)
+        case .state(let chunk): gather(chunk, from: peer, at: now)
         }
         standingHeard(reply.standing, from: peer, at: now)
         if raft.commitIndex > committed || follower.gatheredByteCount > gathered {
@@ -92,11 +92,11 @@ extension ClusterEngine {
         if !isPulling { follower.caughtUp() }
     }
 
-    private mutating func gather(_ chunk: SnapshotChunk, at now: Instant) {
+    private mutating func gather(_ chunk: SnapshotChunk, from peer: PeerIdentity, at now: Instant) {
         let limit = settings.raft.snapshotByteLimit
         // It comes from one node and not from the group: what cannot be read is not taken.
         guard let snapshot = follower.gather(chunk, byteLimit: limit),
-            let whole = try? ClusterState(wireBytes: snapshot.bytes), whole.id == local.cluster
+            let whole = decodeState(snapshot.bytes, from: peer)
         else { return }
         // While this node asks for states, it gets no entries. So it would never reach that index.
         let isLater = chunk.point.index > applied && !isFed(at: now)
@@ -138,9 +138,10 @@ extension ClusterEngine {
     ) {
         guard case .state(let chunk) = reply.content else { return }
         let limit = settings.raft.snapshotByteLimit
-        if let next = follower.preview.gather(chunk, byteLimit: limit, of: local.cluster) {
-            askForPreview(next, from: peer.address, at: now)
-        }
+        let (snapshot, next) = follower.preview.gather(chunk, byteLimit: limit)
+        if let next { askForPreview(next, from: peer.address, at: now) }
+        guard let snapshot, let whole = decodeState(snapshot.bytes, from: peer) else { return }
+        follower.preview.adopt(whole)
         outbox.invalidateView()
     }
 

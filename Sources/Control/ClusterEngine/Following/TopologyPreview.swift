@@ -6,7 +6,7 @@ import WireCodec
 ///
 /// An entry is applied only when it is durable here. A former primary with such a disk would go on
 /// claiming its slots, and its clients would never find the successor. So it fetches the whole
-/// state from another node. It uses that only to send clients elsewhere, and never serves by it.
+/// state from another node. It reports that state and redirects by it, but never serves by it.
 struct TopologyPreview: Sendable {
     /// How long an answer may take before another node is asked.
     private static let timeout = Duration.milliseconds(300)
@@ -40,22 +40,19 @@ struct TopologyPreview: Sendable {
 
     func awaits(_ id: UInt64) -> Bool { request?.id == id }
 
-    /// - Returns: The next part to ask the same node for.
+    /// - Returns: The snapshot if it is complete, or else the next part to ask the same node for.
     mutating func gather(
-        _ chunk: SnapshotChunk, byteLimit: Int, of cluster: ClusterID
-    ) -> StatePosition? {
+        _ chunk: SnapshotChunk, byteLimit: Int
+    ) -> (snapshot: SnapshotToInstall?, next: StatePosition?) {
         request = nil
         let byteCount = parts.byteCount
-        guard let snapshot = parts.gather(chunk, byteLimit: byteLimit) else {
-            return parts.byteCount > byteCount ? parts.nextPart : nil
-        }
-        // An unreadable state is asked for again when gossip repeats the offer.
-        if let whole = try? ClusterState(wireBytes: snapshot.bytes), whole.id == cluster,
-            whole.revision > state?.revision ?? 0
-        {
-            state = whole
-            if offer?.revision ?? 0 <= whole.revision { offer = nil }
-        }
-        return nil
+        if let snapshot = parts.gather(chunk, byteLimit: byteLimit) { return (snapshot, nil) }
+        return (nil, parts.byteCount > byteCount ? parts.nextPart : nil)
+    }
+
+    mutating func adopt(_ whole: ClusterState) {
+        guard whole.revision > state?.revision ?? 0 else { return }
+        state = whole
+        if offer?.revision ?? 0 <= whole.revision { offer = nil }
     }
 }

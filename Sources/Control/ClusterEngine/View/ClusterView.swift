@@ -28,7 +28,7 @@ package struct ClusterView: Sendable {
     /// After a restart: the last state on this node's disk, until the log is applied again. See
     /// ``lastKnown``.
     @Indirect package private(set) var remembered: ClusterState?
-    /// A later state that this node cannot apply, because its disk hangs. See ``forClients``.
+    /// A later state that this node cannot apply, because its disk hangs. See ``lastKnown``.
     @Indirect package var preview: ClusterState? = nil
     /// Whether ``state`` comes from this node's disk and is not confirmed since the start.
     package private(set) var isStale = false
@@ -51,22 +51,20 @@ package struct ClusterView: Sendable {
     }
 
     /// The view for people. After a restart, a node without a leader shows the state on its disk,
-    /// marked as stale, instead of an empty cluster. No decision may use it.
+    /// marked as stale, instead of an empty cluster. A node whose disk hangs shows the state that
+    /// the others have. No decision may use it.
     package var lastKnown: ClusterView {
+        if let preview {
+            var view = self
+            view.state = preview
+            return view
+        }
         guard let remembered else { return self }
         var view = ClusterView(
             selfID: selfID, selfAddress: selfAddress, boot: boot, state: remembered,
             members: members, raft: raft, gossip: gossip, localHealthScore: localHealthScore)
         view.condition = condition
         view.isStale = true
-        return view
-    }
-
-    /// The view that tells Redis clients where the primaries are. No decision may use it.
-    package var forClients: ClusterView {
-        guard let preview else { return lastKnown }
-        var view = self
-        view.state = preview
         return view
     }
 

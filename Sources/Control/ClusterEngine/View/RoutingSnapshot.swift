@@ -100,8 +100,9 @@ package final class RoutingSnapshot: Sendable {
         let expected = state.slotsChangingHands { $0.target == shard?.id }
         let open = state.openSlots.filter { $0.involves(shard?.id) }
         let imports = open.filter { $0.target == shard?.id }
-        let openRoutes = OrderedTable(
-            open.compactMap { OpenRoute($0, of: selfID, in: state, absent: absent) })
+        let isReplaced = isPrimary && (preview ?? state).role(of: selfID) != .primary
+        let routes = open.compactMap { OpenRoute($0, of: selfID, in: state, absent: absent) }
+        let openRoutes = OrderedTable(isReplaced ? [] : routes)
         self.openRoutes = openRoutes
         hasPausedSlots = !paused.isEmpty
         claimed = SlotSet()

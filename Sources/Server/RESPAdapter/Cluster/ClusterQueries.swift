@@ -16,7 +16,7 @@ enum ClusterQueries {
     static func topology(_ kind: TopologyReplies.Kind) -> ServerCommand.Handler {
         .now {
             $0.server.topology.write(
-                kind, of: $0.view.forClients, isTLS: $0.sender.isTLS, into: &$1)
+                kind, of: $0.view.lastKnown, isTLS: $0.sender.isTLS, into: &$1)
         }
     }
 

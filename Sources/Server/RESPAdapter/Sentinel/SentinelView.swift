@@ -42,7 +42,7 @@ struct SentinelView {
 
     /// - Parameter isTLS: Whether the client speaks TLS. It gets the ports of its own kind.
     init(_ view: ClusterView, name: String, isTLS: Bool) {
-        self.view = view.forClients
+        self.view = view.lastKnown
         self.name = name
         self.isTLS = isTLS
     }
