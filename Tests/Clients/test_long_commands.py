@@ -16,7 +16,7 @@ def test_a_long_command_causes_no_failover():
             seconds = 0
             # The set grows until the command is long enough on this machine.
             while seconds < 6 * TIMEOUT_SECONDS:
-                for _ in range(100):
+                for _ in range(10):
                     client("SADD", "{k}set", *range(count, count + 10_000))
                     count += 10_000
                 start = time.monotonic()

@@ -60,6 +60,8 @@ def test_a_former_primary_whose_fsync_hangs_sends_clients_to_its_successor():
                        "the current slot map", 10)
             with pytest.raises(redis.ResponseError, match=replica.address):
                 primary.ask("GET", KEYS[0])
+            [shard_id] = cluster.shards()
+            assert primary.get(f"/v1/shards/{shard_id}")["primary_id"] == replica.id
 
 
 def test_the_leader_reports_hanging_disks_of_most_voters_although_it_cannot_commit():
