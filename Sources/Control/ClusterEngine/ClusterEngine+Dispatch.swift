@@ -113,9 +113,11 @@ extension ClusterEngine {
             impairmentsAnnounced(impairments, by: peer, at: now)
         case .transfer(let node): transfer(to: node, for: origin, at: now)
         case .quiesce(let quiesce, let term):
-            if !knowsLeader(after: term) { quiesceRequested(quiesce, as: id, by: peer, at: now) }
+            if !knowsLeader(after: term, at: now) {
+                quiesceRequested(quiesce, as: id, by: peer, at: now)
+            }
         case .resume(let shard, let term):
-            if !knowsLeader(after: term) { resumeAsked(shard, at: now) }
+            if !knowsLeader(after: term, at: now) { resumeAsked(shard, at: now) }
         case .shareImport(let access): keep(access)
         case .findImport(let job): accessAsked(of: job, by: peer)
         case .catchUp(let index): catchUpAsked(to: LogIndex(index), as: id, by: peer, at: now)

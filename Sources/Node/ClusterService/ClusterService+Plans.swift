@@ -269,7 +269,7 @@ extension ClusterService {
     ) throws(ClusterError) -> ChangePlan {
         var plan = try plan(command, in: view)
         var state = view.state
-        let outcome = state.apply(command, at: view.raft.applied.rawValue + 1)
+        let outcome = state.apply(command, at: view.reportedIndex + 1)
         if outcome == .changed { plan.steps = [step] }
         return plan
     }
@@ -280,7 +280,7 @@ extension ClusterService {
     ) throws(ClusterError) -> ChangePlan {
         var state = view.state
         var plan = ChangePlan(revision: state.revision)
-        if case .refused(let error) = state.apply(command, at: view.raft.applied.rawValue + 1) {
+        if case .refused(let error) = state.apply(command, at: view.reportedIndex + 1) {
             guard error.isInTheWay else { throw error }
             plan.blockers = [error]
         }

@@ -114,7 +114,8 @@ extension ClusterEngine {
         follower.preview.forget(through: state.revision)
         guard disk.isHanging || overdueFsync != nil else {
             // The log catches up now. After a forced quorum, it may never reach the preview.
-            if follower.preview.state != nil { follower.preview = TopologyPreview() }
+            let isCaughtUp = applied >= raft.commitIndex && !isPulling
+            if follower.preview.state != nil, isCaughtUp { follower.preview = TopologyPreview() }
             return
         }
         guard !isForcedSoleVoter,

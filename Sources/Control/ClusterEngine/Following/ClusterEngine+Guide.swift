@@ -36,7 +36,11 @@ extension ClusterEngine {
 
     /// Whether the leader of `term` has been replaced. One that wakes from a freeze does not know
     /// that yet. It finds that all leases have expired, and would pause every shard.
-    func knowsLeader(after term: Term) -> Bool { leader != nil && leaderTerm > term }
+    ///
+    /// Only recent news counts, because the term can go back when a quorum is forced.
+    func knowsLeader(after term: Term, at now: Instant) -> Bool {
+        term < (isFed(at: now) ? raft.term : guide.hint?.term ?? .zero)
+    }
 
     /// Whether nothing has been heard of a leader for so long that a lease would have run out.
     func isLost(at now: Instant) -> Bool {

@@ -54,12 +54,7 @@ package struct ClusterView: Sendable {
     /// marked as stale, instead of an empty cluster. A node whose disk hangs shows the state that
     /// the others have. No decision may use it.
     package var lastKnown: ClusterView {
-        if let preview {
-            var view = self
-            view.state = preview
-            return view
-        }
-        guard let remembered else { return self }
+        guard preview == nil, let remembered else { return withPreview }
         var view = ClusterView(
             selfID: selfID, selfAddress: selfAddress, boot: boot, state: remembered,
             members: members, raft: raft, gossip: gossip, localHealthScore: localHealthScore)
@@ -68,10 +63,21 @@ package struct ClusterView: Sendable {
         return view
     }
 
+    /// The view with ``preview`` as its state, if there is one. No decision may use it.
+    package var withPreview: ClusterView {
+        guard let preview else { return self }
+        var view = self
+        view.state = preview
+        return view
+    }
+
+    /// The log index that this node's reports have reached.
+    package var reportedIndex: Revision { max(raft.applied.rawValue, preview?.revision ?? 0) }
+
     /// The view after the command, for a dry run. Nil unless the command changes the state.
     package func applying(_ command: ClusterCommand) -> ClusterView? {
         var view = self
-        let outcome = view.state.apply(command, at: raft.applied.rawValue + 1)
+        let outcome = view.state.apply(command, at: reportedIndex + 1)
         return outcome == .changed ? view : nil
     }
 

@@ -223,7 +223,8 @@ package struct FindingRules: Sendable {
     }
 
     private var lowFailureTolerance: [Finding] {
-        guard summary.failureTolerance == 0 else { return [] }
+        // A preview has the current nodes, but not the current voters.
+        guard summary.failureTolerance == 0, view.preview == nil else { return [] }
         let voters = view.raft.members.count(where: \.isVoter)
         let isSmall = state.nodes.count < 3
         let down = state.nodes.filter { node in

@@ -72,7 +72,7 @@ extension HTTPResponse {
     func versioned(by view: ClusterView) -> HTTPResponse {
         guard status == 200, let body, version == nil else { return self }
         let version = CollectionVersion(
-            cluster: EntityTag.digest(of: view.state.id), index: view.raft.applied.rawValue,
+            cluster: EntityTag.digest(of: view.state.id), index: view.reportedIndex,
             content: body.withUnsafeBytes(CollectionVersion.digest))
         var response = self
         response.headers.append((CollectionVersion.header, version.description))

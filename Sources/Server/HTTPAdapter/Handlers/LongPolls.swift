@@ -155,7 +155,7 @@ private enum Since: Sendable {
         switch self {
         case .version(let version):
             version.cluster == EntityTag.digest(of: view.state.id)
-                && version.index > view.raft.applied.rawValue
+                && version.index > view.reportedIndex
         case .revision: false
         }
     }

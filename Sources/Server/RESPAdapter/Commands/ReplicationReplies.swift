@@ -23,7 +23,7 @@ struct ReplicationPicture {
         _ view: ClusterView, _ status: ReplicationStatus?, as role: StandaloneRole? = nil,
         isTLS: Bool
     ) {
-        let view = view.preview == nil ? view : view.lastKnown
+        let view = view.withPreview
         self.view = view
         let shard = view.selfNode.flatMap { view.state.shards[$0.shard] }
         let status = status?.shard == shard?.id ? status : nil

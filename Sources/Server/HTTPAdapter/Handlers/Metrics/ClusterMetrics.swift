@@ -12,7 +12,7 @@ import RaftConsensus
 /// nodes, or join with `ember_raft_is_leader`.
 enum ClusterMetrics {
     static func write(_ service: ClusterService, to page: inout MetricsText) {
-        let view = service.view
+        let view = service.view.withPreview
         let now = service.now()
         writeNode(view, holdsLease: service.holdsLease, checks: service.readiness, to: &page)
         let writing = view.condition.writingSince?.duration(to: now) ?? .zero

@@ -26,7 +26,7 @@ final class MetricsCollector: Sendable {
         page.sample(["version": about.version, "commit": about.commit ?? "", "api": "v1"], 1)
         ClusterMetrics.write(service, to: &page)
         counting.withLock { _ in
-            let view = service.view
+            let view = service.view.withPreview
             let now = service.wallMilliseconds()
             page.append(
                 cluster.value(for: true, in: view, at: now) {
