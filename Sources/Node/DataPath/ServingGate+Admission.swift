@@ -102,7 +102,7 @@ extension ServingGate {
     }
 
     /// Whether the cluster has databases, and this node is neither their primary nor a replica.
-    package var lacksDatabases: Bool { standalone == .secondary && !routing.isReplica }
+    package var lacksDatabases: Bool { standalone == .spare }
 
     private func route(_ request: Request, to slot: HashSlot) -> Verdict {
         if Mutant.servedWithoutLease.isPlanted, routing.isOwnedHere(slot) { return .serve }
@@ -129,7 +129,8 @@ extension ServingGate {
         if mayRead {
             // A spare has a lease too.
             let needsKeys = request.touchesAllKeys || request.spansDatabase
-            return needsKeys && standalone == .secondary ? .refuse(.notPrimary) : .serve
+            let isSecondary = standalone == .spare || standalone == .replica
+            return needsKeys && isSecondary ? .refuse(.notPrimary) : .serve
         }
         guard request.touchesAllKeys || request.spansDatabase && lacksDatabases else {
             return request.hasScripts && mustWait ? .wait(.service) : .serveWithoutLease

@@ -2,7 +2,7 @@
 // clients know no redirect. They look for the primary again when their connection closes.
 
 import ClusterEngine
-import EmberCluster
+package import EmberCluster
 
 /// The role that a node's clients see in the keyspace `databases`.
 ///
@@ -14,8 +14,10 @@ package enum StandaloneRole: Hashable, Sendable {
     case pausedPrimary
     /// The primary by the log as this node has it, but without a lease. There may be a successor.
     case fencedPrimary
-    /// A replica, a spare, or a node that has not applied its log yet.
-    case secondary
+    /// It serves reads.
+    case replica
+    /// It serves no keys. A node that has not applied its log yet has this role too.
+    case spare
 
     init?(_ routing: RoutingSnapshot, holdsLease: Bool, mustWait: Bool) {
         guard routing.keyspace == .databases else { return nil }
@@ -23,7 +25,7 @@ package enum StandaloneRole: Hashable, Sendable {
         if routing.isOwnedHere(slot) || routing.isPaused(slot) {
             self = holdsLease ? .primary : mustWait ? .pausedPrimary : .fencedPrimary
         } else {
-            self = .secondary
+            self = routing.isReplica ? .replica : .spare
         }
     }
 
@@ -37,7 +39,42 @@ package enum StandaloneRole: Hashable, Sendable {
         case nil: true
         case .primary, .pausedPrimary: false
         case .fencedPrimary: isPrimary
-        case .secondary: self != .secondary
+        case .replica: self != .replica && self != .spare
+        case .spare: self != .spare
+        }
+    }
+}
+
+/// Decides which connections a change of the ``StandaloneRole`` has left at the wrong node.
+///
+/// A node closes its clients when its role ends, but other nodes may name it for a moment longer.
+/// Many clients check no role, and would get `READONLY` until their application restarts.
+package struct RoleHistory: Sendable {
+    /// How long a new replica may be taken for the primary, unless leases are longer.
+    private static let confusionTimeMin = Duration.seconds(10)
+
+    package private(set) var current: StandaloneRole?
+    private var changedAt: Instant?
+
+    package init() {}
+
+    /// - Returns: The former role.
+    package mutating func change(to role: StandaloneRole?, at now: Instant) -> StandaloneRole? {
+        if current != nil { changedAt = now }
+        return exchange(&current, with: role)
+    }
+
+    /// Whether a connection is closed after a `READONLY` error. One made to a long-standing
+    /// replica stays, as in Redis, because some clients try a write to find out the role.
+    ///
+    /// - Parameter lease: A node that is cut off names the old primary for about two leases.
+    package func closesRefusedClient(connectedAt: Instant, lease: Duration) -> Bool {
+        switch current {
+        case nil, .primary, .pausedPrimary: return false
+        case .fencedPrimary, .spare: return true
+        case .replica:
+            guard let changedAt else { return false }
+            return connectedAt < changedAt.advanced(by: max(Self.confusionTimeMin, lease * 3))
         }
     }
 }

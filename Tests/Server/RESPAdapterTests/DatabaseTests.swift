@@ -1,5 +1,6 @@
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import Keyspace
 import RESPAdapter
@@ -37,7 +38,7 @@ extension RESPClient {
         return try await ask("EXEC")
     }
 
-    fileprivate func expectCloseWithoutReply() async throws {
+    func expectCloseWithoutReply() async throws {
         try await waitForClose()
         #expect(unreadByteCount == 0)
     }
@@ -203,19 +204,27 @@ extension RESPClient {
     }
 
     @Test func `a spare is no master, and sends its clients away`() async throws {
-        try await withNode(.databases(seenBy: ClusterFixture.second)) { _, client in
+        try await withNode(.databases(seenBy: ClusterFixture.second)) { node, client in
+            func expectRefusal(of line: String, _ text: String) async throws {
+                let refused = try await node.client()
+                try await refused.expectInline(line, begins: "-READONLY This node \(text)")
+                try await refused.expectCloseWithoutReply()
+            }
             for line in [
                 "GET a", "SET a 1", "WATCH a", "EVAL \"redis.call('GET', 'a')\" 0", "FLUSHDB",
                 "FLUSHALL", "KEYS *", "SCAN 0", "DBSIZE", "EVAL \"redis.call('DBSIZE')\" 0",
             ] {
-                try await client.expectInline(line, begins: "-READONLY This node is not a primary")
+                try await expectRefusal(of: line, "is not a primary")
             }
             for line in ["SAVE", "BGSAVE", "SYNC"] {
-                try await client.expectInline(line, begins: "-READONLY This node has no databases")
+                try await expectRefusal(of: line, "has no databases")
             }
-            try await client.expectInline("MULTI", begins: "+OK")
-            try await client.expectInline("DBSIZE", begins: "-READONLY ")
-            try await client.expectInline("EXEC", begins: "-EXECABORT ")
+            let pipeline = try await node.client()
+            try await pipeline.send("MULTI\r\nDBSIZE\r\nEXEC\r\n")
+            for start in ["+OK", "-READONLY ", "-EXECABORT "] {
+                #expect(try await pipeline.reply().hasPrefix(start))
+            }
+            try await pipeline.expectCloseWithoutReply()
             try await client.expect("ROLE", shows: "slave\r\n$9\r\n127.0.0.1\r\n:7001\r\n")
             try await client.expect("HELLO", "2", shows: "role\r\n$7\r\nreplica")
             try await client.expect("SSUBSCRIBE", "a", "b", begins: "*3\r\n$10\r\nssubscribe")
@@ -256,9 +265,28 @@ extension RESPClient {
                 try await client.expectCloseWithoutReply()
             }
             let late = try await node.client()
-            try await late.expect("INCR", "n", begins: "-READONLY ")
             try await late.expect("INFO", "replication", shows: "role:slave\r\n")
+            try await late.expect("INCR", "n", begins: "-READONLY ")
+            try await late.expectCloseWithoutReply()
         }
+    }
+
+    @Test func `a replica that becomes a spare closes its readers`() {
+        #expect(StandaloneRole.replica.closesClients(before: .spare))
+        #expect(!StandaloneRole.spare.closesClients(before: .replica))
+    }
+
+    @Test func `a former primary closes the writers that came soon after its demotion`() {
+        var roles = RoleHistory()
+        _ = roles.change(to: .primary, at: .zero)
+        _ = roles.change(to: .replica, at: Instant.zero.advanced(by: .seconds(100)))
+        func closes(connectedAt seconds: Int, lease: Int = 1) -> Bool {
+            roles.closesRefusedClient(
+                connectedAt: Instant.zero.advanced(by: .seconds(seconds)), lease: .seconds(lease))
+        }
+        #expect(closes(connectedAt: 109))
+        #expect(!closes(connectedAt: 111))
+        #expect(closes(connectedAt: 111, lease: 30))
     }
 
     @Test func `a connection from before the forming goes on, unless it has lost a SELECT`()

@@ -33,7 +33,8 @@ struct InboundState {
     private(set) var isOutputFull = false
     /// Set while no input is taken from the socket.
     private(set) var isReadingPaused = false
-    /// Set when the client sends nothing more, its login is revoked, or the server stops.
+    /// Set when the client sends nothing more, its login is revoked, it is at the wrong node, or
+    /// the server stops.
     private(set) var closesWhenServed = false
     /// Set when the client has to look for the primary again. No further request is executed.
     private(set) var isDismissed = false

@@ -2,6 +2,7 @@
 // its row of `ServerCommand.all`.
 
 import ClusterEngine
+import ClusterService
 import DataPath
 import EmberCluster
 import HostSystem
@@ -324,6 +325,14 @@ extension RESPConnection {
     }
 
     // MARK: Replies
+
+    /// The client has got `READONLY`. It gets the replies to the rest of its pipeline first.
+    func closeIfAtWrongNode() {
+        let lease = server.published.view.state.settings.leaseLength ?? .zero
+        if thread.roles.closesRefusedClient(connectedAt: info.since, lease: lease) {
+            inbound.closeWhenServed()
+        }
+    }
 
     @inline(never)
     private func replaceOverflow(since mark: Int, in reply: inout ReplyWriter) {

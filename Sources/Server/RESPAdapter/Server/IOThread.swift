@@ -102,7 +102,8 @@ final class IOThread: @unchecked Sendable {
 
     var gate: ServingGate
     /// The gate's role that was last applied to this thread's connections.
-    private var standalone: StandaloneRole?
+    private(set) var roles = RoleHistory()
+    private var standalone: StandaloneRole? { roles.current }
     /// Wall clock at the last refresh of the gate, in Unix milliseconds.
     private(set) var wallMilliseconds: Int64 = 0
     /// The commands that `CLIENT PAUSE` holds back, as of the last refresh.
@@ -186,7 +187,7 @@ final class IOThread: @unchecked Sendable {
     /// close after the present batch.
     @inline(never)
     private func followRole() {
-        let former = exchange(&standalone, with: gate.standalone)
+        let former = roles.change(to: gate.standalone, at: gate.refreshedAt)
         var dismissed: [RESPConnection] = []
         if former?.closesClients(before: standalone) != false {
             dismissed = pushes.connections.values.filter {
