@@ -1,6 +1,8 @@
 {{- /* The file of deploy/haproxy, with the pods as its servers. It does not depend on their number. */}}
 {{- define "ember.proxyConfig" -}}
 {{- $shipped := .Files.Get "files/haproxy.cfg" }}
+{{- /* The chart has no Service for the port of reads. */}}
+{{- $shipped = regexReplaceAll "(?s)listen replicas.*?\n\n" $shipped "" }}
 {{- regexReplaceAll "(?m)^ *(#|server ).*\n" $shipped "" | replace "bind 127.0.0.1:7010" "bind :6379" | trim }}
     server-template node 32 {{ include "ember.domain" . }}:6379 port 7379 resolvers pods resolve-prefer ipv4 init-addr none
     {{- if .Values.tls.enabled }} check-ssl verify required ca-file /etc/ember/tls/ca.crt verifyhost {{ include "ember.host" . }}{{ end }}
