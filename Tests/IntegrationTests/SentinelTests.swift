@@ -65,10 +65,11 @@ extension RealProcesses {
                 try await rest.first { $0 !== last }?.kill()
                 let alone = try sentinel(of: last)
                 try await eventually(
-                    "a node without a leader names no primary",
+                    "a node without a leader closes connections",
                     holds: {
-                        try await alone.redis("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
-                            .isEmpty
+                        let socket = try RawSocket(to: alone.port)
+                        socket.send("PING\r\n".utf8)
+                        return socket.isClosedByPeer
                     })
             }
         }

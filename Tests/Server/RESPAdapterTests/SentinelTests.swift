@@ -58,7 +58,7 @@ private struct Scene {
     }
 
     func sentinel(isTLS: Bool = false) -> SentinelView {
-        SentinelView(view, name: "mymaster", isTLS: isTLS)
+        SentinelView(view, name: "mymaster", isTLS: isTLS, isCutOff: true)
     }
 
     func with(_ change: (inout Scene) -> Void) -> Scene {
@@ -141,18 +141,53 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
         #expect(view.usableCount == 2)
     }
 
-    @Test func `each change of the primary is notified once, when the node can name it`() {
-        let before = Scene()
+    @Test func `during an election the last primary is named`() throws {
+        let scene = Scene().with { $0.hasLeader = false }
+        let view = SentinelView(scene.view, name: "mymaster", isTLS: false, isCutOff: false)
+        #expect(try view.primary.get().node.id == ClusterFixture.first)
+        #expect(view.refusal == nil)
+    }
+
+    /// The events of the last scene.
+    private func events(_ scenes: Scene...) -> [String] {
+        var events = SentinelEvents()
+        let all = scenes.map { events.follow($0.sentinel()) }
+        return all[all.count - 1].map { "\($0.channel) \($0.text)" }
+    }
+
+    @Test func `each change of the primary is published once, when the node can name it`() {
         let after = Scene().with { $0.hasFailedOver = true }
-        let forth = "mymaster 127.0.0.1 7001 127.0.0.1 7004"
-        func notified(_ scenes: Scene...) -> [String?] {
-            var switches = PrimarySwitches()
-            return scenes.map { switches.follow($0.sentinel()) }
-        }
-        #expect(notified(before, before, after, after) == [nil, nil, forth, nil])
-        #expect(notified(before, after.with { $0.hasLeader = false }, after) == [nil, nil, forth])
-        #expect(notified(before.with { $0.isRestarting = true }, after) == [nil, forth])
-        #expect(notified(before, after, before)[2] == "mymaster 127.0.0.1 7004 127.0.0.1 7001")
+        let cutOff = after.with { $0.hasLeader = false }
+        #expect(
+            events(Scene(), after).prefix(2) == [
+                "+switch-master mymaster 127.0.0.1 7001 127.0.0.1 7004",
+                "+slave slave 127.0.0.1:7001 127.0.0.1 7001 @ mymaster 127.0.0.1 7004",
+            ])
+        #expect(events(Scene(), cutOff, after) == events(Scene(), after))
+        #expect(events(Scene()).isEmpty)
+        #expect(events(Scene(), cutOff).isEmpty)
+        #expect(events(Scene(), after, after).isEmpty)
+    }
+
+    @Test func `replicas and sentinels are published when they die, return, join and leave`() {
+        let primary = "@ mymaster 127.0.0.1 7001"
+        let replica = "slave 127.0.0.1:7004 127.0.0.1 7004 \(primary)"
+        let sentinel = "sentinel \(ClusterFixture.replica) 127.0.0.1 27004 \(primary)"
+        let dead = Scene().with { $0.fixture.health = [ClusterFixture.replica: .dead] }
+        let without = Scene().with { $0.fixture.hasReplica = false }
+        #expect(events(Scene(), dead) == ["+sdown \(replica)", "+sdown \(sentinel)"])
+        #expect(events(dead, Scene()) == ["-sdown \(replica)", "-sdown \(sentinel)"])
+        #expect(events(without, Scene()) == ["+slave \(replica)", "+sentinel \(sentinel)"])
+        #expect(events(Scene(), without) == events(Scene(), dead))
+        #expect(events(Scene(), without, Scene()) == events(dead, Scene()))
+    }
+
+    @Test func `a primary that is not replaced is published as down until it returns`() {
+        let alive = Scene().with { $0.hasFailedOver = true }
+        let dead = alive.with { $0.fixture.health = [ClusterFixture.replica: .dead] }
+        let text = "master mymaster 127.0.0.1 7004"
+        #expect(events(alive, dead).prefix(2) == ["+sdown \(text)", "+odown \(text) #quorum 2/2"])
+        #expect(events(dead, alive).prefix(2) == ["-sdown \(text)", "-odown \(text)"])
     }
 }
 
@@ -237,17 +272,23 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
         }
     }
 
-    @Test func `no primary is named without a leader, or in the keyspace slots`() async throws {
-        try await withSentinel { node, client in
-            Scene().with { $0.hasLeader = false }.publish(to: node)
-            try await client.expectInline(question, is: "*-1\r\n")
-            try await client.expectInline("SENTINEL MASTERS", is: "*0\r\n")
-            try await client.expectInline("ROLE", is: "*2\r\n$8\r\nsentinel\r\n*0\r\n")
-            try await client.expectInline("SENTINEL CKQUORUM mymaster", begins: "-NOQUORUM")
-            for line in ["SENTINEL MASTER mymaster", "SENTINEL FAILOVER mymaster", "INFO"] {
-                try await client.expectInline(line, shows: "knows no leader")
-            }
+    @Test(arguments: ["cut off", "restarted", "not formed"])
+    func `a node that knows no primary closes old and new connections`(cause: String) async throws {
+        try await withSentinel { node, subscriber in
+            try await subscriber.expectInline("SUBSCRIBE +switch-master", shows: "subscribe")
+            var scene = Scene()
+            scene.hasLeader = cause != "cut off"
+            scene.isRestarting = cause == "restarted"
+            if cause == "not formed" { scene.fixture.slots = [] }
+            scene.publish(to: node)
+            try await subscriber.expectCloseWithoutReply()
+            try await connect(node).expectCloseWithoutReply()
+            Scene().publish(to: node)
+            try await connect(node).expectInline(question, is: address)
         }
+    }
+
+    @Test func `in the keyspace slots an error says why there is no primary`() async throws {
         try await withNode(configure: { $0.sentinelPort = 0 }) { node, _ in
             let client = try await connect(node)
             for line in [question, "SENTINEL MASTERS", "SENTINEL SENTINELS mymaster", "INFO"] {
@@ -295,7 +336,7 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
                 try $0.addHandler(TLSHandler(connectingTo: ["127.0.0.1"], trust))
             }
             try await sealed.expectInline(question, shows: "7101")
-            try await sealed.expectInline("PSUBSCRIBE *", shows: "psubscribe")
+            try await sealed.expectInline("PSUBSCRIBE *master", shows: "psubscribe")
             try await plain.expectInline("SUBSCRIBE +switch-master", shows: "subscribe")
             try await plain.expectInline("PING", is: "*2\r\n$4\r\npong\r\n$0\r\n\r\n")
             try await node.client().expectInline("PUBLISH +switch-master forged", is: ":0\r\n")
@@ -306,7 +347,8 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
                 ]))
             try await sealed.expectReply(
                 is: sealed.request([
-                    "pmessage", "*", "+switch-master", "mymaster 127.0.0.1 7101 127.0.0.1 7104",
+                    "pmessage", "*master", "+switch-master",
+                    "mymaster 127.0.0.1 7101 127.0.0.1 7104",
                 ]))
         }
     }

@@ -231,10 +231,13 @@ extension RESPConnection {
 
     private static let loadingError = "LOADING the node does not know its users yet"
 
-    /// Whether the client may send this request. If not, the error is written.
+    /// Whether the client may send this request. If not, the error is written, or the connection
+    /// is closed.
     @inline(never)
     func permits(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) -> Bool {
-        if info.sentinel != nil, !id.isAtSentinelPort {
+        if info.sentinel?.refusesClients(of: server) == true {
+            inbound.close()
+        } else if info.sentinel != nil, !id.isAtSentinelPort {
             reply.error(text: SentinelCommands.refusal(of: id))
         } else if let permissions = access.permissions {
             guard let denial = permissions.denial(of: id, frame) else { return true }

@@ -164,7 +164,7 @@ enum SentinelCommands {
         reply.write(view.replicas(of: try view.requiredPrimary()))
     }
 
-    /// `SENTINEL SENTINELS name`. A node without a leader answers too: the others may have one.
+    /// `SENTINEL SENTINELS name`
     private static func sentinels(_ request: Request, into reply: inout ReplyWriter)
         throws(CommandError)
     {
@@ -179,7 +179,7 @@ enum SentinelCommands {
     {
         let view = try request.namedView()
         let usable = "\(view.usableCount) usable Sentinels."
-        if case .failure(.noLeader) = view.primary {
+        if !view.hasLeader {
             throw .line("NOQUORUM \(usable) This node knows no leader, and a failover needs one")
         }
         _ = try view.requiredPrimary()
@@ -256,10 +256,10 @@ extension Request {
 }
 
 extension SentinelView {
-    /// An error ends the search of some clients, and an empty reply sends them to the next
-    /// sentinel. So only the keyspace `slots`, where no node knows better, is an error.
+    /// Nil if the view has changed since the request was admitted. More clients go on to the next
+    /// sentinel after an empty reply than after an error.
     fileprivate func primaryIfKnown() throws(CommandError) -> Primary? {
-        if case .failure(let absence) = primary, absence != .slots { return nil }
+        if refusal != nil { return nil }
         return try requiredPrimary()
     }
 

@@ -1,14 +1,29 @@
 import ClusterEngine
 import ClusterService
 import DataPath
+import EmberCluster
+import HostSystem
+import Logging
+import NIOCore
+import Synchronization
 
 /// One listener for clients of Sentinel. Its connections are those of any other port, with fewer
 /// commands (``SentinelCommands``).
+///
+/// While the node cannot name the primary, the port closes all connections without a reply (DESIGN
+/// D36). Some clients give up at a null, and others at an error, but after a failed connection they
+/// ask the next address.
 final class SentinelPort: Sendable {
+    /// How often the view is read during an election, and while the port refuses clients.
+    private static let electionInterval = Duration.milliseconds(10)
+    private static let refusalInterval = Duration.milliseconds(100)
+
     /// It is apart from the broker of the keys' clients, so that nobody can publish a primary.
     let broker: Broker
     private let name: String
     private let isTLS: Bool
+    /// Set when no leader has been known for the length of a lease.
+    private let isCutOff = Atomic(false)
 
     init(of server: ServerContext, isTLS: Bool) {
         broker = Broker(nil, limits: server.pushLimits, logger: server.logger)
@@ -16,27 +31,69 @@ final class SentinelPort: Sendable {
         self.isTLS = isTLS
     }
 
-    func view(of view: ClusterView) -> SentinelView { SentinelView(view, name: name, isTLS: isTLS) }
+    func view(of view: ClusterView) -> SentinelView {
+        SentinelView(view, name: name, isTLS: isTLS, isCutOff: isCutOff.load(ordering: .relaxed))
+    }
 
-    /// Publishes `+switch-master` until the task is cancelled. The control thread wakes the task
-    /// with each new view, which queries have by then.
-    func follow(_ published: PublishedState) -> Task<Void, Never> {
-        var first = PrimarySwitches()
+    func refusesClients(of server: ServerContext) -> Bool {
+        view(of: server.published.view).refusal != nil
+    }
+
+    /// Publishes events and closes connections until the task is cancelled. The control thread
+    /// wakes the task with each new view, which queries have by then.
+    func follow(_ server: ServerContext) -> Task<Void, Never> {
+        let published = server.published
+        var first = SentinelEvents()
         _ = first.follow(view(of: published.view))
         return Task { [first] in
-            var switches = first
-            var generation: UInt64
-            repeat {
-                generation = published.content.generation
-                if let text = switches.follow(view(of: published.view)) { publishSwitch(text) }
-            } while await published.content.wait(after: generation)
+            var events = first
+            var leaderMissingSince: Instant?
+            var refusal: SentinelView.Absence?
+            while !Task.isCancelled {
+                let generation = published.content.generation
+                let current = view(of: published.view)
+                for event in events.follow(current) { publish(event) }
+                watchLeader(in: current, missingSince: &leaderMissingSince)
+                if exchange(&refusal, with: current.refusal) != current.refusal {
+                    log(refusal, to: server.logger)
+                }
+                if refusal != nil {
+                    // This repeats, because a connection may be accepted while the view changes.
+                    closeConnections(of: server)
+                    try? await Task.sleep(for: Self.refusalInterval)
+                } else if !current.hasLeader {
+                    try? await Task.sleep(for: Self.electionInterval)
+                } else {
+                    guard await published.content.wait(after: generation) else { return }
+                }
+            }
         }
     }
 
-    private func publishSwitch(_ text: String) {
+    private func watchLeader(in view: SentinelView, missingSince since: inout Instant?) {
+        let now = NodeClock.now()
+        since = view.hasLeader ? nil : since ?? now
+        let isLate = since.map { $0.duration(to: now) >= view.leaseLength } ?? false
+        isCutOff.store(isLate, ordering: .relaxed)
+    }
+
+    private func closeConnections(of server: ServerContext) {
+        for client in server.registry.clients where client.sentinel === self {
+            client.channel.close(promise: nil)
+        }
+    }
+
+    private func log(_ refusal: SentinelView.Absence?, to logger: Logger) {
+        guard let refusal else { return logger.info("the Sentinel port accepts clients") }
+        logger.notice(
+            "the Sentinel port closes connections, so that clients ask another node",
+            metadata: ["reason": "\(refusal.reason)"])
+    }
+
+    private func publish(_ event: SentinelEvents.Event) {
         var budget = PatternBudget(steps: PatternBudget.usualSteps)
-        Array("+switch-master".utf8).withUnsafeBytes { channel in
-            Array(text.utf8).withUnsafeBytes {
+        Array(event.channel.utf8).withUnsafeBytes { channel in
+            Array(event.text.utf8).withUnsafeBytes {
                 _ = broker.deliver(Message($0, on: channel, isSharded: false), within: &budget)
             }
         }

@@ -39,9 +39,13 @@ struct SentinelView {
     let name: String
     private let view: ClusterView
     private let isTLS: Bool
+    private let isCutOff: Bool
 
-    /// - Parameter isTLS: Whether the client speaks TLS. It gets the ports of its own kind.
-    init(_ view: ClusterView, name: String, isTLS: Bool) {
+    /// - Parameters:
+    ///   - isTLS: Whether the client speaks TLS. It gets the ports of its own kind.
+    ///   - isCutOff: Whether the leader has been missing for longer than an election takes.
+    init(_ view: ClusterView, name: String, isTLS: Bool, isCutOff: Bool) {
+        self.isCutOff = isCutOff
         self.view = view.lastKnown
         self.name = name
         self.isTLS = isTLS
@@ -55,24 +59,30 @@ struct SentinelView {
             return .failure(.notFormed)
         }
         guard view.state.settings.keyspace == .databases else { return .failure(.slots) }
-        guard view.raft.leader != nil else { return .failure(.noLeader) }
-        guard !view.isStale, let lastPrimary else { return .failure(.unknown) }
-        return .success(lastPrimary)
-    }
-
-    /// The primary that this node has heard of last, also without a leader.
-    var lastPrimary: Primary? {
-        guard view.state.settings.keyspace == .databases,
+        guard hasLeader || !isCutOff else { return .failure(.noLeader) }
+        guard !view.isStale,
             let shard = view.state.slots.runs.first.flatMap({ view.state.shards[$0.shard] }),
             let node = view.state.nodes[shard.primary], node.address != .none
-        else { return nil }
-        return Primary(shard: shard, node: node)
+        else { return .failure(.unknown) }
+        return .success(Primary(shard: shard, node: node))
     }
+
+    /// Why clients should ask another node; nil if this one can answer. In the keyspace `slots` no
+    /// node knows better, so clients get an error that explains it.
+    var refusal: Absence? {
+        guard case .failure(let absence) = primary, absence != .slots else { return nil }
+        return absence
+    }
+
+    var hasLeader: Bool { view.raft.leader != nil }
+    var leaseLength: Duration { view.state.settings.leaseLength ?? .zero }
+    /// The majority of the voters.
+    var quorum: Int { view.raft.members.count(where: \.isVoter) / 2 + 1 }
 
     func address(of node: ClusterNode) -> NodeAddress { node.address(forTLS: isTLS) }
 
     /// A suspected primary may well hold its lease, so only one that serves nothing is down.
-    private func isDown(_ primary: Primary) -> Bool { !view.service(of: primary.shard).isPresent }
+    func isDown(_ primary: Primary) -> Bool { !view.service(of: primary.shard).isPresent }
 
     /// The reply to `SENTINEL MASTER`.
     func fields(of primary: Primary) -> Fields {
@@ -83,7 +93,7 @@ struct SentinelView {
             ("config-epoch", "\(primary.shard.configEpoch)"),
             ("num-slaves", "\(replicaNodes(of: primary).count)"),
             ("num-other-sentinels", "\(otherSentinels.count)"),
-            ("quorum", "\(view.raft.members.count(where: \.isVoter) / 2 + 1)"),
+            ("quorum", "\(quorum)"),
             ("failover-timeout", "0"), ("parallel-syncs", "\(primary.shard.replicas.count)"),
         ]
     }
@@ -97,8 +107,14 @@ struct SentinelView {
 
     // MARK: Replicas
 
-    private func replicaNodes(of primary: Primary) -> [ClusterNode] {
+    func replicaNodes(of primary: Primary) -> [ClusterNode] {
         primary.shard.replicas.compactMap { view.state.nodes[$0] }.filter { $0.address != .none }
+    }
+
+    func isAlive(_ node: ClusterNode) -> Bool { view.health(of: node.id) == .alive }
+
+    func isReadable(_ replica: ClusterNode, of primary: Primary) -> Bool {
+        isAlive(replica) && view.isInSync(replica.id, in: primary.shard)
     }
 
     /// The reply to `SENTINEL REPLICAS`. Clients read from no replica that has the flag `s_down`.
@@ -107,7 +123,7 @@ struct SentinelView {
         return replicaNodes(of: primary).map { node in
             let health = view.health(of: node.id)
             let own = address(of: node)
-            let isUp = health == .alive && view.isInSync(node.id, in: primary.shard)
+            let isUp = isReadable(node, of: primary)
             let flags = isUp ? "slave" : "s_down,slave" + (health.isPresent ? "" : ",disconnected")
             let priority = node.promotion == .mustNot ? 0 : 50 + 50 * node.promotion.rank
             return fields(of: node, name: own.resp, port: own.respPort, flags: flags) + [
@@ -124,7 +140,7 @@ struct SentinelView {
 
     /// The other members with a Sentinel port of the client's kind. The dead ones count, as they do
     /// in Sentinel: a client that demands some must still find the primary after a failure.
-    private var otherSentinels: [(node: ClusterNode, port: UInt16)] {
+    var otherSentinels: [(node: ClusterNode, port: UInt16)] {
         view.state.nodes.compactMap { node in
             let port = isTLS ? node.sentinelPorts.tls : node.sentinelPorts.plain
             return node.id == view.selfID ? nil : port.map { (node, $0) }
@@ -145,37 +161,19 @@ struct SentinelView {
     }
 
     /// The sentinels that are alive, with this one.
-    var usableCount: Int { 1 + otherSentinels.count { view.health(of: $0.node.id) == .alive } }
+    var usableCount: Int { 1 + otherSentinels.count { isAlive($0.node) } }
 
     /// The fields that all three kinds begin with. Nodes do not ping each other as Sentinel does,
     /// so those times are 0.
     private func fields(of node: ClusterNode, name: String, port: UInt16, flags: String) -> Fields {
-        [
+        var fields: Fields = [
             ("name", name), ("ip", node.address.host), ("port", "\(port)"),
             ("runid", "\(node.id)"), ("flags", flags), ("link-pending-commands", "0"),
             ("link-refcount", "1"), ("last-ping-sent", "0"), ("last-ok-ping-reply", "0"),
             ("last-ping-reply", "0"),
-            (
-                "down-after-milliseconds",
-                "\(view.state.settings.leaseLength?.wholeMilliseconds ?? 0)"
-            ),
         ]
-    }
-}
-
-/// Finds the changes of the primary in the views of one node.
-struct PrimarySwitches {
-    /// The address that clients of this node may have. It stays while there is no leader.
-    private var known: NodeAddress?
-
-    /// - Returns: The payload of `+switch-master`; nil if the view names no other primary.
-    mutating func follow(_ view: SentinelView) -> String? {
-        guard case .success(let primary) = view.primary else {
-            known = known ?? view.lastPrimary.map { view.address(of: $0.node) }
-            return nil
-        }
-        let new = view.address(of: primary.node)
-        guard let old = exchange(&known, with: new), old.resp != new.resp else { return nil }
-        return "\(view.name) \(old.host) \(old.respPort) \(new.host) \(new.respPort)"
+        if flags.hasPrefix("s_down") { fields.append(("s-down-time", "0")) }
+        if flags.hasPrefix("s_down,o_down") { fields.append(("o-down-time", "0")) }
+        return fields + [("down-after-milliseconds", "\(leaseLength.wholeMilliseconds)")]
     }
 }

@@ -21,7 +21,7 @@ package final class RESPServer: Sendable {
     private let executors: [EventLoopExecutor]
     private let listeners: [any Channel]
     private let upkeep: StoreUpkeep
-    /// Each tells the subscribers of one Sentinel port of new primaries.
+    /// Each makes one Sentinel port follow the view.
     private let sentinelTasks: [Task<Void, Never>]
     private let isStopped = Mutex(false)
     /// The port it listens on; the plain one if there are two.
@@ -50,7 +50,7 @@ package final class RESPServer: Sendable {
         port = bound(isTLS: false) ?? tlsPort ?? 0
         sentinelPorts = SentinelPorts(
             plain: bound(isTLS: false, isSentinel: true), tls: bound(isTLS: true, isSentinel: true))
-        sentinelTasks = listeners.compactMap { $0.kind.sentinel?.follow(context.published) }
+        sentinelTasks = listeners.compactMap { $0.kind.sentinel?.follow(context) }
         context.tlsPort.store(tlsPort ?? 0, ordering: .relaxed)
         context.published.listener = LocalListener(
             boundTo: context.settings.host, port: port, tlsPort: tlsPort)
@@ -262,6 +262,9 @@ package final class RESPServer: Sendable {
         let statistics = context.statistics
         statistics.connectionsReceived.wrappingAdd(1, ordering: .relaxed)
         let pipeline = channel.pipeline.syncOperations
+        if kind.sentinel?.refusesClients(of: context) == true {
+            return try pipeline.addHandler(RefusedConnection(error: nil))
+        }
         if let tls = kind.tls { try pipeline.addHandler(TLSHandler(accepting: channel, tls)) }
         let registry = context.registry
         let now = NodeClock.now()
@@ -276,7 +279,9 @@ package final class RESPServer: Sendable {
             try pipeline.addHandler(RESPConnection(context, info: info, thread: thread))
         } else {
             statistics.connectionsRejected.wrappingAdd(1, ordering: .relaxed)
-            try pipeline.addHandler(RefusedConnection(isTLS: kind.tls != nil))
+            // With TLS the error would wait for a handshake, with a descriptor above the limit.
+            let error = kind.tls == nil ? "ERR max number of clients reached" : nil
+            try pipeline.addHandler(RefusedConnection(error: error))
         }
     }
 }
@@ -294,19 +299,18 @@ package struct RESPServerError: ListenError, CustomStringConvertible {
     package var isPortBusy = false
 }
 
-/// Answers a connection above the limit with an error, and closes it.
+/// Closes a connection at once, after an error if there is one.
 private final class RefusedConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    private let isTLS: Bool
+    private let error: String?
 
-    init(isTLS: Bool) { self.isTLS = isTLS }
+    init(error: String?) { self.error = error }
 
     func channelActive(context: ChannelHandlerContext) {
-        // The error would have to wait for a handshake, with a descriptor above the limit.
-        guard !isTLS else { return context.close(promise: nil) }
-        let text = ByteBuffer(string: "-ERR max number of clients reached\r\n")
+        guard let error else { return context.close(promise: nil) }
+        let text = ByteBuffer(string: "-\(error)\r\n")
         let channel = context.channel
         let written = context.eventLoop.makePromise(of: Void.self)
         written.futureResult.whenComplete { _ in channel.close(promise: nil) }
