@@ -5,16 +5,15 @@ and through deploy/haproxy. With `-s` it prints how long they cannot write.
 import contextlib
 import functools
 import re
+import socket
 
 import pytest
 import redis
 
 from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import (HOST, HTTP_OFFSET, Process, Repeater, entered, free_ports,
-                                     wait_until)
+from Tests.Harness.processes import HTTP_OFFSET, Process, Repeater, entered, free_ports, wait_until
 from Tests.Harness.resp import Connection, SentinelClient
-from Tests.Harness.servers import (DEFAULT_TIMINGS, Peer, PeerSentinel, credentials, with_tls,
-                                   with_token)
+from Tests.Harness.servers import DEFAULT_TIMINGS, Node, credentials, with_tls, with_token
 from Tests.Harness.tools import REPOSITORY
 from Tests.Harness.workloads import Writer
 
@@ -50,6 +49,16 @@ def cluster(shared_cluster):
 def timed_cluster():
     """For the tests that print the length of an outage."""
     with databases(timeouts=DEFAULT_TIMINGS) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def cluster_with_spare():
+    """Its nodes are the primary, the replica and the spare. `key` has a value."""
+    with Cluster(1, 1, ports=free_ports(3), keyspace="databases", has_sentinels=True,
+                 has_spec=True, durability="sync") as cluster:
+        cluster.nodes[0].ask("SET", "key", "value")
+        cluster.wait()
         yield cluster
 
 
@@ -188,21 +197,6 @@ def test_redis_py_reads_from_the_replicas_that_are_in_sync(cluster):
     assert len(sentinel.discover_slaves(NAME)) == 2
 
 
-def test_replies_have_the_fields_of_a_real_sentinel(cluster):
-    def fields(port):
-        with Connection(port) as ask:
-            records = [ask("SENTINEL", "MASTER", NAME), ask("SENTINEL", "REPLICAS", NAME)[0],
-                       ask("SENTINEL", "SENTINELS", NAME)[0]]
-            return [record[::2] for record in records], ask("HELLO")[::2], ask("ROLE")
-
-    with (Peer(cluster_enabled="no") as primary,
-          Peer(cluster_enabled="no", replicaof=f"{HOST} {primary.port}") as replica):
-        wait_until(replica.is_linked, "the replica follows")
-        with entered(PeerSentinel(primary) for _ in range(2)) as (real, _):
-            wait_until(lambda: real.knows(1, 1), "the sentinel knows the others", 30)
-            assert fields(cluster.nodes[0].sentinel[1]) == fields(real.port)
-
-
 def test_redis_py_finds_the_primary_with_tls_and_the_user_of_the_manual():
     page = (REPOSITORY / "deploy/docs/sentinel.md").read_text()
     rules = re.search(r"`(~\* [^`]*\+@handshake[^`]*)`", page)[1].split()
@@ -220,6 +214,115 @@ def test_redis_py_finds_the_primary_with_tls_and_the_user_of_the_manual():
             sentinel.sentinels[0].sentinel_failover(NAME)
 
 
+def assert_closes(connection):
+    """The node closes the connection without a further reply. A timeout is another error."""
+    with pytest.raises(redis.ConnectionError):
+        connection.read_response()
+
+
+def replace_replica(cluster):
+    """The replica and the spare of `cluster_with_spare` exchange their roles."""
+    _, replica, spare = cluster.nodes
+    cluster.emberctl("node", "set", replica.address, "--leaving", "--yes")
+    wait_until(lambda: spare.is_linked() and not replica.is_linked(), "the roles change", 60)
+    cluster.wait()
+
+
+def test_a_replica_that_becomes_a_spare_closes_its_readers(cluster_with_spare):
+    _, replica, spare = cluster_with_spare.nodes
+    with replica.connect(10) as reader:
+        assert reader("GET", "key") == b"value"
+        replace_replica(cluster_with_spare)
+        assert_closes(reader)
+    with replica.connect(10) as late_reader:
+        assert late_reader.attempt("GET", "key").code == "READONLY"
+        assert_closes(late_reader)
+    assert redis.Sentinel(cluster_with_spare.sentinels()).discover_slaves(NAME) == [spare.endpoint]
+
+
+@pytest.mark.parametrize("commands", [
+    [["SET", "key", 2]], [["BLPOP", "list", 1]], [["MULTI"], ["SET", "key", 2]],
+    [["EVAL", "return redis.call('SET', KEYS[1], 2)", 1, "key"]],
+], ids=lambda commands: commands[0][0])
+def test_a_former_primary_closes_a_late_writer_and_keeps_a_reader(cluster, commands):
+    former = cluster.primary_of("key")
+    cluster.emberctl("failover", former.address, "--yes")
+    cluster.await_health()
+    with former.connect(10) as writer, former.connect(10) as reader:
+        assert reader("GET", "key") == b"1"
+        replies = [writer.attempt(*words) for words in commands]
+        assert replies[-1].code == "READONLY"
+        assert_closes(writer)
+        assert reader("GET", "key") == b"1"
+
+
+def sentinel_reply(node):
+    """The bytes that a new client gets when it asks for the primary; empty if it is closed."""
+    with socket.create_connection(node.sentinel, timeout=20) as connection:
+        with contextlib.suppress(ConnectionError):
+            connection.sendall(f"SENTINEL GET-MASTER-ADDR-BY-NAME {NAME}\r\n".encode())
+            return connection.recv(1_024)
+    return b""
+
+
+def names(node, primary):
+    return sentinel_reply(node).endswith(b"\n%d\r\n" % primary.port)
+
+
+def subscribed(node):
+    host, port = node.sentinel
+    subscriber = Connection(port, host, timeout=30)
+    subscriber("SUBSCRIBE", "+switch-master")
+    return subscriber
+
+
+def test_a_lone_node_closes_sentinel_clients_until_it_forms_a_cluster():
+    with Node(sentinel_port=free_ports(1)[0]) as node:
+        assert sentinel_reply(node) == b""
+        node.take_all_databases()
+        assert names(node, node)
+
+
+def test_a_removed_node_closes_sentinel_clients(cluster_with_spare):
+    primary, replica, spare = cluster_with_spare.nodes
+    with subscribed(spare) as subscriber:
+        cluster_with_spare.emberctl("node", "remove", spare.address, "--yes")
+        assert_closes(subscriber)
+    assert sentinel_reply(spare) == b""
+    assert names(replica, primary)
+
+
+def test_a_node_closes_sentinel_clients_while_it_is_cut_off():
+    with databases(has_hosts=True) as cluster:
+        primary, replica, lost = cluster.nodes
+        with (subscribed(lost) as subscriber, lost.host.cut_from(primary.host),
+              lost.host.cut_from(replica.host)):
+            assert_closes(subscriber)
+            assert sentinel_reply(lost) == b""
+            assert names(replica, primary)
+        wait_until(lambda: names(lost, primary), "the node answers again", 60)
+
+
+def test_an_election_closes_no_sentinel_client(cluster):
+    leader = cluster.leader()
+    if cluster.primary_of("key") is leader:
+        cluster.emberctl("failover", leader.address, "--yes")
+        cluster.await_health()
+    primary, former_id = cluster.primary_of("key"), leader.get("/v1/cluster")["leader_id"]
+    assert cluster.leader() is leader
+    others = [node for node in cluster.nodes if node is not leader]
+
+    def has_new_leader():
+        assert all(names(node, primary) for node in others)
+        return all(node.get("/v1/cluster")["leader_id"] not in (None, former_id) for node in others)
+
+    with entered(map(subscribed, others)) as subscribers:
+        with leader.killed():
+            wait_until(has_new_leader, "a new leader", interval=0)
+        leader.await_start()
+        assert all(subscriber("PING") == [b"pong", b""] for subscriber in subscribers)
+
+
 class Proxy(Process):
     """HAProxy with the shipped file and the ports of these nodes. It is used like a `Client`."""
 
@@ -227,7 +330,8 @@ class Proxy(Process):
         super().__init__("haproxy", "haproxy", "-db", "-f", "haproxy.cfg")
         self.nodes = nodes
         self.connection = Connection(free_ports(1)[0], timeout=5)
-        ports = {"7010": self.connection.port}
+        self.read_port, = free_ports(1)
+        ports = {"7009": self.read_port, "7010": self.connection.port}
         for number, node in enumerate(nodes, 1):
             ports |= {f"700{number}": node.port, f"800{number}": node.port + HTTP_OFFSET}
         text = (REPOSITORY / "deploy/haproxy/haproxy.cfg").read_text()
@@ -250,3 +354,25 @@ def test_haproxy_follows_a_handover_and_a_kill(timed_cluster):
     with Proxy(cluster.nodes) as proxy:
         survive_handover_and_kill(cluster, Counter(cluster.nodes, "proxied", proxy))
         assert "config :" not in proxy.log_text()
+
+
+def test_haproxy_sends_reads_to_the_replica_and_not_to_the_spare(cluster_with_spare):
+    def assert_reads_reach(node):
+        for _ in range(12):
+            with Connection(proxy.read_port) as reader:
+                assert reader("GET", "key") == b"value"
+                assert reader.info("server")["tcp_port"] == node.port
+
+    def await_checks(*states):
+        wait_until(lambda: all(f"replicas/{state}" in proxy.log_text() for state in states),
+                   f"HAProxy reports {states}", process=proxy)
+
+    _, replica, spare = cluster_with_spare.nodes
+    # The manual warns of a check for this role.
+    assert spare.info("replication")["role"] == "slave"
+    with Proxy(cluster_with_spare.nodes) as proxy:
+        await_checks("node1 is DOWN", "node3 is DOWN")
+        assert_reads_reach(replica)
+        replace_replica(cluster_with_spare)
+        await_checks("node2 is DOWN", "node3 is UP")
+        assert_reads_reach(spare)

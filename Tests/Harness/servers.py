@@ -114,9 +114,14 @@ class Server(Process):
 class Peer(Server):
     """By default in cluster mode, without persistence, and without a delay before a copy."""
 
-    def __init__(self, program="redis-server", port=None, **settings):
+    def __init__(self, program="redis-server", port=None, host=None, **settings):
         defaults = {"cluster_enabled": "yes", "save": "", "repl_diskless_sync_delay": 0}
-        super().__init__(name_of(program), program, port, defaults | settings)
+        super().__init__(name_of(program), program, port, defaults | settings,
+                         host.address if host else HOST)
+        self.host = host
+        if host:
+            self.prefix = host.prefix
+            self.settings["protected_mode"] = "no"
 
     def await_slots(self):
         wait_until(self.serves, f"{self.name} serves all slots", 120, self)
@@ -125,18 +130,20 @@ class Peer(Server):
 class PeerSentinel(Server):
     """A Sentinel of peers. It takes their primary for dead after a second."""
 
-    def __init__(self, primary, name="mymaster", quorum=1, password=None):
-        super().__init__("sentinel", primary.program, None, {})
+    def __init__(self, primary, name="mymaster", quorum=1, password=None, host=None):
+        super().__init__("sentinel", primary.program, None, {}, host.address if host else HOST)
+        self.prefix = host.prefix if host else ()
         self.watched = name
         self.login = {"password": password}
         (self.directory / "sentinel.conf").write_text(
-            f"port {self.port}\nbind {HOST}\n" + (f"requirepass {password}\n" if password else "")
-            + f"sentinel monitor {name} {HOST} {primary.port} {quorum}\n"
+            f"port {self.port}\nbind {self.endpoint[0]}\n"
+            + (f"requirepass {password}\n" if password else "")
+            + f"sentinel monitor {name} {primary.endpoint[0]} {primary.port} {quorum}\n"
             f"sentinel down-after-milliseconds {name} 1000\n"
             f"sentinel failover-timeout {name} 3000\n")
 
     def command_line(self):
-        return [self.program, self.directory / "sentinel.conf", "--sentinel"]
+        return [*self.prefix, self.program, self.directory / "sentinel.conf", "--sentinel"]
 
     def names(self, server):
         return int(self.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", self.watched)[1]) == server.port

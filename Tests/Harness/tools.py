@@ -20,7 +20,7 @@ PACKAGES = {
     "objcopy": "binutils", "openssl": "openssl", "php": "php-cli", "prometheus": "prometheus",
     "redis-benchmark": "redis-tools", "redis-cli": "redis-tools", "redis-server": "redis-server",
     "systemd-analyze": "systemd", "tclsh": "tcl", "tsc": "node-typescript", "valgrind": "valgrind",
-    "wrk": "wrk", "/usr/share/doc/php-redis": "php-redis",
+    "wrk": "wrk", "/usr/share/doc/php-redis": "php-redis", "/usr/share/php/Predis": "php-predis",
     "ruby": "ruby", "sidekiq": "ruby-sidekiq", "/usr/share/doc/ruby-redis": "ruby-redis",
     "/usr/share/doc/ruby-activesupport": "ruby-activesupport",
     "/usr/include/mimalloc.h": "libmimalloc-dev",

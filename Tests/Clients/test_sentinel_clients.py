@@ -1,0 +1,224 @@
+"""Sentinel clients of several languages go through each fault together, and none stays broken.
+
+With `-s` it prints the longest outage of each, for "Tested clients" in deploy/docs/sentinel.md.
+`--against-redis` runs the same faults on Redis with a real Sentinel beside each server.
+
+A driver is a program that runs one client until it is terminated:
+
+    COMMAND ROLE SETTINGS HOST:PORT...
+
+It asks those Sentinels for `mymaster`, and pauses for 50 ms after each request. The ROLE `writer`
+sets the key `written`, `newcomer` does so with a new client each time, and `reader` gets the key
+`read` from a replica. SETTINGS is `defaults`, or `recipe` for those of the manual. The driver
+prints these lines without buffering, where TIME is the end of a request in Unix seconds:
+
+    version TEXT       once
+    unsupported        if the client has no such role; the driver then waits
+    TIME ok
+    TIME error TEXT
+
+SENTINEL_DRIVERS adds drivers from outside the repository, with absolute paths:
+
+    SENTINEL_DRIVERS='Jedis=java -jar /path/jedis.jar;ioredis=node /path/ioredis.js'
+"""
+
+import contextlib
+import itertools
+import os
+import pathlib
+import re
+import shlex
+import time
+
+import pytest
+
+from Tests.Harness.cluster import Cluster, Group
+from Tests.Harness.network import network
+from Tests.Harness.processes import Process, entered, free_ports, wait_until
+from Tests.Harness.resp import Connection
+from Tests.Harness.servers import DEFAULT_TIMINGS, Peer, PeerSentinel
+from Tests.Harness.tools import Failure, prepared, redis_server, require
+
+HERE = pathlib.Path(__file__).parent
+NAME = "mymaster"
+# A client works if so many requests in a row succeed. They take 3 s, which outlasts a lease.
+SUCCESSES_MIN = 60
+# Longer than two default timeouts of 5 s: one at the primary, and one at its Sentinel.
+RECOVERY_SECONDS = 20
+# A node needs an election timeout and a lease to notice that it is cut off.
+CUT_SECONDS_MIN = 5
+# With their defaults, other clients may wait for a stopped machine, as they do with Redis.
+CLIENTS_WITH_DEFAULT_TIMEOUTS = "redis-py", "redis-rb"
+
+
+@pytest.fixture(scope="module")
+def commands():
+    require("php", "/usr/share/doc/php-redis", "/usr/share/php/Predis", "ruby",
+            "/usr/share/doc/ruby-redis", redis_server())
+    python = prepared('ensure_python_tools "$1" venv-sentinel; command -v python3',
+                      HERE / "sentinel_driver.txt")
+    added = re.findall(r"([^=;]+)=([^;]+)", os.environ.get("SENTINEL_DRIVERS", ""))
+    return {
+        "redis-py": [python, "-P", HERE / "sentinel_driver.py", "redis"],
+        "valkey-py": [python, "-P", HERE / "sentinel_driver.py", "valkey"],
+        "redis-rb": ["ruby", HERE / "sentinel_driver.rb"],
+        "Predis": ["php", HERE / "sentinel_driver.php", "predis"],
+        "phpredis": ["php", HERE / "sentinel_driver.php", "phpredis"],
+    } | {name.strip(): shlex.split(command) for name, command in added}
+
+
+class Driver(Process):
+    def __init__(self, client, command, role, settings, addresses):
+        super().__init__(f"{client}, {settings}, {role}", *command, role, settings, *addresses)
+        self.has_timeouts = settings == "recipe" or client in CLIENTS_WITH_DEFAULT_TIMEOUTS
+        self.was_stuck = False
+
+    def is_supported(self):
+        return "unsupported" not in self.log_text().splitlines()
+
+    def results(self, since):
+        lines = re.findall(r"^([\d.]+) (ok|error.*)\n", self.log_text(), re.M)
+        return [(float(moment), result) for moment, result in lines if float(moment) > since]
+
+    def works(self, since, count=SUCCESSES_MIN):
+        self.check()
+        return [result for _, result in self.results(since)[-count:]] == ["ok"] * count
+
+    def summary(self, start):
+        results = self.results(start)
+        moments = [start, *(moment for moment, result in results if result == "ok"), time.time()]
+        outage = max(later - earlier for earlier, later in itertools.pairwise(moments))
+        errors = [result for _, result in results if result != "ok"]
+        version = re.search(r"^version (.*)", self.log_text(), re.M)[1]
+        return (f"{self.name:30} {version:7} {outage:5.1f} s {'stuck' if self.was_stuck else '':5} "
+                f"{len(errors):3} errors{errors[-1].removeprefix('error') if errors else '':.80}")
+
+
+def observe(drivers):
+    """Waits until all clients work, and marks those that do not."""
+    start = time.time()
+    with contextlib.suppress(Failure):
+        wait_until(lambda: all(driver.works(start) for driver in drivers), "all clients work",
+                   RECOVERY_SECONDS, interval=0.5)
+    stuck = [driver for driver in drivers if not driver.works(start)]
+    for driver in stuck:
+        driver.was_stuck = True
+    return stuck
+
+
+@contextlib.contextmanager
+def running(commands, cluster, first, roles=("writer", "reader")):
+    """Gives working drivers that ask the node `first` first. All must work after the block."""
+    cluster.primary_of("read")
+    nodes = sorted(cluster.nodes, key=lambda node: node is not first)
+    addresses = ["{}:{}".format(*node.sentinel) for node in nodes]
+    with entered(Driver(client, command, role, settings, addresses)
+                 for client, command in commands.items()
+                 for settings in ("defaults", "recipe") for role in roles) as started:
+        wait_until(lambda: all(one.works(0, 5) or not one.is_supported() for one in started),
+                   "the drivers start", 60, interval=0.5)
+        drivers = [driver for driver in started if driver.is_supported()]
+        start = time.time()
+        yield drivers
+        cluster.await_health()
+        broken = names(observe(drivers))
+        print("", *(driver.summary(start) for driver in drivers), sep="\n")
+    assert not broken
+
+
+class Control(Group):
+    """Three hosts, each with a Redis server and a Sentinel."""
+
+    def launch(self):
+        switch = self.stack.enter_context(network())
+        for _ in range(3):
+            source = {"replicaof": "{} {}".format(*self.nodes[0].endpoint)} if self.nodes else {}
+            self.start_all([Peer(redis_server(), host=switch.add_host(), cluster_enabled="no",
+                                 **source)])
+        self.await_health()
+        self.monitors = {}
+        for node in self.nodes:
+            monitor = PeerSentinel(self.nodes[0], quorum=2, host=node.host)
+            self.monitors[node] = self.stack.enter_context(monitor)
+            node.sentinel = monitor.endpoint
+        wait_until(lambda: all(monitor.knows(2, 2) for monitor in self.monitors.values()),
+                   "the Sentinels know each other", 30)
+
+    def await_health(self):
+        wait_until(lambda: sum(node.is_linked() for node in self.nodes) == 2, "two replicas", 90)
+
+
+def databases(replicas, **options):
+    return Cluster(1, replicas, keyspace="databases", has_sentinels=True, has_hosts=True,
+                   timeouts=DEFAULT_TIMINGS, **options)
+
+
+@pytest.fixture
+def cluster(pytestconfig):
+    with Control() if pytestconfig.option.against_redis else databases(2) as cluster:
+        yield cluster
+
+
+def names(drivers):
+    return [driver.name for driver in drivers]
+
+
+def test_clients_follow_a_handover(commands, cluster):
+    primary = cluster.primary_of("key")
+    with running(commands, cluster, primary):
+        host, port = primary.sentinel
+        with Connection(port, host) as sentinel:
+            assert sentinel("SENTINEL", "FAILOVER", NAME) == b"OK"
+        wait_until(primary.is_linked, "the former primary is a replica", 60)
+
+
+def test_clients_follow_a_kill(commands, cluster):
+    primary = cluster.primary_of("key")
+    with running(commands, cluster, primary) as drivers:
+        with primary.killed():
+            stuck = observe(drivers)
+        primary.await_start()
+    assert not names(stuck)
+
+
+def test_clients_with_timeouts_leave_a_stopped_machine(commands, cluster):
+    primary = cluster.primary_of("key")
+    machine = [primary, cluster.monitors[primary]] if isinstance(cluster, Control) else [primary]
+    with (running(commands, cluster, primary) as drivers,
+          entered(process.suspended() for process in machine)):
+        stuck = observe(drivers)
+    assert not names(driver for driver in stuck if driver.has_timeouts)
+
+
+@pytest.mark.parametrize("role", ["replica", "primary"])
+def test_clients_pass_a_first_sentinel_that_is_cut_off(commands, cluster, role):
+    """The clients still reach the node, but the other nodes do not."""
+    first = next(node for node in cluster.nodes if node.is_linked() == (role == "replica"))
+    with (running(commands, cluster, first, ("writer", "reader", "newcomer")) as drivers,
+          entered(first.host.cut_from(node.host) for node in cluster.nodes if node is not first)):
+        time.sleep(CUT_SECONDS_MIN)
+        stuck = observe(drivers)
+    assert not names(stuck)
+
+
+def test_clients_leave_a_spare_that_a_maintenance_has_borrowed(commands, pytestconfig):
+    if pytestconfig.option.against_redis:
+        pytest.skip("Redis has no spares")
+    with databases(1, ports=free_ports(3), has_spec=True) as cluster:
+        def replicas():
+            return [cluster.at(node["address"]) for node in cluster.list("/v1/nodes", "nodes")
+                    if node["role"] == "replica"]
+
+        cluster.configure(durability="sync")
+        cluster.await_health()
+        replica, = replicas()
+        with running(commands, cluster, replica) as drivers:
+            request = {"nodes": [replica.address], "end_on_restart": True}
+            assert cluster.post("/v1/maintenances?wait=60s", request)["status"] == "granted"
+            assert len(replicas()) == 2
+            replica.stop()
+            stuck = observe(drivers)
+            replica.start()
+            wait_until(lambda: replicas() == [replica], "the shard gives the spare back", 60,
+                       interval=0.5)
+    assert not names(stuck)
