@@ -219,6 +219,7 @@ def test_clients_leave_a_spare_that_a_maintenance_has_borrowed(commands, pytestc
             replica.stop()
             stuck = observe(drivers)
             replica.start()
-            wait_until(lambda: replicas() == [replica], "the shard gives the spare back", 60,
+            # Either of the two may become the spare.
+            wait_until(lambda: len(replicas()) == 1, "the shard gives one replica back", 60,
                        interval=0.5)
     assert not names(stuck)
