@@ -159,6 +159,10 @@ def cluster(pytestconfig):
         yield cluster
 
 
+def node_with_role(cluster, role):
+    return next(node for node in cluster.nodes if node.is_linked() == (role == "replica"))
+
+
 def names(drivers):
     return [driver.name for driver in drivers]
 
@@ -172,13 +176,24 @@ def test_clients_follow_a_handover(commands, cluster):
         wait_until(primary.is_linked, "the former primary is a replica", 60)
 
 
-def test_clients_follow_a_kill(commands, cluster):
-    primary = cluster.primary_of("key")
-    with running(commands, cluster, primary) as drivers:
-        with primary.killed():
+@pytest.mark.parametrize("role", ["replica", "primary"])
+def test_clients_follow_a_kill(commands, cluster, role):
+    first = node_with_role(cluster, role)
+    with running(commands, cluster, first) as drivers:
+        with first.killed():
             stuck = observe(drivers)
-        primary.await_start()
+        first.await_start()
     assert not names(stuck)
+
+
+def test_clients_outlast_the_loss_of_the_quorum(commands, cluster):
+    primary = cluster.primary_of("key")
+    lost = [primary, next(node for node in cluster.nodes if node is not primary)]
+    with running(commands, cluster, primary):
+        with entered(node.killed() for node in lost):
+            time.sleep(CUT_SECONDS_MIN)
+        for node in lost:
+            node.await_start()
 
 
 def test_clients_with_timeouts_leave_a_stopped_machine(commands, cluster):
@@ -193,7 +208,7 @@ def test_clients_with_timeouts_leave_a_stopped_machine(commands, cluster):
 @pytest.mark.parametrize("role", ["replica", "primary"])
 def test_clients_pass_a_first_sentinel_that_is_cut_off(commands, cluster, role):
     """The clients still reach the node, but the other nodes do not."""
-    first = next(node for node in cluster.nodes if node.is_linked() == (role == "replica"))
+    first = node_with_role(cluster, role)
     with (running(commands, cluster, first, ("writer", "reader", "newcomer")) as drivers,
           entered(first.host.cut_from(node.host) for node in cluster.nodes if node is not first)):
         time.sleep(CUT_SECONDS_MIN)

@@ -45,6 +45,7 @@ STORY = {
     "replica joins": Step("join", NEWCOMER, primary=0, replicas={1, NEWCOMER}),
     "replica leaves": Step("remove", NEWCOMER, primary=0, replicas={1}, down={NEWCOMER}),
 }
+ACTIONS_THAT_SYNC = "hand_over", "restart", "join"
 QUESTIONS = [
     "PING", "ROLE", "GET key", f"SENTINEL CKQUORUM {NAME}", "SENTINEL NONSENSE", "SENTINEL MASTER",
     f"SENTINEL GET-MASTER-ADDR-BY-NAME {NAME}",
@@ -245,8 +246,6 @@ OWN_VALUES = {
 OWN_VALUES_OF_DEAD_REPLICA = {"runid", "master-host", "master-port", "master-link-status"}
 MEMBER_COUNTS = {"num-slaves", "num-other-sentinels"}
 MISSING_FLAGS = {"master_down", "failover_in_progress"}
-MISSING_FLAGS_OF_PRIMARY = {"disconnected"}
-MISSING_INFO = {"sentinel_total_tilt"}
 MISSING_EVENTS = {
     "+new-epoch", "+try-failover", "+vote-for-leader", "+elected-leader", "+selected-slave",
     "+promoted-slave", "+failover-*", "-failover-*", "+role-change", "-role-change",
@@ -260,14 +259,12 @@ OWN_WORDING = {"GET key": "-ERR unknown command",
 def comparable_fields(record, step):
     """The fields in their order, without the values that may differ."""
     flags = record["flags"].split(",")
-    ignored, missing = set(OWN_VALUES), set(MISSING_FLAGS)
+    ignored = set(OWN_VALUES)
     if {"s_down", "slave"} <= set(flags):
         ignored |= OWN_VALUES_OF_DEAD_REPLICA
-    if {"s_down", "master"} <= set(flags):
-        missing |= MISSING_FLAGS_OF_PRIMARY
     if step.action == "remove":
         ignored |= MEMBER_COUNTS
-    record = record | {"flags": [flag for flag in flags if flag not in missing]}
+    record = record | {"flags": [flag for flag in flags if flag not in MISSING_FLAGS]}
     return [(name, None if name in ignored else value) for name, value in record.items()]
 
 
@@ -286,7 +283,8 @@ def comparable_events(events, title):
                 payload = payload.partition(" @ ")[0]
         channels[payload].append(channel)
         # A replica is down until it is in sync with its primary.
-        if payload.startswith("slave ") and channels[payload][-2:] == ["+sdown", "-sdown"]:
+        is_syncing = payload.startswith("slave ") and STORY[title].action in ACTIONS_THAT_SYNC
+        if is_syncing and channels[payload][-2:] == ["+sdown", "-sdown"]:
             del channels[payload][-2:]
     return {payload: names for payload, names in channels.items() if names}
 
@@ -295,7 +293,7 @@ def test_the_manual_names_each_allowed_difference():
     page = (REPOSITORY / "deploy/docs/sentinel.md").read_text()
     section = page.partition("# Differences from Redis Sentinel\n")[2].partition("\n#")[0]
     allowed = (OWN_VALUES | OWN_VALUES_OF_DEAD_REPLICA | MEMBER_COUNTS | MISSING_FLAGS
-               | MISSING_FLAGS_OF_PRIMARY | MISSING_INFO | MISSING_EVENTS)
+               | MISSING_EVENTS)
     assert not allowed - set(re.findall(r"`([^`]+)`", section))
 
 
@@ -308,7 +306,7 @@ def test_replies_are_those_of_sentinel(real_story, our_story, title):
         else:
             assert ours.replies[question] == reply, question
     assert ours.hello == real.hello | {name: ours.hello[name] for name in ("id", "version")}
-    info = {name: value for name, value in real.info.items() if name not in MISSING_INFO}
+    info = dict(real.info)
     if STORY[title].action == "remove":
         info["master0"] = real_story["start"].info["master0"]
     assert ours.info == info

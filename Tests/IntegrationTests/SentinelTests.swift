@@ -65,11 +65,10 @@ extension RealProcesses {
                 try await rest.first { $0 !== last }?.kill()
                 let alone = try sentinel(of: last)
                 try await eventually(
-                    "a node without a leader closes connections",
+                    "the last node knows that it has no quorum",
                     holds: {
-                        let socket = try RawSocket(to: alone.port)
-                        socket.send("PING\r\n".utf8)
-                        return socket.isClosedByPeer
+                        try await alone.redis("SENTINEL", "CKQUORUM", "mymaster")
+                            .contains("NOQUORUM")
                     })
             }
         }

@@ -2,6 +2,7 @@
 // thread, an expired lease, a missing leader.
 
 package import EmberCluster
+import GossipProtocol
 import RaftConsensus
 
 extension ClusterEngine {
@@ -78,6 +79,19 @@ extension ClusterEngine {
         if guide.watch(isMissing: isLost(at: now), for: leaderTimeout, at: now) {
             outbox.log(.leaderMissing(asked: guide.asked))
         }
+        guide.isolation.check(
+            mayMissLeader: knownLeader == nil && mayHaveQuorumElsewhere, applied: applied,
+            timeout: leaderTimeout, at: now)
+    }
+
+    /// Whether a majority is left without the voters that have ended or have no leader.
+    private var mayHaveQuorumElsewhere: Bool {
+        let voters = raft.configuration.voters
+        let silentCount = voters.count { voter in
+            voter != local.raftID && !guide.isolation.isLeaderless(voter)
+                && addresses.node(of: voter).flatMap(gossip.report)?.hasEnded != true
+        }
+        return silentCount * 2 > voters.count
     }
 
     var condition: OwnCondition {
@@ -93,6 +107,7 @@ extension ClusterEngine {
         condition.isDiskHanging = disk.isHanging
         condition.stuckThread = dataPath.stuck
         if guide.isLeaderMissing { condition.askedForLeader = guide.asked }
+        condition.isIsolated = guide.isolation.isIsolated
         let identity = local.identity
         condition.hasLeft = identity.isFounder && identity.generation > 1 && state.nodes.count < 2
         condition.notFormed = rejoiningObstacle ?? formingObstacle

@@ -42,7 +42,7 @@ extension ClusterEngine {
             if isForcedSoleVoter, body.isOfLeader { return secondLeaderFound(peer, at: now) }
             if body.asksForVote, follower.voteVeto.deniesVote(to: peer.node, at: now) { return }
             if case .append(let request) = body.body {
-                recovery.noteCommitted(through: request.commit)
+                noteCommitted(through: request.commit)
             }
             raft.receive(body, from: from, at: now)
         case .gossipSync(let sync): gossip.receive(sync, at: now)

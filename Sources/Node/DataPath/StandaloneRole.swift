@@ -55,24 +55,29 @@ package struct RoleHistory: Sendable {
 
     package private(set) var current: StandaloneRole?
     private var changedAt: Instant?
+    /// A node that wakes from a freeze may name this one, however long ago it was replaced.
+    private var wasPrimary = false
 
     package init() {}
 
     /// - Returns: The former role.
     package mutating func change(to role: StandaloneRole?, at now: Instant) -> StandaloneRole? {
         if current != nil { changedAt = now }
+        if role?.isPrimary == true { wasPrimary = true }
         return exchange(&current, with: role)
     }
 
-    /// Whether a connection is closed after a `READONLY` error. One made to a long-standing
+    /// Whether a connection is closed after a refusal. One made to a node that has always been a
     /// replica stays, as in Redis, because some clients try a write to find out the role.
     ///
     /// - Parameter lease: A node that is cut off names the old primary for about two leases.
     package func closesRefusedClient(connectedAt: Instant, lease: Duration) -> Bool {
         switch current {
-        case nil, .primary, .pausedPrimary: return false
+        case .primary, .pausedPrimary: return false
         case .fencedPrimary, .spare: return true
-        case .replica:
+        case .replica where wasPrimary: return true
+        // A node that is removed from its cluster has the keyspace `slots` again.
+        case .replica, nil:
             guard let changedAt else { return false }
             return connectedAt < changedAt.advanced(by: max(Self.confusionTimeMin, lease * 3))
         }

@@ -150,6 +150,34 @@ import Testing
         #expect(reported.count == 1)
     }
 
+    @Test func `a node is isolated from a lease after a cut until it has caught up`() throws {
+        let cluster = VirtualCluster.bootstrapped(3, seed: 411)
+        let leader = try #require(cluster.leaders.first)
+        let node = (leader + 1) % 3
+        func isIsolated() -> Bool { cluster.view(node)?.condition.isIsolated == true }
+        for other in 0..<3 where other != node {
+            cluster.cuts.formUnion([[node, other], [other, node]])
+        }
+        #expect(!cluster.run(for: .seconds(1), until: isIsolated))
+        #expect(cluster.run(for: .seconds(2), until: isIsolated))
+        _ = try #require(cluster.change(through: leader)).get()
+        let revision = try #require(cluster.state(leader)).revision
+        cluster.cuts = []
+        #expect(cluster.run(for: .seconds(2)) { !isIsolated() })
+        #expect(try #require(cluster.state(node)).revision >= revision)
+    }
+
+    @Test func `no node is isolated while no quorum can exist`() {
+        let cluster = VirtualCluster.bootstrapped(5, seed: 412)
+        cluster.run(for: .seconds(3))
+        cluster.killWithWitness(2)
+        for node in [3, 4] { cluster.kill(node) }
+        #expect(!cluster.run(for: .seconds(8)) { cluster.view(0)?.condition.isIsolated == true })
+        // Three voters are now silent, and they may only be cut off.
+        cluster.kill(1)
+        #expect(cluster.run(for: .seconds(4)) { cluster.view(0)?.condition.isIsolated == true })
+    }
+
     @Test func `a node that was removed differs from one that never was a member`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 406)
         let leader = try #require(cluster.leaders.first)

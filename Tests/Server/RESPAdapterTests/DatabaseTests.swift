@@ -268,6 +268,10 @@ extension RESPClient {
             try await late.expect("INFO", "replication", shows: "role:slave\r\n")
             try await late.expect("INCR", "n", begins: "-READONLY ")
             try await late.expectCloseWithoutReply()
+            guard !isDemoted else { return }
+            let publisher = try await node.client()
+            try await publisher.expect("PUBLISH", "news", "late", begins: ":")
+            try await publisher.expectCloseWithoutReply()
         }
     }
 
@@ -276,10 +280,20 @@ extension RESPClient {
         #expect(!StandaloneRole.spare.closesClients(before: .replica))
     }
 
-    @Test func `a former primary closes the writers that came soon after its demotion`() {
+    @Test func `a former primary closes its writers, however late they come`() {
         var roles = RoleHistory()
-        _ = roles.change(to: .primary, at: .zero)
-        _ = roles.change(to: .replica, at: Instant.zero.advanced(by: .seconds(100)))
+        for role in [StandaloneRole.primary, .replica] { _ = roles.change(to: role, at: .zero) }
+        let late = Instant.zero.advanced(by: .seconds(3_600))
+        #expect(roles.closesRefusedClient(connectedAt: late, lease: .seconds(1)))
+    }
+
+    @Test(arguments: [StandaloneRole.replica, nil])
+    func `a new replica and a removed node close the writers that came soon after`(
+        role: StandaloneRole?
+    ) {
+        var roles = RoleHistory()
+        _ = roles.change(to: .spare, at: .zero)
+        _ = roles.change(to: role, at: Instant.zero.advanced(by: .seconds(100)))
         func closes(connectedAt seconds: Int, lease: Int = 1) -> Bool {
             roles.closesRefusedClient(
                 connectedAt: Instant.zero.advanced(by: .seconds(seconds)), lease: .seconds(lease))

@@ -18,6 +18,7 @@ import TransportSecurity
 private struct Scene {
     var fixture = ClusterFixture.alone()
     var hasLeader = true
+    var isIsolated = false
     var hasFailedOver = false
     var isRestarting = false
 
@@ -51,14 +52,16 @@ private struct Scene {
         raft.members = (1...3).map {
             RaftView.Member(id: RaftID($0), isVoter: true, match: nil, lastContact: nil)
         }
-        return ClusterView(
+        var view = ClusterView(
             selfID: usual.selfID, selfAddress: usual.selfAddress, boot: usual.boot, state: state,
             members: usual.members, raft: raft, gossip: usual.gossip, localHealthScore: 0,
             remembered: isRestarting ? state : nil)
+        view.condition.isIsolated = isIsolated
+        return view
     }
 
     func sentinel(isTLS: Bool = false) -> SentinelView {
-        SentinelView(view, name: "mymaster", isTLS: isTLS, isCutOff: true)
+        SentinelView(view, name: "mymaster", isTLS: isTLS)
     }
 
     func with(_ change: (inout Scene) -> Void) -> Scene {
@@ -88,7 +91,9 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
         #expect(values("down-after-milliseconds", of: fields) == ["1500"])
     }
 
-    @Test(arguments: [(MemberHealth.suspect, "master"), (.dead, "s_down,o_down,master")])
+    @Test(arguments: [
+        (MemberHealth.suspect, "master"), (.dead, "s_down,o_down,master,disconnected"),
+    ])
     func `only a primary that is gone is down`(health: MemberHealth, flags: String) throws {
         var scene = Scene()
         scene.hasFailedOver = true
@@ -105,7 +110,7 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
             }
             return why
         }
-        #expect(absence { $0.hasLeader = false } == .noLeader)
+        #expect(absence { $0.isIsolated = true } == .noLeader)
         #expect(absence { $0.isRestarting = true } == .unknown)
         #expect(absence { $0.fixture.keyspace = .slots } == .slots)
         #expect(
@@ -142,8 +147,7 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
     }
 
     @Test func `during an election the last primary is named`() throws {
-        let scene = Scene().with { $0.hasLeader = false }
-        let view = SentinelView(scene.view, name: "mymaster", isTLS: false, isCutOff: false)
+        let view = Scene().with { $0.hasLeader = false }.sentinel()
         #expect(try view.primary.get().node.id == ClusterFixture.first)
         #expect(view.refusal == nil)
     }
@@ -157,7 +161,7 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
 
     @Test func `each change of the primary is published once, when the node can name it`() {
         let after = Scene().with { $0.hasFailedOver = true }
-        let cutOff = after.with { $0.hasLeader = false }
+        let cutOff = after.with { $0.isIsolated = true }
         #expect(
             events(Scene(), after).prefix(2) == [
                 "+switch-master mymaster 127.0.0.1 7001 127.0.0.1 7004",

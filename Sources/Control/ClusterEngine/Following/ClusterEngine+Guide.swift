@@ -87,7 +87,10 @@ extension ClusterEngine {
             if isLeader { secondLeaderFound(peer, at: now) }
             return
         }
-        recovery.noteCommitted(through: standing.applied)
+        noteCommitted(through: standing.applied)
+        if let speaker, standing.leader == nil {
+            guide.isolation.hasNoLeader(RaftID(speaker), at: now)
+        }
         if isLeader { compareTopology(with: standing.hint, of: peer, at: now) }
         guard !isFed(at: now) else { return }
         if let leader = standing.leader, guide.named(leader, in: standing.term, at: now) {
@@ -97,6 +100,12 @@ extension ClusterEngine {
         want(
             standing.applied, from: isLeader ? nil : peer.address, isUrgent: areClientsWaiting,
             at: now)
+    }
+
+    /// Another node says that entries up to here are committed.
+    mutating func noteCommitted(through index: LogIndex) {
+        recovery.noteCommitted(through: index)
+        guide.isolation.noteCommitted(through: index)
     }
 
     /// Whether clients of this node wait until the log has decided who the primary of its shard is,

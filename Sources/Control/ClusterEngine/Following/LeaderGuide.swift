@@ -22,6 +22,7 @@ struct LeaderGuide: Sendable {
     private(set) var isLeaderMissing = true
     /// Impairments that the leader cannot commit, and until when its last message about them holds.
     private(set) var announcement: (impairments: OrderedTable<Impairment>, end: Instant)?
+    var isolation = IsolationWatch()
 
     /// Another node names the leader.
     ///

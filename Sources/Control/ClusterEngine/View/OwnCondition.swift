@@ -16,6 +16,8 @@ package struct OwnCondition: Hashable, Sendable {
     package var stuckThread: WatchedThread?
     /// The addresses that this node asks for a leader, while it knows none.
     package var askedForLeader: [NodeAddress] = []
+    /// The cluster may have a leader that this node does not hear of, and so another topology.
+    package var isIsolated = false
     /// This node has left another cluster, by removal or reset, and has been alone since then.
     package var hasLeft = false
     /// Why this node, which forms, joins or rejoins its cluster by itself, has no role yet.

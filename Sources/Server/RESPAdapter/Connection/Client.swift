@@ -221,8 +221,17 @@ extension Client: CommandThread {
 
     func didExecute(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer) {
         let nanoseconds = thread.timer.lapInTransaction()
+        connection.closeIfAtWrongNode(after: reply)
         connection.countCall(id, frame, reply: reply, nanoseconds: nanoseconds)
         if !id.isKeyed { connection.auditFlush(id, reply: reply, mayBeUndone: true) }
+    }
+
+    /// For commands of Pub/Sub, which need no lease and so get no `READONLY`. A primary without its
+    /// lease is usually cut off, so its messages do not reach the other nodes.
+    func closeIfAtFencedPrimary() {
+        guard connection.thread.roles.current == .fencedPrimary, connection.info.sentinel == nil
+        else { return }
+        connection.inbound.closeWhenServed()
     }
 
     func protocolVersion(setBy id: CommandID, _ frame: CommandFrame) -> RESPVersion? {

@@ -326,8 +326,10 @@ extension RESPConnection {
 
     // MARK: Replies
 
-    /// The client has got `READONLY`. It gets the replies to the rest of its pipeline first.
-    func closeIfAtWrongNode() {
+    /// The client gets the replies to the rest of its pipeline first.
+    func closeIfAtWrongNode(after reply: UnsafeRawBufferPointer) {
+        guard reply.starts(with: "-READONLY ".utf8) || reply.starts(with: "-CLUSTERDOWN ".utf8)
+        else { return }
         let lease = server.published.view.state.settings.leaseLength ?? .zero
         if thread.roles.closesRefusedClient(connectedAt: info.since, lease: lease) {
             inbound.closeWhenServed()

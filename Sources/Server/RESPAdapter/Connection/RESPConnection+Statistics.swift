@@ -95,7 +95,7 @@ extension RESPConnection {
     private func countUnusualCall(
         _ id: CommandID?, _ frame: CommandFrame, reply: UnsafeRawBufferPointer, nanoseconds: Int64
     ) {
-        if reply.starts(with: "-READONLY ".utf8) { closeIfAtWrongNode() }
+        closeIfAtWrongNode(after: reply)
         guard let id else { return countRejection(of: Self.command(named: frame), reply) }
         if isInTransaction, ServerCommand.table[id].inTransaction != .immediate {
             countRejection(of: id, reply)

@@ -61,6 +61,7 @@ enum PubSubCommands {
                 }
                 let topics = try topics(kind, at: positions, of: request)
                 try client.subscriber.subscribe(to: topics, into: &reply)
+                client.closeIfAtFencedPrimary()
                 return true
             }
         }
@@ -90,6 +91,7 @@ enum PubSubCommands {
                 Message(request.frame[2], on: request.frame[1], isSharded: isSharded))
             reply.integer(receipt.receiverCount)
             if receipt.isCongested { client.slowDown() }
+            client.closeIfAtFencedPrimary()
         }
     }
 

@@ -115,6 +115,7 @@ enum SentinelCommands {
         info.field("sentinel_masters", (try? primary.get()) == nil ? 0 : 1)
         info.field("sentinel_tilt", 0)
         info.field("sentinel_tilt_since_seconds", -1)
+        info.field("sentinel_total_tilt", 0)
         info.field("sentinel_running_scripts", 0)
         info.field("sentinel_scripts_queue_length", 0)
         info.field("sentinel_simulate_failure_flags", 0)

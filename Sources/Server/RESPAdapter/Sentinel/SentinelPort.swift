@@ -2,10 +2,8 @@ import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
-import HostSystem
 import Logging
 import NIOCore
-import Synchronization
 
 /// One listener for clients of Sentinel. Its connections are those of any other port, with fewer
 /// commands (``SentinelCommands``).
@@ -14,16 +12,13 @@ import Synchronization
 /// D36). Some clients give up at a null, and others at an error, but after a failed connection they
 /// ask the next address.
 final class SentinelPort: Sendable {
-    /// How often the view is read during an election, and while the port refuses clients.
-    private static let electionInterval = Duration.milliseconds(10)
+    /// How often connections are closed while the port refuses clients.
     private static let refusalInterval = Duration.milliseconds(100)
 
     /// It is apart from the broker of the keys' clients, so that nobody can publish a primary.
     let broker: Broker
     private let name: String
     private let isTLS: Bool
-    /// Set when no leader has been known for the length of a lease.
-    private let isCutOff = Atomic(false)
 
     init(of server: ServerContext, isTLS: Bool) {
         broker = Broker(nil, limits: server.pushLimits, logger: server.logger)
@@ -32,7 +27,7 @@ final class SentinelPort: Sendable {
     }
 
     func view(of view: ClusterView) -> SentinelView {
-        SentinelView(view, name: name, isTLS: isTLS, isCutOff: isCutOff.load(ordering: .relaxed))
+        SentinelView(view, name: name, isTLS: isTLS)
     }
 
     func refusesClients(of server: ServerContext) -> Bool {
@@ -47,13 +42,11 @@ final class SentinelPort: Sendable {
         _ = first.follow(view(of: published.view))
         return Task { [first] in
             var events = first
-            var leaderMissingSince: Instant?
             var refusal: SentinelView.Absence?
             while !Task.isCancelled {
                 let generation = published.content.generation
                 let current = view(of: published.view)
                 for event in events.follow(current) { publish(event) }
-                watchLeader(in: current, missingSince: &leaderMissingSince)
                 if exchange(&refusal, with: current.refusal) != current.refusal {
                     log(refusal, to: server.logger)
                 }
@@ -61,20 +54,11 @@ final class SentinelPort: Sendable {
                     // This repeats, because a connection may be accepted while the view changes.
                     closeConnections(of: server)
                     try? await Task.sleep(for: Self.refusalInterval)
-                } else if !current.hasLeader {
-                    try? await Task.sleep(for: Self.electionInterval)
                 } else {
                     guard await published.content.wait(after: generation) else { return }
                 }
             }
         }
-    }
-
-    private func watchLeader(in view: SentinelView, missingSince since: inout Instant?) {
-        let now = NodeClock.now()
-        since = view.hasLeader ? nil : since ?? now
-        let isLate = since.map { $0.duration(to: now) >= view.leaseLength } ?? false
-        isCutOff.store(isLate, ordering: .relaxed)
     }
 
     private func closeConnections(of server: ServerContext) {

@@ -39,13 +39,9 @@ struct SentinelView {
     let name: String
     private let view: ClusterView
     private let isTLS: Bool
-    private let isCutOff: Bool
 
-    /// - Parameters:
-    ///   - isTLS: Whether the client speaks TLS. It gets the ports of its own kind.
-    ///   - isCutOff: Whether the leader has been missing for longer than an election takes.
-    init(_ view: ClusterView, name: String, isTLS: Bool, isCutOff: Bool) {
-        self.isCutOff = isCutOff
+    /// - Parameter isTLS: Whether the client speaks TLS. It gets the ports of its own kind.
+    init(_ view: ClusterView, name: String, isTLS: Bool) {
         self.view = view.lastKnown
         self.name = name
         self.isTLS = isTLS
@@ -59,7 +55,7 @@ struct SentinelView {
             return .failure(.notFormed)
         }
         guard view.state.settings.keyspace == .databases else { return .failure(.slots) }
-        guard hasLeader || !isCutOff else { return .failure(.noLeader) }
+        guard !view.condition.isIsolated else { return .failure(.noLeader) }
         guard !view.isStale,
             let shard = view.state.slots.runs.first.flatMap({ view.state.shards[$0.shard] }),
             let node = view.state.nodes[shard.primary], node.address != .none
@@ -75,7 +71,7 @@ struct SentinelView {
     }
 
     var hasLeader: Bool { view.raft.leader != nil }
-    var leaseLength: Duration { view.state.settings.leaseLength ?? .zero }
+    private var leaseLength: Duration { view.state.settings.leaseLength ?? .zero }
     /// The majority of the voters.
     var quorum: Int { view.raft.members.count(where: \.isVoter) / 2 + 1 }
 
@@ -86,7 +82,8 @@ struct SentinelView {
 
     /// The reply to `SENTINEL MASTER`.
     func fields(of primary: Primary) -> Fields {
-        let flags = isDown(primary) ? "s_down,o_down,master" : "master"
+        let link = view.health(of: primary.node.id).isPresent ? "" : ",disconnected"
+        let flags = isDown(primary) ? "s_down,o_down,master\(link)" : "master"
         let port = address(of: primary.node).respPort
         return fields(of: primary.node, name: name, port: port, flags: flags) + [
             ("info-refresh", "0"), ("role-reported", "master"), ("role-reported-time", "0"),

@@ -14,9 +14,11 @@ import RaftConsensus
 /// - H6: a flapping node causes at most two failovers.
 /// - H7: the autopilot takes no step when all nodes are equally slow.
 /// - H8: a former primary that still runs sends its clients elsewhere.
+/// - H9: a node names the present primary to clients of Sentinel, or knows that it is isolated. A
+///   healthy node that reaches the leader is not isolated (DESIGN D36).
 ///
-/// H1 to H4 and H8 are broken by a problem that persists beyond its limit. A new fault starts all
-/// limits again.
+/// H1 to H4, H8 and H9 are broken by a problem that persists beyond its limit. A new fault starts
+/// all limits again.
 final class LastingFaultChecker: Checker {
     private struct Problem: Hashable {
         let rule: String
@@ -85,6 +87,9 @@ final class LastingFaultChecker: Checker {
         }
         for node in census.formerPrimariesClaiming(shard) {
             add("H8", "is still claimed by \(census.world.describe(node))")
+        }
+        for node in census.nodesNotNamingPrimary(of: shard) {
+            add("H9", "has a primary that \(census.world.describe(node)) does not name")
         }
         // "If the successor gets the same impairment within about 15 minutes, the plan reports
         // `fault_persists`, and no third node is tried" (`spec.md`).

@@ -88,6 +88,17 @@ struct FaultCensus {
             .map(\.summary.identity.node).filter { $0 != shard.primary && conditions[$0] != .dead }
     }
 
+    /// The nodes that name another primary, and those that name none although they could.
+    func nodesNotNamingPrimary(of shard: Shard) -> [NodeID] {
+        world.nodes.compactMap(\.process?.published.view.lastKnown)
+            .filter { own in
+                own.condition.isIsolated || own.isStale
+                    ? isHealthy(own.selfID) && !isCut(own.selfID, view.selfID)
+                    : own.state.shards[shard.id]?.primary != shard.primary
+            }
+            .map(\.selfID).filter { state.nodes[$0] != nil && conditions[$0] != .dead }
+    }
+
     /// The members that are in sync, and not dead.
     func copies(of shard: Shard) -> [NodeID] {
         members(of: shard).filter {
