@@ -98,6 +98,7 @@ let platform: [Target] = [
     Layer.platform.systemLibrary("CIsal", pkgConfig: "libisal"),
     Layer.platform.systemLibrary("CGnuTLS", pkgConfig: "gnutls", package: "libgnutls28-dev"),
     Layer.platform.systemLibrary("CZstd", pkgConfig: "libzstd"),
+    Layer.platform.systemLibrary("CXXHash", pkgConfig: "libxxhash"),
     // The process that reports the death of its node. It cannot run Swift.
     Layer.platform.cTarget("CWitness", ["CSodium", "CIsal"]),
     // libcurl (libcurl4-gnutls-dev), which is loaded at its first use.
@@ -171,7 +172,8 @@ let data: [Target] = [
     Layer.data.target("RESPCodec", ["CNumbers"]),
     Layer.data.target("RDBFormat", ["EmberCluster", "RESPCodec", "CIsal"]),
     Layer.data.target(
-        "Keyspace", ["EmberCluster", "RESPCodec", "RDBFormat", "CNumbers", "CMalloc", deque]),
+        "Keyspace",
+        ["EmberCluster", "RESPCodec", "RDBFormat", "CNumbers", "CMalloc", "CXXHash", deque]),
     Layer.data.target("AccessControl", ["EmberCluster", "RESPCodec", "Keyspace"]),
     Layer.data.target("LuaSandbox", ["EmberCluster", "RESPCodec", "CLua"]),
     Layer.data.target("ShardReplication", ["EmberCluster", "Keyspace"]),
@@ -245,10 +247,7 @@ let data: [Target] = [
 /// One node, as the server and the simulator both run it: it reaches the world through ports.
 let node: [Target] = [
     Layer.node.target(
-        "DataPath",
-        [
-            "EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "LuaSandbox",
-        ]),
+        "DataPath", ["EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "LuaSandbox"]),
     Layer.node.target(
         "ClusterService",
         [

@@ -43,7 +43,7 @@ import Testing
     @Test func `the pure ring imports only itself, checksums, arithmetic, malloc, Lua and a deque`()
     {
         let allowed = ImportRules.pureRing.union([
-            "CIsal", "CNumbers", "CMalloc", "CLua", "DequeModule",
+            "CIsal", "CNumbers", "CMalloc", "CXXHash", "CLua", "DequeModule",
         ])
         for target in ImportRules.pureRing.sorted() {
             #expect(ImportRules.allowed[target]?.isSubset(of: allowed) == true)

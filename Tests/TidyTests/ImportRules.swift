@@ -22,7 +22,8 @@ enum ImportRules {
         "RESPCodec": ["EmberCluster", "CNumbers"],
         "RDBFormat": ["EmberCluster", "RESPCodec", "CIsal"],
         "Keyspace": [
-            "EmberCluster", "RESPCodec", "RDBFormat", "CNumbers", "CMalloc", "DequeModule",
+            "EmberCluster", "RESPCodec", "RDBFormat", "CNumbers", "CMalloc", "CXXHash",
+            "DequeModule",
         ],
         "AccessControl": ["EmberCluster", "RESPCodec", "Keyspace"],
         "LuaSandbox": ["EmberCluster", "RESPCodec", "CLua"],
@@ -129,6 +130,7 @@ enum ImportRules {
         "CSodium": [],
         "CIsal": [],
         "CZstd": [],
+        "CXXHash": [],
         "CGnuTLS": [],
         "CJansson": [],
         "CStaticFiles": [],

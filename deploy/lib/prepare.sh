@@ -160,6 +160,7 @@ ensure_build_packages() {
         pc:gnutls=libgnutls28-dev \
         pc:libcurl=libcurl4-gnutls-dev \
         pc:libzstd=libzstd-dev \
+        pc:libxxhash=libxxhash-dev \
         pc:yaml-0.1=libyaml-dev \
         pc:libisal=libisal-dev \
         pc:lua5.1=liblua5.1-0-dev \

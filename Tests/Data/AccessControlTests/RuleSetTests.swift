@@ -54,7 +54,7 @@ import Testing
     @Test func `rules of Valkey 9_1 and Redis 8_8 are read, and allow nothing more`() throws {
         let names = [
             "+cluster|syncslots", "+commandlog|len", "+arcount", "+@array", "+client|capa",
-            "+hotkeys|get", "+VADD", "+script|show", "+delifeq",
+            "+hotkeys|get", "+VADD", "+script|show", "+xackdel",
         ]
         let rules = try RuleSet(parsing: ["~*", "alldbs", "db=0,1", "(~a alldbs +get)"] + names)
         #expect(RuleSet(stored: rules.rules) == rules)

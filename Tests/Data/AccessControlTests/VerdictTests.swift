@@ -61,14 +61,15 @@ import Testing
         }
     }
 
-    /// Not the commands on the expiry of fields, which Redis 7.0 lacks, nor those whose keys stand
-    /// behind a keyword or a count that random words do not have. Redis 7.0 checks no key of a
-    /// `PFMERGE` without sources, and its `ZRANK` takes no option.
+    /// Not the commands that Redis 7.0 lacks, nor those whose keys stand behind a keyword or a
+    /// count that random words do not have. Redis 7.0 checks no key of a `PFMERGE` without sources,
+    /// and its `ZRANK` takes no option.
     private static let specs = table.all.filter { spec in
         let isNewer = ["expire", "ttl", "persist", "etex", "getdel"].contains {
             spec.categories.contains(.hash) && spec.fullName.contains($0)
         }
         return !isNewer && !["pfmerge", "zrank", "zrevrank"].contains(spec.fullName)
+            && !["delex", "delifeq", "digest"].contains(spec.fullName)
             && !table.isContainer(spec.id)
             && (!spec.hasMovableKeys || spec.fullName == "eval")
     }
@@ -141,7 +142,8 @@ import Testing
         ("~l* ~w*", "SORT l BY w*", Denial.key(3)), ("%W~* ~l", "SORT_RO l GET # GET w*", .key(5)),
         ("~l", "SORT l BY nosort GET #", nil), ("%R~*", "SORT l BY w* GET h*->f", nil),
         ("%W~k", "SET k v IFEQ old", .key(1)),
-        ("~a", "MSETEX 2 a b c a", .key(4)),
+        ("~a", "MSETEX 2 a b c a", .key(4)), ("%R~k", "DELEX k IFEQ v", .key(1)),
+        ("%W~k", "DELEX k IFEQ v", nil), ("%W~k", "DIGEST k", .key(1)),
     ])
     func `patterns need every key, and IFEQ reads its key`(
         keys: String, line: String, denial: Denial?

@@ -11,7 +11,8 @@ import Testing
         ("MSET a 1 b 2", ["a", "b"]), ("RENAME a b", ["a", "b"]), ("PFADD a x", ["a"]),
         ("BITOP AND a b", ["a"]), ("COPY a b REPLACE", ["b"]), ("XGROUP CREATE a g $", ["a"]),
         ("SORT a STORE b", ["b"]), ("MSETEX 2 a 1 b 2 EX 5", ["a", "b"]),
-        ("MSETEX 9223372036854775807 a 1", ["a"]),
+        ("MSETEX 9223372036854775807 a 1", ["a"]), ("DELEX a IFEQ b", ["a"]),
+        ("DELIFEQ a b", ["a"]),
     ])
     func `a command names every key that it may change`(text: String, keys: [String]) {
         #expect(command(text) == .changes(keys.map { Array($0.utf8) }))

@@ -69,7 +69,9 @@ import Testing
         for (spec, reply) in zip(Self.commands, replies) {
             var theirs = reply.elements[0]
             guard !theirs.elements.isEmpty else {
-                let isNewer = spec.categories.contains(.hash) || spec.fullName == "msetex"
+                let isNewer =
+                    spec.categories.contains(.hash)
+                    || ["msetex", "delex", "delifeq", "digest"].contains(spec.fullName)
                 #expect(isNewer, "Redis has no \(spec.fullName)")
                 continue
             }

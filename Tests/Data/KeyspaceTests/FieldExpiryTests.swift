@@ -235,7 +235,7 @@ import Testing
             client("HSETEX k\(number) EX 9999 FIELDS 1 a 1")
             client("SET k\(number) text")
         }
-        #expect(client.indexedCount == 1)
+        #expect(client.indexedCount == 0)
         client.store.now += 10_000_000
         _ = client.expire()
         #expect(client("GET k199") == "text")

@@ -77,6 +77,56 @@ import Testing
         #expect(effects.split(separator: "IFEQ").count == 1)
     }
 
+    @Test(arguments: [
+        ("DELEX k IFEQ V", "DELEX k ifeq v"), ("DELEX k IFNE v", "DELEX k IFNE vv"),
+        ("DELEX k IFDEQ 07042be43fb80714", "DELEX k IFDEQ F7042BE43FB80714"),
+        ("DELEX k IFDNE f7042be43fb80714", "DELEX k IFDNE zzzzzzzzzzzzzzzz"),
+        ("DELIFEQ k vv", "DELIFEQ k v"),
+    ])
+    func `a removal needs its condition, and propagates DEL`(unmet: String, met: String) throws {
+        let effects = try play(
+            """
+            SET k v
+            \(unmet) => :0
+            DIGEST k => $16 f7042be43fb80714
+            \(met) => :1
+            \(met) => :0
+            DIGEST k => $-1
+            """)
+        #expect(effects.split(separator: "DELEX").count == 1)
+        #expect(effects.split(separator: "DELIFEQ").count == 1)
+    }
+
+    @Test func `DELEX looks at the key before the condition`() throws {
+        try play(
+            """
+            DELEX k IFEQ => -ERR wrong number of arguments for 'delex' command
+            DELEX k IF v => :0
+            SADD k v
+            DELEX k IF v => -ERR Key should be of string type
+            DELEX k => :1
+            SET k v
+            DELEX k IF v => -ERR Invalid condition
+            DELEX k IFDNE f7 => -ERR must be exactly 16 hexadecimal characters
+            """)
+    }
+
+    @Test(
+        arguments: [
+            ("HEXPIRE h 5 FIELDS 1 g", 1), ("COPY h {h}2", 2), ("RENAME h {h}2", 1), ("DEL h", 0),
+            ("HPERSIST h FIELDS 1 f", 0), ("HSET h f 2", 0), ("HDEL h f", 0), ("SET h v", 0),
+            ("SADD {h}2 m; SUNIONSTORE h {h}2", 0),
+        ], [1, 100])
+    func `hashes with expiry times are counted`(step: (String, Int), valueLength: Int) {
+        let store = StoreHarness()
+        _ = store.send("HSET", "h", "g", String(repeating: "v", count: valueLength))
+        _ = store.send(line: "HSETEX h EX 9 FIELDS 1 f 1")
+        #expect(store.keyspace.expiringHashCount() == 1)
+        for line in step.0.split(separator: "; ") { _ = Self.send(line, to: store) }
+        #expect(store.keyspace.expiringHashCount() == step.1)
+        store.checkInvariants()
+    }
+
     @Test func `SORT reads the keys of its slot, and propagates the list that it stores`() throws {
         let effects = try play(
             """

@@ -166,7 +166,7 @@ import Testing
         let expected = """
             del unlink getdel flushall lpop rpop blpop brpop lmpop blmpop lrem ltrim hdel srem \
             spop zrem zpopmin zpopmax bzpopmin bzpopmax zmpop bzmpop zremrangebyrank \
-            zremrangebyscore zremrangebylex xdel xtrim xack
+            zremrangebyscore zremrangebylex xdel xtrim xack delex delifeq
             """
         #expect(expected.split(separator: " ").filter { !deletions.contains(String($0)) } == [])
         #expect(deletions.isDisjoint(with: ["rename", "smove", "lmove", "sort", "getex"]))

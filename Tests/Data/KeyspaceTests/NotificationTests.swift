@@ -165,6 +165,26 @@ private final class NotificationTape: KeyEventSink, @unchecked Sendable {
         }
     }
 
+    @Test(arguments: [
+        ("DEL k", "HSETEX k PXAT 1 FIELDS 1 f v", ["new", "hset", "hdel", "del"]),
+        ("HSET k f 1", "HSETEX k EX 0 FIELDS 1 f v", ["hset", "hdel", "del"]),
+        ("HSET k g 1", "HSETEX k EX 0 FIELDS 1 f v", ["hset", "hdel"]),
+        ("HSET k f 1", "HGETEX k PXAT 1 FIELDS 1 f", ["hdel", "del"]),
+        ("DEL k", "HSETEX k FXX EX 0 FIELDS 1 f v", []),
+        ("SET k v", "DELEX k IFEQ v", ["del"]), ("SET k v", "DELEX k IFNE v", []),
+        ("DEL k", "DELEX k IFEQ v", ["keymiss"]), ("DEL k", "DIGEST k", ["keymiss"]),
+        ("SET k v", "DELIFEQ k v", ["del"]), ("DEL k", "DELIFEQ k v", []),
+    ])
+    func `past times and conditional removals make their events`(
+        before: String, line: String, events: [String]
+    ) {
+        let store = StoreHarness()
+        _ = store.send(line: before)
+        let tape = NotificationTape(store.keyspace, "EAnm")
+        _ = store.send(line: line)
+        #expect(tape.take() == events.map { "\($0) k" })
+    }
+
     @Test func `a waiter's events follow those of the write that serves it`() {
         let store = StoreHarness()
         let tape = NotificationTape(store.keyspace, "EAn")

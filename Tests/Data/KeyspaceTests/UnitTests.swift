@@ -34,6 +34,7 @@ import Testing
 
     @Test(arguments: [
         ["SET", "k", "v"], ["APPEND", "k", ""], ["DEL", "k"], ["GETDEL", "k"],
+        ["DELEX", "k", "IFNE", "other"],
         ["PEXPIRE", "k", "9"],
         ["EXPIRE", "k", "-1"], ["PERSIST", "k"], ["FLUSHALL"], ["SETEX", "k", "9", "v"],
         ["INCR", "k"], ["SET", "k", "v", "KEEPTTL"], ["SET", "k", "v", "GET"],

@@ -10,7 +10,8 @@ import Testing
 
     @Test(arguments: [
         ["GET", "k"], ["APPEND", "k", "v"], ["STRLEN", "k"], ["INCR", "k"], ["DECRBY", "k", "1"],
-        ["GETSET", "k", "v"], ["GETDEL", "k"], ["SET", "k", "v", "GET"],
+        ["GETSET", "k", "v"], ["GETDEL", "k"], ["SET", "k", "v", "GET"], ["DIGEST", "k"],
+        ["DELIFEQ", "k", "v"],
     ])
     func `commands that need a string refuse another type`(words: [String]) {
         #expect(

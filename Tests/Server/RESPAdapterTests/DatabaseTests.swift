@@ -65,7 +65,8 @@ extension RESPClient {
             try await client.expect("CLIENT", "INFO", shows: " db=15 ")
             try await client.expect(
                 "INFO", "keyspace",
-                shows: "db0:keys=2,expires=0,avg_ttl=0\r\ndb15:keys=1,expires=0,avg_ttl=0\r\n")
+                shows: "db0:keys=2,expires=0,avg_ttl=0,subexpiry=0\r\n"
+                    + "db15:keys=1,expires=0,avg_ttl=0,subexpiry=0\r\n")
             try await client.converse(["FLUSHDB": "+OK", "RESET": "+RESET", "EXISTS a b": ":2"])
             try await client.expect("CLIENT", "INFO", shows: " db=0 ")
         }

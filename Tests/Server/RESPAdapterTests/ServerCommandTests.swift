@@ -18,7 +18,7 @@ import Testing
             #expect(!blank.contains("db0:"))
             try await client.expect("SET", "k", "v", "EX", "100", is: "+OK\r\n")
             let database = try #require(await client.info("keyspace")["db0"])
-            let ttl = database.wholeMatch(of: /keys=1,expires=1,avg_ttl=(\d+)/)
+            let ttl = database.wholeMatch(of: /keys=1,expires=1,avg_ttl=(\d+),subexpiry=0/)
             #expect((1...100_000).contains(ttl.flatMap { Int($0.1) } ?? 0))
             try await client.expect(
                 "INFO", "cluster", is: "$30\r\n# Cluster\r\ncluster_enabled:1\r\n\r\n")

@@ -80,7 +80,8 @@ extension CommandSpec {
             if let used = found?.access, spec.access.contains(.variableFlags) {
                 let reads = used.contains(.access)
                 let writes = !used.isDisjoint(with: [.update, .insert, .delete])
-                access = used.union(writes ? (reads ? .readWrite : .overwrite) : .readOnly)
+                let implied: KeyAccess = writes ? (reads ? .readWrite : .overwrite) : .readOnly
+                access = used.isDisjoint(with: [.readWrite, .remove]) ? used.union(implied) : used
             }
             let positions =
                 found.map { Array($0.positions) } ?? spec.positions(in: frame).map(Array.init)

@@ -47,6 +47,8 @@ package struct DatabaseStatistics: Hashable, Sendable {
     package let database: Database
     package let keyCount: Int
     package let expiringKeyCount: Int
+    /// Hashes that have a field with an expiry time.
+    package let expiringHashCount: Int
     /// An estimate of the mean time to live, in milliseconds; 0 if no sample has one.
     package let meanMilliseconds: Int64
 }
@@ -64,6 +66,7 @@ extension StorePartition {
         let expiringCount = Int(contents.tables[tableIndex].expiringCount)
         return DatabaseStatistics(
             database: Database(slot), keyCount: keyCount(in: slot), expiringKeyCount: expiringCount,
+            expiringHashCount: contents.expiringHashCounts[tableIndex],
             meanMilliseconds: expiringCount == 0
                 ? 0 : Int64(min(milliseconds / max(count, 1), 9e18)))
     }

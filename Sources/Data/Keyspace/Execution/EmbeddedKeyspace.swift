@@ -198,6 +198,11 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
         sum { $0.servedExpiringKeyCount }
     }
 
+    /// The hashes of the served slots that have a field with an expiry time.
+    package func expiringHashCount() -> Int {
+        sum { $0.servedExpiringHashCount }
+    }
+
     /// Removes keys whose time has come, up to `limit` of each partition; the number removed. A
     /// result of `limit` or more means that there may be more to do at once.
     package func expireSome(now: Int64, limit: Int) -> Int {

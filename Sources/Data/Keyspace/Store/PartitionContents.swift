@@ -13,6 +13,7 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
     var expiries = ExpiryQueue()
     /// Hashes whose fields expire; see StorePartition+ExpiredFields.swift. Nil without any.
     var expiringHashes: ExpiryIndex?
+    var expiringHashCounts = ExpiringHashCounts()
     /// The number of keys, without dropped ones.
     private(set) var count = 0
     /// The number of keys that have an expiry time, without dropped ones.
@@ -21,9 +22,10 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
     /// Tables that no command can reach and that must still be freed. Their keys may still be in
     /// ``expiries``.
     private var dropped: [SlotTable] = []
-    /// Tables that the present unit has dropped, and gets back if it is undone. The index of
-    /// expiring hashes forgets their keys meanwhile, so it is kept too.
-    private var saved: [(tableIndex: Int, table: SlotTable, expiringHashes: ExpiryIndex?)] = []
+    /// Tables that the present unit has dropped, and gets back if it is undone.
+    private var saved: [(tableIndex: Int, table: SlotTable)] = []
+    /// The index of expiring hashes forgets the keys of ``saved`` tables, so it is kept too.
+    private var savedHashes: (ExpiryIndex?, ExpiringHashCounts)?
     /// The sum of ``ValueObject/copyOverhead(keyByteCount:)``.
     var copyOverhead = 0
     var pins = EntryPins()
@@ -75,11 +77,16 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
     /// Adds up a number of the tables whose bit is not set. `DBSIZE` and `INFO` ask for it. Usually
     /// these tables have no keys, so the loop checks 64 tables per step.
     func sum(outside tableIndices: [UInt64], _ number: (SlotTable) -> Int) -> Int {
+        sum(ofIndicesOutside: tableIndices) { number(tables[$0]) }
+    }
+
+    /// The same for a number that is kept under the index of its table.
+    func sum(ofIndicesOutside tableIndices: [UInt64], _ number: (Int) -> Int) -> Int {
         var count = 0
         for index in 0..<wordCount {
             var rest = occupied[index] & ~tableIndices[index]
             while rest != 0 {
-                count += number(tables[index * 64 + rest.trailingZeroBitCount])
+                count += number(index * 64 + rest.trailingZeroBitCount)
                 rest &= rest - 1
             }
         }
@@ -158,11 +165,13 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
 
     /// Like ``drop(_:)``, but the keys stay until ``dropSaved()`` or ``restoreSaved()``.
     mutating func save(_ tableIndex: Int) {
+        if saved.isEmpty { savedHashes = (expiringHashes, expiringHashCounts) }
         let table = replace(tableIndex, by: SlotTable())
-        saved.append((tableIndex, table, expiringHashes))
+        saved.append((tableIndex, table))
     }
 
     mutating func dropSaved() {
+        savedHashes = nil
         dropped += exchange(&saved, with: []).map(\.table).filter { $0.count > 0 }
     }
 
@@ -171,8 +180,8 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
         while let last = saved.popLast() {
             drop(last.tableIndex)
             _ = replace(last.tableIndex, by: last.table)
-            expiringHashes = last.expiringHashes
         }
+        if let hashes = savedHashes.take() { (expiringHashes, expiringHashCounts) = hashes }
     }
 
     /// The memory and the expiry times of both tables stay counted.
@@ -180,6 +189,7 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
         let old = exchange(&tables[tableIndex], with: table)
         count &+= Int(table.count) &- Int(old.count)
         expiringCount &+= Int(table.expiringCount) &- Int(old.expiringCount)
+        expiringHashCounts.drop(tableIndex)
         let bit: UInt64 = 1 &<< UInt64(tableIndex % 64)
         occupied[tableIndex / 64] &= ~bit
         if table.count > 0 { occupied[tableIndex / 64] |= bit }

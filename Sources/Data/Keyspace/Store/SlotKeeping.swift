@@ -122,6 +122,11 @@ extension StorePartition {
         contents.expiringCount - contents.sum(outside: keeping.served) { Int($0.expiringCount) }
     }
 
+    var servedExpiringHashCount: Int {
+        let counts = contents.expiringHashCounts
+        return counts.total - contents.sum(ofIndicesOutside: keeping.served) { counts[$0] }
+    }
+
     /// The first served slot from `start` on that has keys.
     func nextServed(from start: Int) -> Int? {
         var next = contents.nextOccupied(from: start)

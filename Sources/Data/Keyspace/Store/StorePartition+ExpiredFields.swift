@@ -1,9 +1,10 @@
 // Removes the fields of hashes that have expired. Reads only hide them. A primary removes them when
 // a write names them, or in the cycle of active expiry, and propagates `HDEL`.
 //
-// `PartitionContents.expiringHashes` has each hash with expiry times, under its slot and its key,
-// at a time no later than that of its first field. Replicas keep it too, for their promotion. It
-// may also have keys that were overwritten or dropped since, so each name is checked before use.
+// `PartitionContents.expiringHashes` has each hash with expiry times, at a time no later than that
+// of its first field. Replicas keep it too, for their promotion. A name is the slot (2 bytes), the
+// generation of its table (4 bytes) and the key. The index may also have keys of tables that were
+// dropped since, so each name is checked before use.
 
 import EmberCluster
 
@@ -61,22 +62,26 @@ extension StorePartition {
 
     // MARK: The index
 
-    /// Enters a hash that has changed, if one of its fields now expires earlier.
+    /// Enters a hash that has changed, if one of its fields now expires earlier. Takes it out if
+    /// none expires any more.
     @inline(never)
     mutating func indexExpiries(of hash: Entry) {
-        guard let first = HashView(hash, now: .min).firstExpiry else { return }
-        Self.withIndexName(of: hash) { name in
+        guard let first = HashView(hash, now: .min).firstExpiry else {
+            return forgetExpiries(of: hash)
+        }
+        Self.withIndexName(of: hash, generation: generation(of: hash)) { name in
             let scheduled = contents.expiringHashes?.when(name)
             if scheduled == nil { sweepExpiringHashes() }
             if first < scheduled ?? .max { schedule(name, at: first) }
         }
     }
 
-    /// Takes a hash out of the index before it is removed.
+    /// Takes a hash out of the index before it is removed or overwritten.
     @inline(never)
     mutating func forgetExpiries(of hash: Entry) {
-        guard contents.expiringHashes != nil else { return }
-        Self.withIndexName(of: hash) { schedule($0, at: nil) }
+        guard contents.expiringHashes != nil, hash.isObject || PackedHash(hash.value).hasExpiries
+        else { return }
+        Self.withIndexName(of: hash, generation: generation(of: hash)) { schedule($0, at: nil) }
     }
 
     /// Checks two names for each new one. So outdated names do not outnumber the others for long,
@@ -96,25 +101,44 @@ extension StorePartition {
         if contents.expiringHashes == nil {
             contents.expiringHashes = ExpiryIndex(seed: context.seed)
         }
+        let before = contents.expiringHashes!.count
         contents.expiringHashes!.set(name, to: when)
+        let change = contents.expiringHashes!.count - before
+        if change != 0, let slot = slot(ofIndexed: name) {
+            contents.expiringHashCounts.add(change, at: layout.tableIndex(of: slot))
+        }
         if contents.expiringHashes!.count == 0 { contents.expiringHashes = nil }
     }
 
     /// Nil unless the name is that of a hash that may have expiry times.
     private func indexedHash(_ name: UnsafeRawBufferPointer) -> Entry? {
-        let slot = HashSlot(Int(name.loadUnaligned(as: UInt16.self)))!
-        let entry = storedEntry(of: UnsafeRawBufferPointer(rebasing: name[2...]), in: slot)
+        guard let slot = slot(ofIndexed: name) else { return nil }
+        let entry = storedEntry(of: UnsafeRawBufferPointer(rebasing: name[6...]), in: slot)
         guard let entry, entry.type == .hash, HashView(entry, now: .min).mayHaveExpiries else {
             return nil
         }
         return entry
     }
 
-    private static func withIndexName(of hash: Entry, _ body: (UnsafeRawBufferPointer) -> Void) {
-        let count = 2 + hash.keyCount
+    /// Nil if the name is from a table that was dropped.
+    private func slot(ofIndexed name: UnsafeRawBufferPointer) -> HashSlot? {
+        let slot = HashSlot(Int(name.loadUnaligned(as: UInt16.self)))!
+        let present = contents.expiringHashCounts.generation(of: layout.tableIndex(of: slot))
+        return name.loadUnaligned(fromByteOffset: 2, as: UInt32.self) == present ? slot : nil
+    }
+
+    private func generation(of hash: Entry) -> UInt32 {
+        contents.expiringHashCounts.generation(of: tableIndex(of: hash))
+    }
+
+    private static func withIndexName(
+        of hash: Entry, generation: UInt32, _ body: (UnsafeRawBufferPointer) -> Void
+    ) {
+        let count = 6 + hash.keyCount
         withUnsafeTemporaryAllocation(byteCount: count, alignment: 2) { name in
             name.storeBytes(of: hash.slot, as: UInt16.self)
-            UnsafeMutableRawBufferPointer(rebasing: name[2...]).copyMemory(from: hash.key)
+            name.storeBytes(of: generation, toByteOffset: 2, as: UInt32.self)
+            UnsafeMutableRawBufferPointer(rebasing: name[6...]).copyMemory(from: hash.key)
             body(UnsafeRawBufferPointer(start: name.baseAddress, count: count))
         }
     }

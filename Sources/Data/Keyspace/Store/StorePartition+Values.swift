@@ -33,6 +33,7 @@ extension StorePartition {
         if let old = contents.tables[tableIndex].find(key, hash: hash)?.entry {
             willChange(old)
             removeExpiry(of: old)
+            if old.type == .hash { forgetExpiries(of: old) }
             entry.clock = clock.countsFrequency ? old.clock : clock.seconds
             replace(old, by: entry)
         } else {
@@ -142,13 +143,22 @@ extension StorePartition {
             insert(entry, into: lookup.table)
             return entry
         }
+        guard entry.type == .string else { return replaceCollection(entry, withString: value) }
         let capacity = entry.valueCapacity
         // A block that would be half empty is given back, as in `splice`.
         guard value.count <= capacity, capacity <= 64 || value.count > capacity / 2,
-            entry.type == .string, !contents.pins.holds(entry)
+            !contents.pins.holds(entry)
         else { return move(entry, withString: value) }
         entry.setValue(value)
         return entry
+    }
+
+    @inline(never)
+    private mutating func replaceCollection(
+        _ entry: Entry, withString value: UnsafeRawBufferPointer
+    ) -> Entry {
+        if entry.type == .hash { forgetExpiries(of: entry) }
+        return move(entry, withString: value)
     }
 
     @inline(never)

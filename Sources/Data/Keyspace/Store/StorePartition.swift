@@ -196,9 +196,13 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         for tableIndex in 0..<layout.slotsPerPartition {
             var found = 0
             var foundExpiring = 0
+            var foundHashes = 0
             contents.tables[tableIndex].forEach { entry in
                 found += 1
                 foundExpiring += entry.expires ? 1 : 0
+                if entry.type == .hash, HashView(entry, now: .min).firstExpiry != nil {
+                    foundHashes += 1
+                }
                 precondition(
                     !entry.isObject || entry.countedByteCount == entry.object().byteCount,
                     "the memory of a \(entry.type) has changed unnoticed")
@@ -211,6 +215,9 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
             precondition(
                 foundExpiring == contents.tables[tableIndex].expiringCount,
                 "\(foundExpiring) keys expire at \(tableIndex)")
+            precondition(
+                foundHashes == contents.expiringHashCounts[tableIndex],
+                "\(foundHashes) hashes have expiry times at \(tableIndex)")
             bytes += contents.tables[tableIndex].byteCount
             count += found
             expiring += foundExpiring

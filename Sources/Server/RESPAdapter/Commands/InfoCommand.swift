@@ -180,19 +180,21 @@ struct InfoCommand {
     private func writeKeyspace(to info: inout InfoText) {
         let keyspace = server.keyspace
         let now = NodeClock.wallMilliseconds()
-        func write(_ index: Int, keys: Int, expiring: Int, ttl: Int64) {
-            info.field("db", number: index, text: "keys=\(keys),expires=\(expiring),avg_ttl=\(ttl)")
+        func write(_ index: Int, keys: Int, expiring: Int, ttl: Int64, hashes: Int) {
+            let text = "keys=\(keys),expires=\(expiring),avg_ttl=\(ttl),subexpiry=\(hashes)"
+            info.field("db", number: index, text: text)
         }
         info.section("Keyspace")
         if server.keyspaceKind == .databases {
             for line in keyspace.databaseStatistics(now: now) {
                 write(
                     line.database.index, keys: line.keyCount, expiring: line.expiringKeyCount,
-                    ttl: line.meanMilliseconds)
+                    ttl: line.meanMilliseconds, hashes: line.expiringHashCount)
             }
         } else if case let count = keyspace.totalKeyCount(), count > 0 {
             let ttl = keyspace.estimateExpiry(now: now).meanMilliseconds
-            write(0, keys: count, expiring: keyspace.expiringKeyCount(), ttl: ttl)
+            let hashes = keyspace.expiringHashCount()
+            write(0, keys: count, expiring: keyspace.expiringKeyCount(), ttl: ttl, hashes: hashes)
         }
     }
 }

@@ -17,9 +17,11 @@ package enum PeerVersion: Sendable {
     /// - Parameter isCluster: Whether the keyspace is `slots`.
     package func lacks(_ request: Request, isCluster: Bool = true) -> Bool {
         switch (self, request.name) {
+        // Only Valkey has it.
+        case (_, "delifeq"): true
         // These options are newer.
         case (.redis7, "set"): request.has("ifeq")
-        case (.redis7, "msetex"): true
+        case (.redis7, "msetex"), (.redis7, "delex"), (.redis7, "digest"): true
         case (.redis7, "zrank"), (.redis7, "zrevrank"): request.count > 3
         case (.redis7, "xread"): request.has("+")
         // In a cluster, it refuses every pattern.

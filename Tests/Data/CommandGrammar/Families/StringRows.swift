@@ -5,13 +5,18 @@ extension CommandFamily {
             "expiry": """
             EX <seconds> | PX <milliseconds> | EXAT <unixSeconds> | PXAT <unixMilliseconds>
             """,
+            // Of `12` and of the empty string, and two that are malformed.
+            "digest": "3: 7ecd2e572c949f74 | 2D06800538D394C2 | zzzzzzzzzzzzzzzz | 7ecd",
             "letters": "<ab*0..3><c*0..40><ba*0..30><a*0..2><bca*0..9>",
         ],
         rows: [
             "3: set <key> <value> [NX | XX] [GET] [4: <expiry> | KEEPTTL]",
             "set <key> <0..2> IFEQ <0..2> [GET] [4: <expiry> | KEEPTTL]",
             "msetex #{<key> <0..2>} [NX | XX] [4: <expiry> | KEEPTTL]",
-            "(get | getdel | strlen) <key>",
+            "set <key> 12",
+            "delex <key> [3: (IFEQ | IFNE) (12 | <value>) | 3: (IFDEQ | IFDNE) <digest>]",
+            "delifeq <key> (12 | <value>)",
+            "(get | getdel | strlen | digest) <key>",
             "(getset | setnx) <key> <value>",
             "2: append <key> <value>",
             "setex <key> <seconds> <value>",

@@ -155,9 +155,16 @@ extension PartitionView {
         guard change.deletes(at: call.time) else {
             return setFields(request, of: found, change, call)
         }
-        guard var hash = found else { return }
+        // Redis sets the fields and then removes them. These are the events of both steps.
+        let key = call.arguments[1]
+        if found == nil { notify(.newKey, "new", key) }
+        notify(.hash, "hset", key)
+        guard var hash = found else {
+            notify(.hash, "hdel", key)
+            return notify(.generic, "del", key)
+        }
         let removed = request.names.filter { removeField(call.arguments[$0], of: &hash) }
-        guard !removed.isEmpty else { return }
+        guard !removed.isEmpty else { return notify(.hash, "hdel", key) }
         didChangeFields(of: hash, by: "hdel")
         propagate(change, ofFields: removed, call)
     }

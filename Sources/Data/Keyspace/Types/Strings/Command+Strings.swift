@@ -91,6 +91,21 @@ extension Command {
         Command("lcs", -3, [.readOnly], keys: [.at(1, through: 2, [.readOnly, .access])], .string) {
             $0.lcs($1, into: &$2)
         },
+        Command(
+            "delex", -2, [.write, .fast],
+            keys: [
+                .at(1, [.readWrite, .delete, .variableFlags]).found { frame in
+                    let compares = frame.count > 2 && DeleteCondition(frame[2]) != nil
+                    return (1..<2, [compares ? .readWrite : .remove, .delete])
+                }
+            ], .string, mayTakeLong: true
+        ) { $0.delex($1, into: &$2) },
+        Command("delifeq", 3, [.write, .fast], keys: [.at(1, [.remove, .delete])], .string) {
+            $0.delifeq($1, into: &$2)
+        },
+        Command("digest", 2, [.readOnly, .fast], keys: .reads, .string, mayTakeLong: true) {
+            $0.digest($1, into: &$2)
+        },
     ]
 
     static let bitmaps = [

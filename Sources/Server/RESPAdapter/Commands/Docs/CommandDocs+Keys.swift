@@ -5,6 +5,10 @@ extension CommandDocs {
         append @key value : 2.0 : Adds bytes to the end of a string, and returns its length.
         decr @key : 1.0 : Subtracts 1 from an integer.
         decrby @key #decrement : 1.0 : Subtracts an amount from an integer.
+        delex @key [IFEQ value | IFNE other-value | IFDEQ digest | IFDNE other-digest] : 8.4 : \
+        Removes a key, if its string meets the condition.
+        delifeq @key value : 9.0 : Removes a key that holds this string.
+        digest @key : 8.4 : Computes the XXH3 hash of a string.
         get @key : 1.0 : Reads a string.
         getdel @key : 6.2 : Reads a string, and removes its key.
         getex @key [EXPIRY | PERSIST] : 6.2 : Reads a string, and changes when it expires.
