@@ -281,7 +281,7 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
         try await withSentinel { node, subscriber in
             try await subscriber.expectInline("SUBSCRIBE +switch-master", shows: "subscribe")
             var scene = Scene()
-            scene.hasLeader = cause != "cut off"
+            scene.isIsolated = cause == "cut off"
             scene.isRestarting = cause == "restarted"
             if cause == "not formed" { scene.fixture.slots = [] }
             scene.publish(to: node)
