@@ -118,10 +118,11 @@ extension ClusterState {
             }
         }
         sections.add(Section.outages, table: outages)
-        if !impairments.isEmpty || !clockSkews.isEmpty {
+        if !impairments.isEmpty || !clockSkews.isEmpty || !cutLinks.isEmpty {
             sections.add(Section.health) { writer in
                 writer.records(impairments)
                 writer.records(clockSkews)
+                writer.records(cutLinks)
             }
         }
         sections.add(Section.estimates, table: failoverEstimates)
@@ -343,9 +344,11 @@ extension WireReader {
     private mutating func health(of state: inout ClusterState) throws(WireError) {
         let impairments: [Impairment] = try table("impairments", limit: ClusterState.nodeLimit)
         let clocks: [ClockSkew] = try table("clocks", limit: ClusterState.nodeLimit)
-        try refuseDefaults("health", impairments.isEmpty && clocks.isEmpty)
+        let links: [CutLink] = try table("cut links", limit: CutLink.countLimit)
+        try refuseDefaults("health", impairments.isEmpty && clocks.isEmpty && links.isEmpty)
         state.impairments = OrderedTable(impairments)
         state.clockSkews = OrderedTable(clocks)
+        state.cutLinks = OrderedTable(links)
     }
 
     private mutating func migration(of state: inout ClusterState) throws(WireError) {

@@ -118,8 +118,8 @@ public enum AutomationChange: Hashable, Sendable {
     case acknowledge(Revision)
     /// Replaces the list of outages.
     case report([Outage])
-    /// Replaces the lists of impaired members and of wrong clocks.
-    case diagnose([Impairment], clocks: [ClockSkew])
+    /// Replaces the lists of impaired members, of wrong clocks and of cut links.
+    case diagnose([Impairment], clocks: [ClockSkew], links: [CutLink] = [])
     /// Replaces the spec; nil removes it.
     case specify(ClusterSpec?)
     /// These members are down or impaired, and no others. The time is in wall-clock milliseconds
@@ -161,9 +161,10 @@ extension ClusterState {
                 return .refused(
                     .invalidArgument(pointer: "", message: "there is no failover \(id)"))
             }
-        case .diagnose(let impaired, let clocks):
+        case .diagnose(let impaired, let clocks, let links):
             impairments = OrderedTable(impaired)
             clockSkews = OrderedTable(clocks)
+            cutLinks = OrderedTable(links)
             dropOutdatedObservations()
         case .report(let reported):
             outages = OrderedTable(

@@ -15,6 +15,8 @@ package struct HealthReport: Hashable, Sendable {
 
     /// Two links show which end loses the packets. A third still does if two peers are at fault.
     package static let linkLimit = 3
+    /// Enough for the leader and the other members of a shard. A node keeps probing these links.
+    package static let cutPeerLimit = 16
 
     package var diskFullShare = 0
     /// Age of the oldest unfinished write or fsync, in milliseconds.
@@ -27,6 +29,8 @@ package struct HealthReport: Hashable, Sendable {
     package var stalledShare = 0
     /// ``Shard/primarySince`` of that primary; 0 if the node is no replica.
     package var primarySince: Revision = 0
+    /// Members that the node reaches only through another one; at most ``cutPeerLimit``.
+    package var cutPeers: [NodeID] = []
 
     package init() {}
 

@@ -3,6 +3,7 @@ struct LeaderObservations: Hashable, Sendable {
     var outages = OrderedTable<Outage>()
     var impairments = OrderedTable<Impairment>()
     var clockSkews = OrderedTable<ClockSkew>()
+    var cutLinks = OrderedTable<CutLink>()
 }
 
 extension ClusterState {
@@ -24,9 +25,22 @@ extension ClusterState {
         set { observations.clockSkews = newValue }
     }
 
+    /// Pairs of members that do not reach each other directly. If there are very many, the links of
+    /// the leader and those within a shard are listed in preference to others.
+    public package(set) var cutLinks: OrderedTable<CutLink> {
+        get { observations.cutLinks }
+        set { observations.cutLinks = newValue }
+    }
+
+    /// Whether ``cutLinks`` has the link between these members.
+    package func isCut(_ one: NodeID, from other: NodeID) -> Bool {
+        cutLinks[CutLink(one, other)] != nil
+    }
+
     /// Forgets removed members, and that a node could not follow a primary which it no longer has.
     mutating func dropOutdatedObservations() {
-        guard !impairments.isEmpty || !clockSkews.isEmpty else { return }
+        guard !impairments.isEmpty || !clockSkews.isEmpty || !cutLinks.isEmpty else { return }
+        cutLinks = OrderedTable(cutLinks.filter { $0.ends.allSatisfy { nodes[$0] != nil } })
         clockSkews = OrderedTable(clockSkews.filter { nodes[$0.id] != nil })
         impairments = OrderedTable(impairments.filter(isCurrent))
     }

@@ -129,6 +129,7 @@ import WireSpecimens
         state.outages = OrderedTable()
         state.impairments = OrderedTable()
         state.clockSkews = OrderedTable()
+        state.cutLinks = OrderedTable()
         state.failoverEstimates = OrderedTable()
         state.access = AccessState()
         state.audit = AuditLog()

@@ -26,6 +26,7 @@ extension Draw {
         report.links = list(0...HealthReport.linkLimit) {
             HealthReport.Link(to: $0.node(), loss: $0.int(0...100))
         }
+        report.cutPeers = list(0...2) { $0.node() }
         return report
     }
 }

@@ -117,9 +117,10 @@ extension AutomationChange: WireCodable {
             writer.uint8(scope.rawValue)
         case .skip(let skipped): writer.kind(2, skipped)
         case .acknowledge(let id): writer.kind(3, varint: id)
-        case .diagnose(let impairments, let clocks):
+        case .diagnose(let impairments, let clocks, let links):
             writer.kind(6, list: impairments)
             writer.list(clocks)
+            writer.list(links)
         case .report(let outages): writer.kind(4, list: outages)
         case .specify(let spec):
             writer.uint8(5)
@@ -141,7 +142,8 @@ extension AutomationChange: WireCodable {
         case 6:
             self = .diagnose(
                 try reader.list("impairments", limit: ClusterState.nodeLimit),
-                clocks: try reader.list("clocks", limit: ClusterState.nodeLimit))
+                clocks: try reader.list("clocks", limit: ClusterState.nodeLimit),
+                links: try reader.list("cut links", limit: CutLink.countLimit))
         case 7:
             self = .noteFailures(
                 try reader.list("failing nodes", limit: ClusterState.nodeLimit),

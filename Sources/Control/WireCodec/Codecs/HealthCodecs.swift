@@ -3,8 +3,9 @@ package import EmberCluster
 // Impairment    node, u8 cause, signed varint time, bool is widespread, varint measured, list of
 //               peers
 // ClockSkew     node, signed varint milliseconds
+// CutLink       first node, second node
 // HealthReport  varints: disk full, fsync age, slow writes, starved, stalled, primary since; list
-//               of links (peer, varint loss)
+//               of links (peer, varint loss); list of cut peers
 
 extension Impairment: WireCodable {
     package func encode(into writer: inout WireWriter) {
@@ -37,6 +38,22 @@ extension ClockSkew: WireCodable {
     }
 }
 
+extension CutLink: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(first)
+        writer.value(second)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let first: NodeID = try reader.value()
+        let second: NodeID = try reader.value()
+        guard first < second else {
+            throw reader.error("cut link", .malformed("its ends are not in ascending order"))
+        }
+        self.init(first, second)
+    }
+}
+
 extension HealthReport: WireCodable {
     package func encode(into writer: inout WireWriter) {
         for value in [diskFullShare, fsyncAge, slowWriteShare, starvedShare, stalledShare] {
@@ -44,6 +61,7 @@ extension HealthReport: WireCodable {
         }
         writer.varint(primarySince)
         writer.list(links)
+        writer.list(cutPeers)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -55,6 +73,7 @@ extension HealthReport: WireCodable {
         stalledShare = try reader.number("stalled", limit: 100)
         primarySince = try reader.counter("primary since")
         links = try reader.list("links", limit: Self.linkLimit)
+        cutPeers = try reader.list("cut peers", limit: Self.cutPeerLimit)
     }
 }
 
