@@ -176,6 +176,7 @@ extension ClusterEngine {
         gossip.setTopologyHint(stateMachine.topologyHint, at: now)
         addresses.list(state.nodes)
         evidence.restartWaits.keep(state.nodes)
+        evidence.requestOrder.keep(state.nodes)
         endDecidedPause(at: now)
         outbox.invalidateView()
         clock.wake(at: now)

@@ -6,7 +6,11 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    mutating func dispatch(_ message: BusMessage, from peer: PeerIdentity, at now: Instant) {
+    /// - Parameter relay: The member that has passed the message on; nil if it came directly.
+    mutating func dispatch(
+        _ message: BusMessage, from peer: PeerIdentity, through relay: NodeAddress? = nil,
+        at now: Instant
+    ) {
         guard peer.cluster == local.cluster else {
             return dispatchForeign(message, from: peer, at: now)
         }
@@ -31,7 +35,11 @@ extension ClusterEngine {
         }
         followAddress(of: peer, at: now)
         acquaint(with: peer, at: now)
+        noteRoute(of: message, from: peer, through: relay, at: now)
         if message.isOfMember, isOutdated(peer) || hasDied(peer) { return }
+        if evidence.requestOrder.isOvertaken(message, from: peer, isRelayed: relay != nil) {
+            return
+        }
         evidence.restartWaits.heard(peer, among: state.nodes)
         switch message {
         case .hello: break
@@ -49,10 +57,13 @@ extension ClusterEngine {
         case .request(let id, let request):
             requested(request, as: id, by: peer, at: now)
         case .reply(let id, let reply): replied(reply, to: id, by: peer, at: now)
-        case .streamPing(let sequence): outbox.send(.streamPong(sequence), to: peer.address)
+        case .streamPing(let sequence):
+            outbox.send(.streamPong(sequence), to: peer.address, through: relay)
         case .streamPong(let sequence):
             gossip.streamPingAnswered(by: peer.node, sequence: sequence, at: now)
         case .removed(let revision): removalHeard(at: revision)
+        case .relay(let inner, let address): self.relay(inner, from: peer, to: address)
+        case .relayed(let inner, let origin): relayed(inner, from: origin, by: peer, at: now)
         }
     }
 
@@ -107,8 +118,6 @@ extension ClusterEngine {
         case .findClone, .formation: break
         case .report: reportAsked(as: id, by: peer, at: now)
         case .health(let report): healthReported(report, by: peer, at: now)
-        case .relayedHealth(let report, let node, let boot):
-            if process(of: node) == boot { recordHealth(report, of: node, boot: boot, at: now) }
         case .pendingImpairments(let impairments):
             impairmentsAnnounced(impairments, by: peer, at: now)
         case .transfer(let node): transfer(to: node, for: origin, at: now)
@@ -149,7 +158,9 @@ extension ClusterEngine {
         case .reply(_, .withdrawn(let nonce)): joinWithdrawn(with: nonce, from: peer, at: now)
         case .reply(let id, .refused(let error)):
             refusedByOtherCluster(error, id: id, from: peer, at: now)
-        case .hello, .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong: break
+        case .hello, .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong,
+            .relay, .relayed:
+            break
         }
     }
 }
@@ -178,7 +189,9 @@ extension BusMessage {
         case .raft(_, _, let message):
             if case .appendReply = message.body { true } else { false }
         case .request(_, .lease): true
-        case .hello, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong: false
+        case .hello, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong, .relay,
+            .relayed:
+            false
         }
     }
 
@@ -186,7 +199,7 @@ extension BusMessage {
     fileprivate var isOfMember: Bool {
         switch self {
         case .raft, .request(_, .lease), .request(_, .health), .streamPong: true
-        case .hello, .gossipSync, .request, .reply, .removed, .streamPing: false
+        case .hello, .gossipSync, .request, .reply, .removed, .streamPing, .relay, .relayed: false
         }
     }
 }

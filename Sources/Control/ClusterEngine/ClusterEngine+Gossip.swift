@@ -23,7 +23,9 @@ extension ClusterEngine {
         case .sync(let sync, let node):
             outbox.send(.gossipSync(sync), to: state.nodes[node]?.address)
         case .streamPing(let node, let sequence):
-            outbox.send(.streamPing(sequence), to: state.nodes[node]?.address)
+            guard let node = state.nodes[node], node.address != .none else { return }
+            outbox.send(.streamPing(sequence), to: node.address)
+            doubtLink(to: node)
         case .healthChanged(let event):
             outbox.invalidateView()
             outbox.log(.memberHealth(event.id, from: event.old, to: event.new))
@@ -39,7 +41,7 @@ extension ClusterEngine {
         case .addressDiffers(let node, let listed, let heard):
             outbox.log(.addressDiffers(node, listed: listed, heard: heard))
         case .datagramsLost(let node):
-            if let address = state.nodes[node]?.address {
+            if let address = state.nodes[node]?.address, outbox.routes.isDirect(address) {
                 outbox.log(.datagramsLost(node, at: address))
             }
         case .topologyHeard(let hint, let node):

@@ -138,6 +138,7 @@ package struct ClusterEngine: Sendable {
         }
         raft.tick(at: now)
         gossip.tick(at: now)
+        probeRoutes(at: now)
         if clock.isDue(at: now) { runPeriodicTasks(at: now) }
         clock.markDirty(at: now)
     }
@@ -222,10 +223,13 @@ package struct ClusterEngine: Sendable {
         if let node = state.nodes.first(where: { $0.address == address }) {
             raft.reportUnreachable(RaftID(node.raftID))
         }
-        followingUnreachable(address, at: now)
+        outbox.routes.lost(relay: address, at: now)
+        if outbox.routes.relay(to: address) == nil {
+            followingUnreachable(address, at: now)
+            forwardsUnreachable(address, failure)
+        }
         meetingsUnreachable(address, failure, at: now)
         founders.unreachable(address, failure)
-        forwardsUnreachable(address, failure)
         if state.seal != nil { joiner.unreachable(address) }
         clock.markDirty(at: now)
     }
@@ -267,7 +271,9 @@ package struct ClusterEngine: Sendable {
         if isSilent, let search = clones.search { return search.nextRound }
         // A leader sends its probes with its heartbeats, and wakes once for both.
         let leeway = raft.isLeader ? settings.gossip.probeInterval / 2 : .zero
-        return min(raft.nextDeadline, gossip.nextDeadline(probeLeeway: leeway), clock.deadline)
+        return min(
+            raft.nextDeadline, gossip.nextDeadline(probeLeeway: leeway), clock.deadline,
+            outbox.routes.deadline)
     }
 
     /// Everything that the inputs since the last call have led to. Calls, messages and finished
@@ -276,6 +282,7 @@ package struct ClusterEngine: Sendable {
     package mutating func takeActions() -> [EngineAction] {
         if let now = clock.takeDirty() {
             runUntilIdle(at: now)
+            outbox.routes.startTimers(heartbeat: settings.raft.heartbeatInterval, at: now)
             measureStall(at: now)
             measureHealth(at: now)
         }

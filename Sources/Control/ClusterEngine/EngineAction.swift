@@ -51,6 +51,8 @@ package enum EngineEvent: Equatable, Sendable {
     case addressDiffers(NodeID, listed: NodeAddress, heard: NodeAddress)
     /// The member answers on streams but not to datagrams.
     case datagramsLost(NodeID, at: NodeAddress)
+    /// Requests and replies for the member go through this relay now; directly if it is nil.
+    case routeChanged(to: NodeID, relay: NodeAddress?)
     /// Same revision, other content: a fault of ours.
     case topologyDiffers(NodeID, TopologyHint)
     /// This node's topology was wrong, and is the leader's again.

@@ -10,6 +10,7 @@ struct Outbox: Sendable {
     /// Whether the view that the service layer reads is out of date.
     private(set) var isViewStale = true
     private var openCallCount = 0
+    var routes = RouteTable()
 
     var isEmpty: Bool { actions.isEmpty && !isViewStale }
 
@@ -27,7 +28,17 @@ struct Outbox: Sendable {
     /// Drops the message if the receiver has no address: it is not listed, or another node has
     /// taken its address over.
     mutating func send(_ message: BusMessage, to address: NodeAddress?) {
-        if let address, address != NodeAddress.none { add(.message(message, to: address)) }
+        guard let address, address != NodeAddress.none else { return }
+        guard message.isRelayable else { return add(.message(message, to: address)) }
+        if case .request = message { routes.expectAnswer(from: address) }
+        send(message, to: address, through: routes.relay(to: address))
+    }
+
+    /// - Parameter relay: Nil for the direct link, whether or not it works.
+    mutating func send(_ message: BusMessage, to address: NodeAddress, through relay: NodeAddress?)
+    {
+        guard let relay else { return add(.message(message, to: address)) }
+        add(.message(.relay(message, to: address), to: relay))
     }
 
     mutating func ask(_ request: BusRequest, as id: UInt64, to address: NodeAddress?) {
@@ -52,6 +63,7 @@ struct Outbox: Sendable {
     /// - Parameter waiting: The calls of the service layer that the machines hold.
     func checkInvariants(waiting: Int) {
         precondition(openCallCount == waiting, "\(openCallCount) calls are open, \(waiting) wait")
+        routes.checkInvariants()
     }
 
     // MARK: View

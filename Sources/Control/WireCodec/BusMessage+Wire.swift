@@ -12,6 +12,8 @@ import RaftConsensus
 //   5 removed      revision varint
 //   6 stream ping  sequence varint
 //   7 stream pong  sequence varint
+//   8 relay        NodeAddress, BusMessage
+//   9 relayed      PeerIdentity, BusMessage
 
 extension BusMessage: WireCodable {
     package func encode(into writer: inout WireWriter) {
@@ -34,12 +36,35 @@ extension BusMessage: WireCodable {
         case .removed(let revision): writer.kind(5, varint: revision)
         case .streamPing(let sequence): writer.kind(6, varint: sequence)
         case .streamPong(let sequence): writer.kind(7, varint: sequence)
+        case .relay(let message, let address): writer.kind(8, address, message)
+        case .relayed(let message, let origin): writer.kind(9, origin, message)
         }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
         reader.counterLimit = WireLimit.peerCounter
         switch try reader.uint8("message kind") {
+        case 8:
+            let address: NodeAddress = try reader.value()
+            self = .relay(try Self.relayable(from: &reader), to: address)
+        case 9:
+            let origin: PeerIdentity = try reader.value()
+            self = .relayed(try Self.relayable(from: &reader), from: origin)
+        case let kind: self = try Self(kind: kind, from: &reader)
+        }
+    }
+
+    private static func relayable(from reader: inout WireReader) throws(WireError) -> BusMessage {
+        let message = try Self(kind: try reader.uint8("message kind"), from: &reader)
+        guard message.isRelayable else {
+            throw reader.error("relayed message", .malformed("this kind is never relayed"))
+        }
+        return message
+    }
+
+    /// Reads a message that contains no other, so that no input can nest deeply.
+    private init(kind: UInt8, from reader: inout WireReader) throws(WireError) {
+        switch kind {
         case 0: self = .hello(try reader.value())
         case 1:
             let from = RaftID(try reader.counter("sender"))
@@ -51,7 +76,7 @@ extension BusMessage: WireCodable {
         case 5: self = .removed(try reader.counter("revision"))
         case 6: self = .streamPing(try reader.varint("sequence"))
         case 7: self = .streamPong(try reader.varint("sequence"))
-        case let kind: throw reader.error("message kind", .unknownKind(UInt64(kind)))
+        default: throw reader.error("message kind", .unknownKind(UInt64(kind)))
         }
     }
 }
@@ -98,9 +123,6 @@ extension BusRequest: WireCodable {
         case .query(.preview(let order)): writer.kind(40, order)
         case .report: writer.uint8(30)
         case .health(let report): writer.kind(31, report)
-        case .relayedHealth(let report, let node, let boot):
-            writer.kind(32, report, node)
-            writer.value(boot)
         case .pendingImpairments(let impairments): writer.kind(33, list: impairments)
         case .formation(let status, let cluster):
             writer.kind(38, status)
@@ -130,8 +152,6 @@ extension BusRequest: WireCodable {
         case 10: self = .resume(try reader.value(), try reader.value())
         case 30: self = .report
         case 31: self = .health(try reader.value())
-        case 32:
-            self = .relayedHealth(try reader.value(), of: try reader.value(), try reader.value())
         case 33:
             self = .pendingImpairments(
                 try reader.list("impairments", limit: ClusterState.nodeLimit))

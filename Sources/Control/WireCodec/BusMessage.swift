@@ -19,6 +19,10 @@ package enum BusMessage: Equatable, Sendable {
     case streamPong(UInt64)
     /// The receiver was removed from the sender's cluster, if it was admitted before this revision.
     case removed(Revision)
+    /// Asks the receiver to pass a message on, because the sender's link to that member is cut.
+    indirect case relay(BusMessage, to: NodeAddress)
+    /// The sender passes on what it has received in a ``relay(_:to:)`` from this process.
+    indirect case relayed(BusMessage, from: PeerIdentity)
 }
 
 /// The node at the other end of a stream.
@@ -89,8 +93,6 @@ package enum BusRequest: Equatable, Sendable {
     /// To the leader, about once a second while the sender has a symptom or is listed as impaired.
     /// It gets no answer.
     case health(HealthReport)
-    /// A node that does not lead passes the ``health(_:)`` of this process on to the leader.
-    case relayedHealth(HealthReport, of: NodeID, Boot)
     /// From the leader, about once a second while it cannot commit these. It gets no answer.
     case pendingImpairments([Impairment])
     /// A node that has founders describes itself to one of them, and may ask to be enrolled in the
@@ -231,7 +233,21 @@ extension BusMessage {
             .reply(_, .joined), .reply(_, .refused), .reply(_, .withdrawn), .request(_, .report),
             .reply(_, .report), .request(_, .formation), .reply(_, .formation):
             .join
-        case .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong: .message
+        case .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong, .relay,
+            .relayed:
+            .message
+        }
+    }
+
+    /// Whether it may go through another member (DESIGN D35). Raft and gossip cope with a cut link
+    /// by themselves, and a node that joins or may be a clone must speak for itself.
+    package var isRelayable: Bool {
+        switch self {
+        case .request(_, .findClone), .reply(_, .clone): false
+        case .request(_, .report), .reply(_, .report), .reply(_, .refused): true
+        case .request, .reply: frameKind == .message
+        case .streamPing, .streamPong: true
+        case .hello, .raft, .gossipSync, .removed, .relay, .relayed: false
         }
     }
 }

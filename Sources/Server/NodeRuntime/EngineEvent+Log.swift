@@ -32,6 +32,12 @@ struct EventLog {
             log.notice(
                 "member is at another address",
                 metadata: ["node": "\(node)", "listed": "\(listed)", "heard": "\(heard)"])
+        case .routeChanged(let node, let relay?):
+            log.notice(
+                "member answers only through another node",
+                metadata: member(node, ["relay": "\(relay.bus)"]))
+        case .routeChanged(let node, nil):
+            log.notice("member answers directly again", metadata: member(node, [:]))
         case .datagramsLost: break  // The bus logs it, with the addresses.
         case .topologyDiffers(let node, let hint):
             log.error(

@@ -249,6 +249,10 @@ extension Node {
             "Bus frames and datagrams not taken: unreadable, of others, or not greeted.",
             bus.refused.value)
         page.counter(
+            "ember_bus_relayed_requests_total",
+            "Requests that this node sent through another node, because a link did not work.",
+            bus.requestsRelayed.value)
+        page.counter(
             "ember_bus_skipped_total",
             "Bus messages of kinds that only a later version of ember-node knows.",
             bus.skipped.value)

@@ -334,6 +334,9 @@ package struct Scenario: Sendable {
         Scenario("autopilot-harm", "the same lasting faults, with and without the autopilot") {
             .lastingFaults(.compared, &$0)
         },
+        Scenario("cut-links", "links stay cut, and shards must serve through relays") {
+            .cutLinks(&$0)
+        },
         Scenario("late-returns", "a replaced primary returns with writes that its shard lacks") {
             .lateReturn(&$0)
         },

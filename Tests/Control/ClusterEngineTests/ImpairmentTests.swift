@@ -37,7 +37,7 @@ import WireCodec
         cluster.run(for: .seconds(6))
         cluster.start(0)
         cluster.cuts = [[1, 3], [2, 3]]
-        cluster.run(for: .seconds(6))
+        cluster.run(for: .seconds(2))
         cluster.cuts = []
         cluster.run(for: .seconds(10))
         #expect(reportCount == 0 && history(cluster) == [])

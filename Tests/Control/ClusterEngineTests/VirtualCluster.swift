@@ -479,7 +479,9 @@ extension BusMessage {
             .reply(_, .joined), .reply(_, .refused), .reply(_, .withdrawn), .request(_, .report),
             .reply(_, .report), .request(_, .formation), .reply(_, .formation):
             false
-        case .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong: true
+        case .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong, .relay,
+            .relayed:
+            true
         }
     }
 }

@@ -51,7 +51,6 @@ extension Draw {
             ("statistics", .query(.statistics)),
             ("drain", .query(.drain(slot(), opening: counter()))),
             ("catch up", .catchUp(counter())), ("preview", .query(.preview(keyJobOrder()))),
-            ("relayed health", .relayedHealth(healthReport(), of: node(), boot())),
             ("pending impairments", .pendingImpairments(list(0...2) { $0.impairment() })),
         ] + SlotMeasure.allCases.map { ("weigh \($0)", .query(.weights($0))) }
     }
@@ -200,6 +199,8 @@ extension Draw {
             ("gossip sync", .gossipSync(syncs()[1].1)),
             ("stream ping", .streamPing(generator.next())),
             ("stream pong", .streamPong(generator.next())), ("removed", .removed(counter())),
+            ("relay", .relay(.request(id: counter(), .standing), to: address())),
+            ("relayed", .relayed(.reply(id: counter(), .caughtUp), from: identity())),
         ]
         return plain
             + requests().map { ("request \($0)", .request(id: generator.next(), $1)) }

@@ -10,6 +10,8 @@ struct FailoverEvidence: Sendable {
     private(set) var joinings: [ShardID: Instant] = [:]
     /// How long a failover waits for each member to restart.
     var restartWaits = RestartWaits()
+    /// The newest request of each member about a lease or a failover.
+    var requestOrder = RequestOrder()
 
     /// The witness of the shard's primary reports where the stream ended when the primary died.
     mutating func streamEnded(at end: StreamPosition, in shard: Shard) {

@@ -51,9 +51,8 @@ extension ClusterEngine {
         if follower.dispute != nil { return leader.flatMap { address(of: $0) } }
         if let source = follower.source { return source }
         let members = raft.configuration.members.filter { $0 != local.raftID && $0 != leader }
-        if follower.failureCount < 3, let member = members.randomElement(using: &random),
-            let address = address(of: member)
-        {
+            .compactMap { address(of: $0) }.filter(outbox.routes.isDirect)
+        if follower.failureCount < 3, let address = members.randomElement(using: &random) {
             return address
         }
         return follower.failureCount % 2 == 0

@@ -56,6 +56,9 @@ struct LeaderGuide: Sendable {
         soughtAt.advanced(by: interval) <= now
     }
 
+    /// The last search may have been lost, so the next one does not wait for its turn.
+    mutating func seekSoon() { soughtAt = .zero }
+
     /// These nodes are asked for the leader now.
     mutating func seek(at addresses: [NodeAddress], at now: Instant) {
         soughtAt = now

@@ -40,20 +40,17 @@ extension ClusterEngine {
         let former = meter.report
         let wasOverdue = overdueFsync != nil
         let primarySince = ownShard.flatMap { $0.primary == local.id ? nil : $0.primarySince }
+        let cutPeers = watchCutPeers(at: now)
         guard meter.endInterval(following: primarySince ?? 0, limits) else { return }
+        meter.note(cutPeers: cutPeers)
         if !wasOverdue, let age = overdueFsync { outbox.log(.fsyncOverdue(for: age)) }
         announcePendingImpairments()
-        let isListed = state.impairments[local.id] != nil && meter.hasFullWindow
+        let hasCutLink = state.cutLinks.contains { $0.ends.contains(local.id) }
+        let isListed = (state.impairments[local.id] != nil || hasCutLink) && meter.hasFullWindow
         guard isListed || limits.hasSymptom(meter.report) || limits.hasSymptom(former), let leader
         else { return }
         if raft.isLeader { return healthReported(meter.report, by: peerIdentity, at: now) }
         outbox.ask(.health(meter.report), as: 0, to: address(of: leader))
-        // The symptom may be a cut link to the leader, so the report takes a second route.
-        guard !isFed(at: now) || meter.report.stalledShare > 0 else { return }
-        let relays = state.nodes.filter {
-            $0.id != local.id && RaftID($0.raftID) != leader && isAlive($0.id)
-        }
-        outbox.ask(.health(meter.report), as: 0, to: relays.randomElement(using: &random)?.address)
     }
 
     /// The age of this node's fsync, if it is overdue. The node shows this by itself, because the

@@ -1,5 +1,5 @@
-// The leader records in the log which members are impaired, and whose clocks are wrong (DESIGN
-// D34).
+// The leader records in the log which members are impaired, whose clocks are wrong, and which
+// links are cut (DESIGN D34, D35).
 
 import EmberCluster
 import GossipProtocol
@@ -7,19 +7,10 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
+    /// A former leader drops the report. The next one goes to the new leader.
     mutating func healthReported(_ report: HealthReport, by peer: PeerIdentity, at now: Instant) {
-        guard !raft.isLeader else {
-            return recordHealth(report, of: peer.node, boot: peer.boot, at: now)
-        }
-        outbox.ask(.relayedHealth(report, of: peer.node, peer.boot), as: 0, to: leaderAddress)
-    }
-
-    /// A former leader drops a relayed report. The next one goes to the new leader.
-    mutating func recordHealth(
-        _ report: HealthReport, of node: NodeID, boot: Boot, at now: Instant
-    ) {
-        guard raft.isLeader, state.nodes[node] != nil else { return }
-        controllers.health.heard(report, from: node, boot: boot, at: now)
+        guard raft.isLeader, state.nodes[peer.node] != nil else { return }
+        controllers.health.heard(report, from: peer.node, boot: peer.boot, at: now)
     }
 
     /// Nothing is committed while the disks of most voters hang. Without this message, the nodes
@@ -45,17 +36,25 @@ extension ClusterEngine {
     /// - Returns: Whether an entry was proposed.
     mutating func diagnoseMembers(at now: Instant) -> Bool {
         var impairments = state.impairments
-        if controllers.health.hasReports || !impairments.isEmpty {
-            impairments = controllers.health.judge(healthSituation(at: now), at: now)
+        var links = state.cutLinks
+        if controllers.health.hasReports || !impairments.isEmpty || !links.isEmpty {
+            let situation = healthSituation(at: now)
+            impairments = controllers.health.judge(situation, at: now)
+            links = controllers.health.cutLinks(situation, leader: local.id, at: now)
         }
         controllers.pendingImpairments =
             impairments == state.impairments ? OrderedTable() : impairments
         guard !calls.hasEngineChange else { return false }
         surveyClocks(at: now)
         let clocks = controllers.clocks.judge(state)
-        guard impairments != state.impairments || clocks != state.clockSkews else { return false }
+        guard
+            impairments != state.impairments || clocks != state.clockSkews
+                || links != state.cutLinks
+        else { return false }
         proposeInternally(
-            .automate(.diagnose(impairments.elements, clocks: clocks.elements)), at: now)
+            .automate(
+                .diagnose(impairments.elements, clocks: clocks.elements, links: links.elements)),
+            at: now)
         return true
     }
 
@@ -95,7 +94,7 @@ extension ClusterEngine {
     /// An attempt stops proposals for an election timeout, so there is one in a window at most.
     mutating func resignIfImpaired(at now: Instant) {
         let own = state.impairments[local.id]
-        // A replica that cannot reach its primary may be unable to renew that primary's lease.
+        // A replica that cannot reach its primary would renew that lease through a relay.
         let isUrgent = own?.slowsConsensus == true || own?.cause == .outOfSync
         guard isUrgent || state.misleadsPlanner(local.id), raft.transferTarget == nil,
             controllers.nextResignation <= now

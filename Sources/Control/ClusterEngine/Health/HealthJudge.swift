@@ -35,6 +35,7 @@ struct HealthJudge: Sendable {
     }
 
     private var members = OrderedTable<Member>()
+    private var nextLinkVerdict = Instant.zero
 
     var hasReports: Bool { !members.isEmpty }
 
@@ -79,6 +80,30 @@ struct HealthJudge: Sendable {
             members[member.id] = member
         }
         return impairments
+    }
+
+    /// The cut links that the log should have (DESIGN D35). One end is enough to list a link, and
+    /// both must withdraw it. A cut between zones brings hundreds of reports, so the list changes
+    /// once in an interval at most.
+    mutating func cutLinks(_ situation: Situation, leader: NodeID, at now: Instant) -> OrderedTable<
+        CutLink
+    > {
+        let state = situation.state
+        guard nextLinkVerdict <= now else { return state.cutLinks }
+        nextLinkVerdict = now.advanced(by: situation.limits.interval)
+        let reported = members.flatMap { member in
+            member.report.cutPeers.filter { $0 != member.id }.map { CutLink(member.id, $0) }
+        }
+        let unanswered = state.cutLinks.filter { $0.ends.contains { members[$0] == nil } }
+        let links = Set(reported + unanswered).sorted().filter { link in
+            link.ends.allSatisfy { state.nodes[$0] != nil && situation.downSince[$0] == nil }
+        }
+        func isImportant(_ link: CutLink) -> Bool {
+            link.ends.contains(leader)
+                || state.nodes[link.first]?.shard == state.nodes[link.second]?.shard
+        }
+        let ordered = links.filter(isImportant) + links.filter { !isImportant($0) }
+        return OrderedTable(ordered.prefix(CutLink.countLimit).sorted())
     }
 
     /// A record changes only with its cause, so a value that varies makes no entries.

@@ -24,6 +24,8 @@ struct HealthLimits: Sendable {
     var pingTimeout: Duration { interval / 4 }
     /// The leader waits so long for the reports of other nodes that have the same problem.
     var confirmationTime: Duration { interval * 2 }
+    /// A link is cut when it has needed a relay for so long. A broken stream is back sooner.
+    var cutTime: Duration { interval * 3 }
     /// An impaired member must report no symptom for so long.
     static let recoveryTime = Duration.seconds(5)
 
@@ -45,6 +47,7 @@ struct HealthLimits: Sendable {
 
     func hasSymptom(_ report: HealthReport) -> Bool {
         Impairment.Cause.allCases.contains { isSymptom(report[$0], of: $0) }
+            || !report.cutPeers.isEmpty
             || report.links.contains { isSymptom($0.loss, of: .packetLoss) }
     }
 }

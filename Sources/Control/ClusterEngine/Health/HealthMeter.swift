@@ -45,6 +45,9 @@ struct HealthMeter: Sendable {
         }
     }
 
+    /// Completes the report of the interval that has just ended.
+    mutating func note(cutPeers: [NodeID]) { report.cutPeers = cutPeers }
+
     /// The counters of the process at one moment.
     private struct Totals: Sendable {
         let at: Instant

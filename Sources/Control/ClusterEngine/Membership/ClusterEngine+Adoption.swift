@@ -55,6 +55,7 @@ extension ClusterEngine {
         stateMachine.restart(in: local.cluster)
         recovery = LogRecovery()
         addresses = AddressBook()
+        outbox.routes = RouteTable()
         evidence.restartWaits = RestartWaits()
         follower = LogFollower()
         guide = LeaderGuide()

@@ -126,7 +126,9 @@ extension ClusterEngine {
             cloneAnswered(answer, to: id, from: peer, at: now)
         case .removed(let revision) where peer.node != local.id:
             removalHeard(at: revision)
-        case .hello, .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong: break
+        case .hello, .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong,
+            .relay, .relayed:
+            break
         }
     }
 }

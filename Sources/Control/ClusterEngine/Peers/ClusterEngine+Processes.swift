@@ -69,6 +69,7 @@ extension ClusterEngine {
         if let leader = raft.leader, addresses.node(of: leader) == node {
             raft.leaderEnded(at: now)
         }
+        if let address = state.nodes[node]?.address { outbox.routes.lost(relay: address, at: now) }
         clock.wake(at: now)
     }
 

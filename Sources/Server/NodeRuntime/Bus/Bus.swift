@@ -171,6 +171,7 @@ final class Bus {
         let isTaken = stream.send(frame) { identity.greeting }
         guard isTaken else { return }
         counters.messagesSent.add()
+        if case .relay(.request, _) = message { counters.requestsRelayed.add() }
         dirtyStreams.append(stream)
     }
 

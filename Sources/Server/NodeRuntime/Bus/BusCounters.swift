@@ -33,6 +33,8 @@ package final class ErrorCounter: Sendable {
 package struct BusCounters: Sendable {
     package let messagesSent = Counter()
     package let messagesReceived = Counter()
+    /// Requests of this node that went through another member.
+    package let requestsRelayed = Counter()
     package let datagramsSent = Counter()
     /// Datagrams that the kernel refused to send.
     package let datagramsFailed = ErrorCounter()

@@ -3,6 +3,7 @@ import ClusterService
 import EmberCluster
 import GossipProtocol
 import RaftConsensus
+import WireCodec
 
 /// Compares a cluster with the faults that last in it (DESIGN D32, D34).
 ///
@@ -16,11 +17,15 @@ import RaftConsensus
 /// - H8: a former primary that still runs sends its clients elsewhere.
 /// - H9: a node names the present primary to clients of Sentinel, or knows that it is isolated. A
 ///   healthy node that reaches the leader is not isolated (DESIGN D36).
+/// - H10 to H12: see ``CutLinkRules``.
+/// - H13: no request is relayed around a link that has never been cut.
+/// - H14: the autopilot hands no shard to a node that is listed as cut off from the leader, or from
+///   another member of the shard.
 ///
-/// H1 to H4, H8 and H9 are broken by a problem that persists beyond its limit. A new fault starts
-/// all limits again.
+/// H1 to H4 and H8 to H12 are broken by a problem that persists beyond its limit. A new fault
+/// starts all limits again.
 final class LastingFaultChecker: Checker {
-    private struct Problem: Hashable {
+    struct Problem: Hashable {
         let rule: String
         let text: String
         /// In seconds.
@@ -67,6 +72,7 @@ final class LastingFaultChecker: Checker {
     }
 
     private func findProblems(in census: FaultCensus) -> [Problem] {
+        if census.world.plan.lasting == .cutLinks { return CutLinkRules(census).problems }
         let voterCount = firstVoterCount ?? census.voterCount
         firstVoterCount = voterCount
         let hasQuorum = census.conditions.count * 2 < voterCount || census.isWidespread
@@ -183,6 +189,28 @@ final class LastingFaultChecker: Checker {
         return "is wrongly reported as \(cause)"
     }
 
+    // MARK: Relays
+
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard case .message(.relay(.request, let address), _) = action,
+            world.plan.lasting == .cutLinks,
+            let target = world.network.node(at: address, from: node.index),
+            !world.network.wasEverBlocked(node.index, target)
+        else { return }
+        // "A relay can also be used for a moment after a node has restarted" (`failover.md`).
+        guard node.bootCount == world.nodes[target].bootCount else { return }
+        world.fail("H13", "n\(node.index) relays a request to n\(target) although their link works")
+    }
+
+    private func checkLinks(of step: Job, by node: SimNode, in world: World) {
+        guard case .failover(let order) = step.kind, let successor = order.successor,
+            let view = node.process?.published.view, let shard = view.state.shards[order.shard]
+        else { return }
+        let partners = [view.selfID, shard.primary] + shard.replicas
+        guard partners.contains(where: { view.state.isCut(successor, from: $0) }) else { return }
+        world.fail("H14", "a node with a cut link gets a shard: \(world.describe(step: step))")
+    }
+
     // MARK: Failovers
 
     private func count(_ record: FailoverRecord, in census: FaultCensus) {
@@ -199,6 +227,7 @@ final class LastingFaultChecker: Checker {
     }
 
     func planned(_ step: Job, by node: SimNode, in world: World) {
+        if world.plan.lasting == .cutLinks { checkLinks(of: step, by: node, in: world) }
         guard world.plan.lasting == .judged, let census = FaultCensus(of: world) else { return }
         let text = world.describe(step: step)
         if census.isWidespread { fail("H7", "all nodes are equally slow, yet: \(text)", census) }

@@ -94,7 +94,9 @@ final class RaftRuleChecker: Checker {
         if case .answer(let id, .success(let answer)) = action {
             return checkVisible(answer, to: id, at: node, in: world)
         }
-        if case .message(.reply(_, .readIndex(let revision)), _) = action {
+        if case .message(let message, _) = action,
+            case .reply(_, .readIndex(let revision)) = message.withoutRelay
+        {
             return checkReadIndex(LogIndex(revision), at: node, in: world)
         }
         guard case .message(.raft(let sender, let receiver, let message), _) = action,
@@ -345,5 +347,11 @@ final class RaftRuleChecker: Checker {
                         + "since \(contact.duration(to: sample.at))")
             }
         }
+    }
+}
+
+extension BusMessage {
+    fileprivate var withoutRelay: BusMessage {
+        if case .relay(let inner, _) = self { inner } else { self }
     }
 }

@@ -8,6 +8,8 @@ import EmberCluster
 enum LastingMode: Sendable {
     /// ``LastingFaultChecker`` compares the cluster with the faults.
     case judged
+    /// The same checker compares it with the links that are cut (DESIGN D35).
+    case cutLinks
     /// The run is repeated as ``baseline``, and the results are compared.
     case compared
     /// The cluster has its spec, but no node runs the autopilot.

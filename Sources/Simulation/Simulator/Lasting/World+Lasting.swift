@@ -32,7 +32,9 @@ extension World {
             nextCensus = time + Self.censusInterval
             trace(census)
             if time >= endBegin { countRedundancy(in: census) }
-            if plan.lasting == .judged { checker(LastingFaultChecker.self)?.judge(census) }
+            if plan.lasting == .judged || plan.lasting == .cutLinks {
+                checker(LastingFaultChecker.self)?.judge(census)
+            }
         }
     }
 

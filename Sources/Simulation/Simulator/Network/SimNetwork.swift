@@ -8,6 +8,7 @@ struct SimNetwork {
     private var nodeOfPort: [UInt16: Int] = [:]
     /// By sender * count + receiver: how many faults block the way.
     private var blocks: [Int]
+    private var everBlocked: Set<Int> = []
     var random: SplitMix64
     /// Added to the loss of the conditions.
     var extraLoss = 0
@@ -85,7 +86,15 @@ struct SimNetwork {
     /// Whether no link is blocked.
     var isWhole: Bool { blocks.allSatisfy { $0 == 0 } }
 
-    mutating func block(_ from: Int, _ to: Int) { blocks[from * count + to] += 1 }
+    /// In either direction.
+    func wasEverBlocked(_ first: Int, _ second: Int) -> Bool {
+        !everBlocked.isDisjoint(with: [first * count + second, second * count + first])
+    }
+
+    mutating func block(_ from: Int, _ to: Int) {
+        blocks[from * count + to] += 1
+        everBlocked.insert(from * count + to)
+    }
 
     mutating func unblock(_ from: Int, _ to: Int) {
         // A way that was cleared in the meantime stays clear.

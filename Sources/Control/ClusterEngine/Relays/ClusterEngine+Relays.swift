@@ -1,0 +1,135 @@
+// Requests and replies go through a third member while a link is cut (DESIGN D35). `Outbox` chooses
+// the route, and a relayed message is dispatched like a direct one. So no other part of the engine
+// knows about relays, and no rule of safety depends on them.
+
+import EmberCluster
+import GossipProtocol
+import RaftConsensus
+import WireCodec
+
+extension ClusterEngine {
+    /// The sequence numbers of gossip stay far below this one.
+    private static let routePing = BusMessage.streamPing(.max)
+    private static let relaysPerSearch = 5
+
+    /// After a restart these are the members on disk, because catching up may need a relay.
+    private var routableMembers: OrderedTable<ClusterNode> { (recovery.remembered ?? state).nodes }
+
+    // MARK: Finding routes
+
+    mutating func probeRoutes(at now: Instant) {
+        for probe in outbox.routes.takeProbes(heartbeat: settings.raft.heartbeatInterval, at: now) {
+            guard let node = routableMembers.first(where: { $0.address == probe.address }),
+                node.id != local.id, gossip.report(of: node.id)?.hasEnded != true
+            else {
+                outbox.routes.forget(probe.address)
+                continue
+            }
+            outbox.send(Self.routePing, to: node.address, through: nil)
+            if let relay = probe.relay {
+                outbox.send(Self.routePing, to: node.address, through: relay)
+                if probe.isNewRoute { relayBegan(to: node.id, through: relay, at: now) }
+            }
+            // After a mass failure, searches for all the dead would flood the Raft group.
+            guard let search = probe.search, gossip.health(of: node.id)?.isPresent != false else {
+                continue
+            }
+            for relay in relayCandidates(to: node, search: search) where relay != probe.relay {
+                outbox.send(Self.routePing, to: node.address, through: relay)
+            }
+        }
+    }
+
+    /// The Raft group comes first, because all nodes have streams to it anyway. Each search goes on
+    /// where the last one has stopped, so every member is tried in the end.
+    private func relayCandidates(to target: ClusterNode, search: Int) -> [NodeAddress] {
+        let usable = routableMembers.filter {
+            $0.id != local.id && $0.address != target.address && $0.address != .none
+                && gossip.health(of: $0.id)?.isPresent != false
+                && outbox.routes.isDirect($0.address)
+        }
+        let group = raft.configuration
+        let ordered =
+            usable.filter { group.contains(RaftID($0.raftID)) }
+            + usable.filter { !group.contains(RaftID($0.raftID)) }
+        return (0..<min(Self.relaysPerSearch, ordered.count)).map {
+            ordered[(search * Self.relaysPerSearch + $0) % ordered.count].address
+        }
+    }
+
+    private mutating func relayBegan(to node: NodeID, through relay: NodeAddress, at now: Instant) {
+        outbox.log(.routeChanged(to: node, relay: relay))
+        guard leader == nil || leader.flatMap(addresses.node) == node else { return }
+        guide.seekSoon()
+        renewLeaseSoon(at: now)
+    }
+
+    /// A datagram of gossip to this member got no answer. That finds the cut links which no request
+    /// uses, such as those of replication.
+    mutating func doubtLink(to node: ClusterNode) {
+        let needsHelpers = gossip.report(of: node.id)?.reachedBy == .helper
+        guard needsHelpers || isImportantPeer(node), gossip.health(of: node.id)?.isPresent == true
+        else { return }
+        outbox.routes.expectAnswer(from: node.address)
+    }
+
+    /// The leader, or a member of this node's shard.
+    private func isImportantPeer(_ node: ClusterNode) -> Bool {
+        RaftID(node.raftID) == leader || node.shard == state.nodes[local.id]?.shard
+    }
+
+    /// The value of ``HealthReport/cutPeers``. These links stay under observation until they heal.
+    mutating func watchCutPeers(at now: Instant) -> [NodeID] {
+        guard outbox.routes.hasRelays else { return [] }
+        let relayed = state.nodes.filter { outbox.routes.relay(to: $0.address) != nil }
+        let watched = (relayed.filter(isImportantPeer) + relayed.filter { !isImportantPeer($0) })
+            .prefix(HealthReport.cutPeerLimit)
+        for node in watched { outbox.routes.keep(node.address, at: now) }
+        return watched.filter { node in
+            let since = outbox.routes.relayedSince(node.address) ?? now
+            return since.duration(to: now) >= healthLimits.cutTime
+        }.map(\.id)
+    }
+
+    // MARK: Receiving
+
+    /// A member asks this node to pass a message on. It takes one hop at most, so it cannot loop.
+    mutating func relay(_ message: BusMessage, from peer: PeerIdentity, to address: NodeAddress) {
+        let members = routableMembers
+        guard members[peer.node] != nil, address != .none, address != local.address,
+            members.contains(where: { $0.address == address })
+        else { return }
+        outbox.send(.relayed(message, from: peer), to: address, through: nil)
+    }
+
+    /// A member has passed on the message of another one.
+    mutating func relayed(
+        _ message: BusMessage, from origin: PeerIdentity, by relay: PeerIdentity, at now: Instant
+    ) {
+        guard origin.cluster == local.cluster, origin.address != relay.address,
+            origin.node != local.id, routableMembers[relay.node] != nil
+        else { return }
+        dispatch(message, from: origin, through: relay.address, at: now)
+    }
+
+    /// Learns from the route that a message has taken.
+    mutating func noteRoute(
+        of message: BusMessage, from peer: PeerIdentity, through relay: NodeAddress?,
+        at now: Instant
+    ) {
+        switch (message, relay) {
+        case (.reply, nil): _ = outbox.routes.answeredDirectly(by: peer.address, isPong: false)
+        case (.streamPong, nil):
+            guard outbox.routes.answeredDirectly(by: peer.address, isPong: true) else { return }
+            outbox.log(.routeChanged(to: peer.node, relay: nil))
+        case (.reply, let relay?), (.streamPong, let relay?):
+            outbox.routes.answered(
+                by: peer.address, through: relay, heartbeat: settings.raft.heartbeatInterval,
+                at: now)
+        case (.request, let relay?):
+            guard outbox.routes.asked(by: peer.address, through: relay, at: now) else { return }
+            relayBegan(to: peer.node, through: relay, at: now)
+        default: break
+        }
+    }
+}

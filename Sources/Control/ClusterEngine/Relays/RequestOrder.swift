@@ -1,0 +1,39 @@
+import EmberCluster
+import WireCodec
+
+/// Finds the requests that a later one has overtaken on another route (DESIGN D35).
+///
+/// A late quiesce would pause a shard whose failover was given up, a late resume would end the
+/// pause of the next attempt, and a late lease request would report an old offset. A process
+/// numbers its requests in ascending order.
+struct RequestOrder: Sendable {
+    private struct Newest: Identifiable, Sendable {
+        let id: NodeID
+        let boot: Boot
+        let request: UInt64
+        let wasRelayed: Bool
+    }
+
+    private var newest = OrderedTable<Newest>()
+
+    mutating func isOvertaken(_ message: BusMessage, from peer: PeerIdentity, isRelayed: Bool)
+        -> Bool
+    {
+        switch message {
+        case .request(let id, .lease), .request(let id, .quiesce), .request(let id, .resume):
+            if let known = newest[peer.node], known.boot == peer.boot, id < known.request,
+                isRelayed || known.wasRelayed
+            {
+                return true
+            }
+            newest[peer.node] = Newest(
+                id: peer.node, boot: peer.boot, request: id, wasRelayed: isRelayed)
+            return false
+        default: return false
+        }
+    }
+
+    mutating func keep(_ members: OrderedTable<ClusterNode>) {
+        newest.removeAll { members[$0.id] == nil }
+    }
+}

@@ -1,0 +1,189 @@
+import EmberCluster
+
+/// Finds a second route to the members that do not answer (DESIGN D35).
+///
+///     request ──▶ waiting ──▶ direct ping ──▶ pings through others ──▶ relayed
+///                    │             │                   │                  │ pings on both routes
+///     no entry ◀─────┴─────────────┴── direct answer ──┴──────────────────┘
+///
+/// Only pings try a route. Requests take it after a ping has returned on it while earlier direct
+/// pings have not, so a member that is dead or slow causes no relayed request.
+struct RouteTable: Sendable {
+    /// The pings that are due for one member. One of them always goes directly.
+    struct Probe: Equatable, Sendable {
+        let address: NodeAddress
+        let relay: NodeAddress?
+        /// How often other relays were tried before; nil if none must be tried now.
+        let search: Int?
+        /// Whether ``relay`` is used from now on. Requests before it were probably lost.
+        let isNewRoute: Bool
+    }
+
+    private struct Route: Sendable {
+        /// Gives the routes an order that does not depend on hashing.
+        let number: UInt64
+        var usedAt: Instant
+        var nextProbe: Instant
+        /// Probes since the last answer.
+        var probeCount = 0
+        var relay: NodeAddress?
+        var relayedSince: Instant?
+        /// A ping has returned through this member. The direct answer may be just behind it.
+        var candidate: NodeAddress?
+    }
+
+    /// So many probes follow each other quickly. Then a silent relay is given up.
+    private static let quickProbeCount = 8
+    /// Times in Raft heartbeats, which follow the lease. A grant may wait for one heartbeat.
+    private static let answerHeartbeats = 2
+    private static let slowProbeHeartbeats = 10
+    private static let idleHeartbeats = 30
+
+    private var routes: [NodeAddress: Route] = [:]
+    private var lastNumber: UInt64 = 0
+    private var newRequests: [NodeAddress] = []
+    /// No probe is due before this instant.
+    private(set) var deadline = Instant.distantFuture
+
+    // MARK: Queries
+
+    /// The member that carries messages for this address; nil if they go directly.
+    func relay(to address: NodeAddress) -> NodeAddress? { routes[address]?.relay }
+
+    /// Whether nothing speaks against the direct link.
+    func isDirect(_ address: NodeAddress) -> Bool {
+        routes[address].map { $0.relay == nil && $0.probeCount < 2 } ?? true
+    }
+
+    /// Since when the member has answered only through relays.
+    func relayedSince(_ address: NodeAddress) -> Instant? { routes[address]?.relayedSince }
+
+    var hasRelays: Bool { routes.values.contains { $0.relay != nil } }
+
+    // MARK: Inputs
+
+    /// A request has left. It is timed from the next ``startTimers(heartbeat:at:)``.
+    mutating func expectAnswer(from address: NodeAddress) { newRequests.append(address) }
+
+    mutating func startTimers(heartbeat: Duration, at now: Instant) {
+        for address in exchange(&newRequests, with: []) {
+            let due = now.advanced(by: heartbeat * Self.answerHeartbeats)
+            use(address, at: now) { route in
+                if route.probeCount == 0 { route.nextProbe = min(route.nextProbe, due) }
+            }
+        }
+    }
+
+    /// Goes on probing a link although no request needs it.
+    mutating func keep(_ address: NodeAddress, at now: Instant) { routes[address]?.usedAt = now }
+
+    /// - Parameter isPong: Only a pong ends a relay, because the request for another answer may
+    ///   have taken the relay.
+    /// - Returns: Whether a relay has ended.
+    mutating func answeredDirectly(by address: NodeAddress, isPong: Bool) -> Bool {
+        guard let route = routes[address], isPong || route.relay == nil else { return false }
+        routes[address] = nil
+        if routes.isEmpty { deadline = .distantFuture }
+        return route.relay != nil
+    }
+
+    mutating func answered(
+        by address: NodeAddress, through relay: NodeAddress, heartbeat: Duration, at now: Instant
+    ) {
+        guard var route = routes[address], route.probeCount > 0 else { return }
+        if route.relay == relay {
+            route.probeCount = 0
+            route.candidate = nil
+            route.nextProbe = now.advanced(by: heartbeat * Self.slowProbeHeartbeats)
+        } else if route.candidate == nil, route.probeCount > 1 {
+            route.candidate = relay
+            route.nextProbe = now.advanced(by: heartbeat / 2)
+        }
+        store(route, for: address)
+    }
+
+    /// A request has come through a relay, so its reply must take the same route.
+    ///
+    /// - Returns: Whether messages for the address have gone directly until now.
+    mutating func asked(by address: NodeAddress, through relay: NodeAddress, at now: Instant)
+        -> Bool
+    {
+        let isNew = routes[address]?.relay == nil
+        use(address, at: now) { route in
+            if isNew {
+                route.relayedSince = now
+                route.nextProbe = now
+            }
+            route.relay = relay
+            route.candidate = nil
+            route.probeCount = 0
+        }
+        return isNew
+    }
+
+    /// The member has ended, or the stream to it broke. Routes through it need another relay.
+    mutating func lost(relay: NodeAddress, at now: Instant) {
+        for (address, var route) in routes where route.relay == relay && route.probeCount < 2 {
+            route.probeCount = 1
+            route.nextProbe = now
+            store(route, for: address)
+        }
+    }
+
+    mutating func forget(_ address: NodeAddress) { routes[address] = nil }
+
+    // MARK: Probes
+
+    mutating func takeProbes(heartbeat: Duration, at now: Instant) -> [Probe] {
+        guard deadline <= now else { return [] }
+        routes = routes.filter { $1.usedAt.advanced(by: heartbeat * Self.idleHeartbeats) > now }
+        let due = routes.filter { $1.nextProbe <= now }.sorted { $0.value.number < $1.value.number }
+        var probes: [Probe] = []
+        for (address, var route) in due {
+            let found = route.candidate.take()
+            if let found {
+                route.relay = found
+                route.relayedSince = route.relayedSince ?? now
+                route.probeCount = 0
+            }
+            let isQuick = route.probeCount < Self.quickProbeCount
+            if !isQuick { (route.relay, route.relayedSince) = (nil, nil) }
+            let search = route.probeCount > 0 ? route.probeCount - 1 : nil
+            probes.append(
+                Probe(
+                    address: address, relay: route.relay, search: search, isNewRoute: found != nil))
+            route.probeCount += 1
+            route.nextProbe = now.advanced(by: heartbeat * (isQuick ? 1 : Self.slowProbeHeartbeats))
+            routes[address] = route
+        }
+        deadline = routes.values.map(\.nextProbe).min() ?? .distantFuture
+        return probes
+    }
+
+    private mutating func use(
+        _ address: NodeAddress, at now: Instant, _ change: (inout Route) -> Void
+    ) {
+        lastNumber += 1
+        var route =
+            routes[address] ?? Route(number: lastNumber, usedAt: now, nextProbe: .distantFuture)
+        route.usedAt = now
+        change(&route)
+        store(route, for: address)
+    }
+
+    private mutating func store(_ route: Route, for address: NodeAddress) {
+        routes[address] = route
+        deadline = min(deadline, route.nextProbe)
+    }
+
+    /// Stops the process if the table contradicts itself.
+    func checkInvariants() {
+        for (address, route) in routes {
+            precondition(route.relay != address, "\(address) is its own relay")
+            precondition(
+                (route.relay == nil) == (route.relayedSince == nil),
+                "the route to \(address) has a relay or its time, but not both")
+            precondition(deadline <= route.nextProbe, "the probe of \(address) would be late")
+        }
+    }
+}
