@@ -37,6 +37,19 @@ extension ClusterState {
         cutLinks[CutLink(one, other)] != nil
     }
 
+    /// The first of the links from the node to these peers that is cut.
+    package func cutLink(from node: NodeID, toAnyOf peers: [NodeID]) -> CutLink? {
+        peers.first { isCut(node, from: $0) }.map { CutLink(node, $0) }
+    }
+
+    /// A cut link between the node and another member of its shard.
+    package func cutLinkWithinShard(of node: NodeID) -> CutLink? {
+        guard !cutLinks.isEmpty, let shard = nodes[node].flatMap({ shards[$0.shard] }) else {
+            return nil
+        }
+        return cutLink(from: node, toAnyOf: [shard.primary] + shard.replicas)
+    }
+
     /// Forgets removed members, and that a node could not follow a primary which it no longer has.
     mutating func dropOutdatedObservations() {
         guard !impairments.isEmpty || !clockSkews.isEmpty || !cutLinks.isEmpty else { return }

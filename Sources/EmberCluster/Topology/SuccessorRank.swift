@@ -15,6 +15,8 @@ package struct SuccessorRank: Comparable, Sendable {
     package var promotion = PromotionRule.neutral
     /// The spec wants the primaries in other zones.
     package var isOutsidePreferredZones = false
+    /// Another member of the shard could not replicate from it (DESIGN D35).
+    package var hasCutLink = false
 
     /// The rank of a member of which only the operator's rule is known.
     package init(promotion: PromotionRule) { self.promotion = promotion }
@@ -29,6 +31,7 @@ package struct SuccessorRank: Comparable, Sendable {
         isLeaving = node?.isLeaving ?? true
         promotion = node?.promotion ?? .neutral
         isOutsidePreferredZones = !zones.isEmpty && !zones.contains(node?.zone ?? "")
+        hasCutLink = state.cutLinkWithinShard(of: id) != nil
     }
 
     package static func < (left: SuccessorRank, right: SuccessorRank) -> Bool {
@@ -37,7 +40,10 @@ package struct SuccessorRank: Comparable, Sendable {
         if left.hasWrongClock != right.hasWrongClock { return right.hasWrongClock }
         if left.isLeaving != right.isLeaving { return right.isLeaving }
         if left.promotion != right.promotion { return left.promotion.rank < right.promotion.rank }
-        return !left.isOutsidePreferredZones && right.isOutsidePreferredZones
+        if left.isOutsidePreferredZones != right.isOutsidePreferredZones {
+            return right.isOutsidePreferredZones
+        }
+        return !left.hasCutLink && right.hasCutLink
     }
 }
 

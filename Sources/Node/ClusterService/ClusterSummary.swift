@@ -7,7 +7,7 @@ package enum ClusterHealth: String, Hashable, Sendable, CaseIterable {
     /// Nothing of the following is the case.
     case healthy
     /// Not failing, but a node is not alive or is impaired, a shard lacks a replica or one is not
-    /// in sync, or a node is joining or waits for its role.
+    /// in sync, a link is cut, or a node is joining or waits for its role.
     case degraded
     /// No leader is known, or there are two, or some slot has no owner, is not served or takes no
     /// writes.
@@ -81,6 +81,7 @@ package struct ClusterSummary: Hashable, Sendable {
         } else if nodes[0] < view.state.nodes.count || !shardsLackingReplicas.isEmpty
             || view.state.seal != nil || !replicasBehind.isEmpty || !view.impairments.isEmpty
             || view.condition.notFormed != nil || !view.state.waitingNewcomers.isEmpty
+            || !view.state.cutLinks.isEmpty
         {
             health = .degraded
         } else {

@@ -208,13 +208,20 @@ private struct Assessment {
         }
         guard plan.nodes.contains(shard.primary) else { return awaitLinks(in: shard) }
         if Mutant.grantedBeforeHandover.isPlanted { return }
-        let fitting = heirs.filter { !isFull($0) || isFull(shard.primary) }
+        let reachable = heirs.filter { view.cutLink(againstPromoting: $0) == nil }
+        if reachable.isEmpty, tolerance < .outage, let link = view.cutLink(againstPromoting: heir) {
+            return obstruct(
+                shard.primary, .notReady("\(name) cannot be handed over, because \(link.clause)"))
+        }
+        // For a client that accepts an outage, a successor with a cut link is better than none.
+        let candidates = reachable.isEmpty ? heirs : reachable
+        let fitting = candidates.filter { !isFull($0) || isFull(shard.primary) }
         if fitting.isEmpty {
             let harm = "\(name) would refuse writes, because the memory of its replicas is full"
             risk(.refusedWrites, node, subject, harm)
         }
         var order = FailoverOrder(
-            shard: shard.id, successor: best(of: fitting) ?? heir, mode: .graceful)
+            shard: shard.id, successor: best(of: fitting) ?? best(of: candidates), mode: .graceful)
         order.expectedPrimary = shard.primary
         plan.steps.append(.handOver(order))
     }

@@ -59,6 +59,8 @@ package struct ClusterPlan: Hashable, Sendable {
             case harmful
             /// A node has the same impairment as the node that it has replaced.
             case faultPersists = "fault_persists"
+            /// The step needs a link between two nodes that is cut.
+            case linkCut = "link_cut"
         }
 
         package let code: Code

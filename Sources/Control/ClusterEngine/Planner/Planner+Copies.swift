@@ -132,7 +132,7 @@ extension Planner {
             guard donor.members.count(where: \.isUsable) > copyCount,
                 !donor.members.contains(where: { nodes.contains($0.id) }),
                 let replica = surplus(of: donor), replica.node.promotion != .mustNot,
-                fits(replica, group)
+                canJoin(replica, group)
             else { continue }
             return (index, replica.id)
         }
@@ -149,7 +149,7 @@ extension Planner {
             ?? "\(group.name) has \(group.members.count) of \(copyCount.of("copy", "copies"))"
         if bestSpare(for: group) == nil, spec.shardCount != nil {
             let donor = layout.idle.last { donor in
-                layout.groups[donor].members.contains { $0.isUsable && fits($0, group) }
+                layout.groups[donor].members.contains { $0.isUsable && canJoin($0, group) }
             }
             if let donor { dissolve(donor, for: .copies, because: reason) }
         }
@@ -208,6 +208,9 @@ extension Planner {
                 .faultPersists, .copies, group.subject,
                 "the replicas of \(group.name) keep failing, and so do their replacements")
         } else if lack > 0, group.primary.status == .up {
+            if let link = cutLink(againstAdding: layout.spares, to: group) {
+                return obstruct(by: link, .copies, group.subject, "no spare can join \(group.name)")
+            }
             let lacksRoom =
                 layout.spares.contains { $0.isUsable && !fits($0, group) }
                 || group.members.contains { $0.defect == .tooSmall }
@@ -216,8 +219,8 @@ extension Planner {
                 lacksRoom ? .noRoom : .needsNodes, .copies, group.subject,
                 "\(group.name) needs \(more(lack))\(room)\(whereabouts(beside: group))")
         } else if group.primary.node.isLeaving, !group.isChanging, lack <= 0 {
-            obstruct(
-                .noCandidate, .copies, group.subject,
+            explainNoSuccessor(
+                among: Array(group.replicas), of: group, .copies,
                 "the primary of \(group.name) is leaving, and no replica may take over")
         }
     }
@@ -248,9 +251,7 @@ extension Planner {
         for index in layout.serving where canSeparate(layout.groups[index]) {
             let group = layout.groups[index]
             guard let donor = donor(for: group) else {
-                obstruct(
-                    .tooFewDomains, .failureDomains, group.subject,
-                    "\(group.name) needs \(more(1))\(whereabouts(beside: group))")
+                explainCrowding(of: group)
                 continue
             }
             // A later plan must see why the donor has a member too many.
@@ -261,6 +262,17 @@ extension Planner {
             trim(donor)
             _ = exchange(in: index)
         }
+    }
+
+    private mutating func explainCrowding(of group: Layout.Group) {
+        let taken = group.staying.map(\.domain)
+        let elsewhere = layout.spares.filter { !taken.contains($0.domain) }
+        if let link = cutLink(againstAdding: elsewhere, to: group) {
+            return obstruct(by: link, .failureDomains, group.subject, crowding(of: group))
+        }
+        obstruct(
+            .tooFewDomains, .failureDomains, group.subject,
+            "\(group.name) needs \(more(1))\(whereabouts(beside: group))")
     }
 
     /// Gives the group a spare in a failure domain that it lacks, and drops a replica for it.
@@ -313,7 +325,7 @@ extension Planner {
     /// Whether the node would give the group another failure domain.
     func separates(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
         !group.members.contains { $0.isStaying && $0.domain == member.domain }
-            && fits(member, group)
+            && canJoin(member, group)
     }
 
     private func crowding(of group: Layout.Group) -> String {

@@ -133,7 +133,7 @@ extension Planner {
         if notePersistentFault(of: group.primary, in: group, .primaries) { return }
         guard let successor = bestSuccessor(among: healthyReplicas(of: group)) else {
             let message = "\(group.name) has no replica in sync that has been healthy lately"
-            return obstruct(.noCandidate, .primaries, group.subject, message)
+            return explainNoSuccessor(among: Array(group.replicas), of: group, .primaries, message)
         }
         guard impairment.cause != .fsyncOverdue || canSparePrimary(of: group) else {
             let message =

@@ -51,8 +51,8 @@ extension Planner {
                     isDeferred: group.isTouched)
             } else {
                 let zones = spec.preferredZones.joined(separator: " or ")
-                obstruct(
-                    .noCandidate, .primaries, group.subject,
+                explainNoSuccessor(
+                    among: group.replicas.filter(isPreferred), of: group, .primaries,
                     "\(group.name) has no replica in zone \(zones) that may take over")
             }
         }

@@ -41,7 +41,7 @@ extension Planner {
             spares.indices.filter { position in
                 let spare = spares[position]
                 return spare.isUsable && !excluded.contains(spare.id)
-                    && group.map { fits(spare, $0) } ?? (spare.node.promotion != .mustNot)
+                    && group.map { canJoin(spare, $0) } ?? mayBeginShard(spare)
             })
         // The node may have left this very shard, for a fault that a spare cannot show.
         choice.prefer { !hasRecentDefect(spares[$0]) }
@@ -51,6 +51,9 @@ extension Planner {
         choice.prefer { spares[$0].node.promotion != .mustNot }
         choice.prefer { !spares[$0].isOnProbation }
         choice.prefer { view.state.clockSkews[spares[$0].id] == nil }
+        // A node with a cut link may be unable to take over, or to follow the next primary.
+        let cutNodes = Set(view.state.cutLinks.flatMap(\.ends))
+        choice.prefer { !cutNodes.contains(spares[$0].id) }
         // The keys can grow up to the limit of the primary.
         choice.minimize { max(0, capacity - (readings.memory[spares[$0].id]?.capacity ?? .max)) }
         choice.minimize { spares[$0].site.overlap(with: sites).rest }
@@ -58,6 +61,10 @@ extension Planner {
         choice.prefer { !spares[$0].isTouched }
         choice.minimize { -supply[spares[$0].domain] }
         return choice.best
+    }
+
+    private func mayBeginShard(_ spare: Layout.Member) -> Bool {
+        spare.node.promotion != .mustNot && view.cutLink(againstPromoting: spare.id) == nil
     }
 
     /// Whether the node is on probation for an impairment, or for flapping.

@@ -108,8 +108,7 @@ extension Planner {
         }
         let whole = forming.map { layout.groups[$0] }.filter { $0.stayingCount >= copyCount }
         if whole.count < missing {
-            let lack = max(1, missing * copyCount - freeCount)
-            obstruct(.needsNodes, .shards, wholeCluster, "the cluster needs \(more(lack))")
+            explainMissingShards(forming, lack: missing * copyCount - freeCount)
         }
         guard !whole.isEmpty else { return }
         let new = Set(whole.map(\.id))
@@ -120,6 +119,18 @@ extension Planner {
             guard layout.groups[index].replicas.isEmpty else { continue }
             layout.spares.append(layout.groups[index].members.removeFirst())
         }
+    }
+
+    /// - Parameter lack: The nodes that the new shards need beyond the free ones.
+    private mutating func explainMissingShards(_ forming: [Int], lack: Int) {
+        let spares = layout.spares.filter(\.isUsable)
+        let partial = forming.map { layout.groups[$0] }.filter { $0.stayingCount < copyCount }
+        var links = partial.compactMap { cutLink(againstAdding: spares, to: $0) }
+        links += spares.compactMap { view.cutLink(againstPromoting: $0.id) }
+        if lack <= 0, let link = links.first {
+            return obstruct(by: link, .shards, wholeCluster, "the spares cannot form a shard")
+        }
+        obstruct(.needsNodes, .shards, wholeCluster, "the cluster needs \(more(max(1, lack)))")
     }
 
     /// Makes a group of the best spare.

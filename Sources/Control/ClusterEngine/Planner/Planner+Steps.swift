@@ -119,6 +119,11 @@ extension Planner {
 
     /// Whether the member may be asked to lead its shard, as soon as it is in sync.
     func mayLead(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
+        isFitToLead(member, group) && cutLink(againstPromoting: member, in: group) == nil
+    }
+
+    /// Whether the member could lead its shard if all its links worked.
+    func isFitToLead(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
         member.isUsable && member.maintenance == nil && member.node.promotion != .mustNot
             && fits(member, group) && view.state.ownImpairment(of: member.id) == nil
     }
@@ -170,6 +175,13 @@ extension Planner {
         if let stuck = involved.first(where: { groups[$0]?.primary.status == .lost }) {
             let message = "no slots move while shard \(stuck.short) has no primary"
             return obstruct(.noPrimary, goal, "shard:\(stuck)", message)
+        }
+        for move in migration.moves {
+            guard let source = groups[move.source], let target = groups[move.target],
+                let link = view.state.cutLink(from: source.primary.id, toAnyOf: [target.primary.id])
+            else { continue }
+            let effect = "slots cannot move from \(source.name) to \(target.name)"
+            return obstruct(by: link, goal, source.subject, effect)
         }
         if !isWeighed(migration) {
             obstruct(.waiting, goal, wholeCluster, "the memory of the slots is being measured")

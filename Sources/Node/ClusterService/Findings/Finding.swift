@@ -38,6 +38,9 @@ package struct Finding: Hashable, Sendable {
         /// A member is alive but cannot do its job, because of its disk, its CPU or its network, or
         /// because it cannot stay in sync. The evidence has the cause and the measured value.
         case nodeImpaired = "node_impaired"
+        /// Two members are alive, but reach each other only through a third one. The evidence names
+        /// the most important of these links, and what each of them prevents.
+        case linkCut = "link_cut"
         /// The autopilot has removed a lost node, and no new node has taken its place, or its zone
         /// has no node left. It ends when one joins, or when you remove the lost node for good.
         case nodeMissing = "node_missing"
@@ -156,7 +159,7 @@ package struct Finding: Hashable, Sendable {
                 .critical
             case .nodeDown, .restoreUnfinished, .lowFailureTolerance, .noPromotableReplica,
                 .replicaBehind, .replicasMissing, .mixedTLS, .nodeImpaired, .specBlocked,
-                .stepsAdvised, .nodeMissing,
+                .stepsAdvised, .nodeMissing, .linkCut,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
                 .clockSkew, .leaseTooShort, .leaseAtRisk, .domainDown, .maintenanceExpired,

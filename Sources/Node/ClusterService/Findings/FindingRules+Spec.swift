@@ -90,6 +90,7 @@ extension FindingRules {
         case .faultPersists:
             let remedy = "check the size and the load of that shard, and the network of its primary"
             return (remedy, [Self.showPlan])
+        case .linkCut: return ("repair the network between these nodes", [Self.showPlan])
         case .hotSlot: return ("spread its keys or their load over more slots", [Self.showPlan])
         case .needsShards:
             return ("add nodes, and raise shards in the spec", [Self.addNode, Self.showSpec])

@@ -73,6 +73,7 @@ package struct FindingRules: Sendable {
         case .failoverBlocked: state.shards.compactMap(failoverBlocked)
         case .nodeDown: state.nodes.compactMap(nodeDown)
         case .nodeImpaired: view.impairments.map(nodeImpaired)
+        case .linkCut: linksCut
         case .nodeMissing: state.missingNodes.map(nodeMissing)
         case .domainDown: domainsDown
         case .underMaintenance: underMaintenance

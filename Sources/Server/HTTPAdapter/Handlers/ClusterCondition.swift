@@ -17,6 +17,7 @@ struct ClusterCondition {
         case writesAccepted = "writes_accepted"
         case nodesAlive = "nodes_alive"
         case nodesUnimpaired = "nodes_unimpaired"
+        case linksIntact = "links_intact"
         case toleratesFailure = "tolerates_failure"
         case replicasInSync = "replicas_in_sync"
         case replicasComplete = "replicas_complete"
@@ -65,6 +66,7 @@ struct ClusterCondition {
         case .writesAccepted: return ([.writesRefused], "no shard refuses writes")
         case .nodesAlive: return ([.nodeDown], "all \(view.state.nodes.count) nodes are alive")
         case .nodesUnimpaired: return ([.nodeImpaired], "no node is impaired")
+        case .linksIntact: return ([.linkCut], "no link between two nodes is known to be cut")
         case .toleratesFailure:
             return ([.lowFailureTolerance], "\(summary.failureTolerance) voters may be lost")
         case .replicasInSync:

@@ -54,6 +54,30 @@ struct SpecCensus {
         state.impairments[id] != nil || state.failures[id]?.earlierLength ?? .zero > .zero
     }
 
+    /// Whether its link to the leader, or to another member of its shard, is cut.
+    func isCutOff(_ id: NodeID) -> Bool {
+        state.nodes.contains { other in
+            state.isCut(id, from: other.id)
+                && (other.id == view.leader?.id || other.shard == state.nodes[id]?.shard)
+        }
+    }
+
+    /// "The autopilot takes no step that needs a cut link" (`spec.md`).
+    func needsCutLink(_ step: Job.Kind) -> Bool {
+        func isCut(_ node: NodeID?, from shard: ShardID) -> Bool {
+            guard let node, let primary = state.shards[shard]?.primary else { return false }
+            return state.isCut(node, from: primary)
+        }
+        switch step {
+        case .failover(let order): return order.successor.map(isCutOff) ?? false
+        case .membership(let change):
+            return change.action == .add && isCut(change.node, from: change.shard)
+        case .migration(let plan):
+            return plan.moves.contains { isCut(state.shards[$0.source]?.primary, from: $0.target) }
+        default: return false
+        }
+    }
+
     func isOnProbation(_ id: NodeID) -> Bool {
         view.wallTimes.contains { state.failures[id]?.isOnProbation(at: $0) == true }
     }
@@ -126,7 +150,7 @@ struct SpecCensus {
         return spares.filter {
             !isOnProbation($0.id) || state.failures[$0.id]?.hasShownDefect != true
         }
-        .filter { !taken.contains(domain(of: $0)) }
+        .filter { !taken.contains(domain(of: $0)) && !state.isCut($0.id, from: shard.primary) }
     }
 
     // MARK: Differences
@@ -142,6 +166,8 @@ struct SpecCensus {
         }
         // A step waits if it would make keys "expire at least 10 s early" (`spec.md`).
         if claimed.contains(.harmful), !state.clockSkews.isEmpty { return [] }
+        // "The autopilot takes no step that needs a cut link" (`spec.md`).
+        if claimed.contains(.linkCut), !state.cutLinks.isEmpty { return [] }
         var found = differences.filter { $0.blocker == nil }.map(\.text)
         if plan.isInShape != differences.allSatisfy(\.isTolerated) {
             found.append("the plan has \(plan.differences.map(\.message))")
@@ -241,7 +267,7 @@ struct SpecCensus {
         return [primary]
             + members.dropFirst().filter {
                 isUsable($0) && !isOnProbation($0.id) && state.clockSkews[$0.id] == nil
-                    && (isPreferred($0) || !isPreferred(primary))
+                    && (isPreferred($0) || !isPreferred(primary)) && !isCutOff($0.id)
             }
     }
 

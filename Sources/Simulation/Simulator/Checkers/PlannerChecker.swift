@@ -192,6 +192,7 @@ final class PlannerChecker: Checker {
             return ("P3", "is taken in the mode \(mode)")
         }
         if census.isMassFailure { return ("P3", "is taken with \(census.downCount) nodes down") }
+        if census.needsCutLink(step.kind) { return ("P1", "needs a link that is cut") }
         // "Slots move when a shard is so many percent above the mean" (`spec.md`).
         // The census knows no load; `World.balanceLoad()` judges these steps.
         if goal != .load, running.allSatisfy({ $0.kind == applying }), census.isInShape {

@@ -156,6 +156,11 @@ struct PlannedCluster {
         noteFailures()
     }
 
+    mutating func cut(_ one: Int, from other: Int) {
+        let link = CutLink(Self.id(one), Self.id(other))
+        state.cutLinks[link] = link
+    }
+
     private mutating func noteFailures() {
         if let update = view.failureUpdate(at: now) { apply(update) }
     }

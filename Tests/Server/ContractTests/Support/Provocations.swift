@@ -85,7 +85,7 @@ struct Provocation {
         case .leaseTooShort, .leaseAtRisk: fail([code.rawValue], for: 0)
         // The stub is open from its start.
         case .noCredentials: break
-        case .clockSkew, .nodeImpaired: return (diagnosePrimary(), false)
+        case .clockSkew, .nodeImpaired, .linkCut: return (diagnose(code), false)
         case .mixedVersions: report(of: 1) { $0.release = "1.2.4" }
         case .reportsMissing: cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }
         }
@@ -100,6 +100,12 @@ struct Provocation {
     private func setDataAside() -> String {
         cluster.persistence.reportEntry()
         return "node:\(nodes[0])"
+    }
+
+    private func diagnose(_ code: Finding.Code) -> String {
+        guard code == .linkCut else { return diagnosePrimary() }
+        cluster.apply(.automate(.diagnose([], clocks: [], links: [CutLink(nodes[0], nodes[1])])))
+        return "cluster:\(state.id)"
     }
 
     /// - Returns: The subject of the first node, which has a replica to hand over to.

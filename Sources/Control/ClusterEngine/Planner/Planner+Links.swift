@@ -1,0 +1,57 @@
+// No step may depend on a link that is cut (DESIGN D35). Requests on the bus take a second route,
+// but the log, replication and migrations need the direct one.
+
+import EmberCluster
+
+extension Planner {
+    /// The link that keeps the member from becoming the primary of the group. The members that
+    /// earlier steps add count, and so do those that they drop.
+    func cutLink(againstPromoting member: Layout.Member, in group: Layout.Group) -> CutLink? {
+        guard !view.state.cutLinks.isEmpty else { return nil }
+        return view.cutLink(againstPromoting: member.id)
+            ?? view.state.cutLink(from: member.id, toAnyOf: group.members.map(\.id))
+    }
+
+    /// Whether the node has room for the keys of the group, and can get them from its primary.
+    func canJoin(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
+        fits(member, group) && !view.state.isCut(member.id, from: group.primary.id)
+    }
+
+    /// The link that is the only reason why one of these spares cannot join the group.
+    func cutLink(againstAdding spares: [Layout.Member], to group: Layout.Group) -> CutLink? {
+        guard !view.state.cutLinks.isEmpty else { return nil }
+        let suitable = spares.filter { $0.isUsable && fits($0, group) }
+        return view.state.cutLink(from: group.primary.id, toAnyOf: suitable.map(\.id))
+    }
+
+    /// Says why none of these replicas takes the group over.
+    ///
+    /// - Parameter message: The explanation if no cut link is the cause.
+    mutating func explainNoSuccessor(
+        among replicas: [Layout.Member], of group: Layout.Group, _ goal: Goal, _ message: String
+    ) {
+        let links = replicas.filter { isFitToLead($0, group) }
+            .compactMap { cutLink(againstPromoting: $0, in: group) }
+        guard let link = links.first else {
+            return obstruct(.noCandidate, goal, group.subject, message)
+        }
+        obstruct(by: link, goal, group.subject, "\(group.name) cannot be handed over")
+    }
+
+    mutating func obstruct(by link: CutLink, _ goal: Goal, _ subject: String, _ effect: String) {
+        obstruct(.linkCut, goal, subject, "\(effect), because \(link.clause)")
+    }
+}
+
+extension ClusterView {
+    /// A cut link from the node to the leader, or to another member of its shard.
+    func cutLink(againstPromoting node: NodeID) -> CutLink? {
+        guard !state.cutLinks.isEmpty else { return nil }
+        if let leader, state.isCut(node, from: leader.id) { return CutLink(node, leader.id) }
+        return state.cutLinkWithinShard(of: node)
+    }
+}
+
+extension CutLink {
+    var clause: String { "the link between nodes \(first.short) and \(second.short) is cut" }
+}

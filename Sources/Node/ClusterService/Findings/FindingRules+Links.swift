@@ -1,0 +1,58 @@
+// The rule about members that reach each other only through a third one (DESIGN D35).
+
+import ClusterEngine
+import EmberCluster
+
+extension FindingRules {
+    /// The evidence names so many links, and counts the others.
+    private static let namedLinkLimit = 5
+
+    /// What the two ends of a link are to each other. The most harmful cut comes first.
+    private enum Relation: Comparable {
+        case primaryAndReplica
+        case leaderAndFollower
+        case replicas
+        case other
+
+        var consequence: String {
+            switch self {
+            case .primaryAndReplica: "the replica cannot follow its primary"
+            case .leaderAndFollower: "one is the leader, and cannot send its log to the other"
+            case .replicas: "neither replica could follow the other after a failover"
+            case .other: "slots and Pub/Sub messages cannot pass between them"
+            }
+        }
+    }
+
+    /// One finding for all links, because one fault between two zones cuts hundreds of them.
+    var linksCut: [Finding] {
+        let leader = view.leader?.id
+        let links = state.cutLinks.map { (relation: relation(of: $0, leader: leader), link: $0) }
+            .sorted { $0 < $1 }
+        guard let worst = links.first?.link else { return [] }
+        var clauses = links.prefix(Self.namedLinkLimit).map { relation, link in
+            "the link between \(name(link.first)) and \(name(link.second)) is cut "
+                + "(\(relation.consequence))"
+        }
+        if links.count > clauses.count {
+            let count =
+                links.count < CutLink.countLimit ? "\(links.count)" : "at least \(links.count)"
+            clauses.append("\(count) links are cut in total")
+        }
+        return [
+            Finding(
+                .linkCut, of: cluster, clauses.joined(separator: "; "),
+                remedy: "check the firewalls and routes between these nodes, in both directions",
+                worst.ends.map(Self.showChecks))
+        ]
+    }
+
+    private func relation(of link: CutLink, leader: NodeID?) -> Relation {
+        let isWithinShard = state.nodes[link.first]?.shard == state.nodes[link.second]?.shard
+        if isWithinShard, link.ends.contains(where: { state.role(of: $0) != .replica }) {
+            return .primaryAndReplica
+        }
+        if let leader, link.ends.contains(leader) { return .leaderAndFollower }
+        return isWithinShard ? .replicas : .other
+    }
+}

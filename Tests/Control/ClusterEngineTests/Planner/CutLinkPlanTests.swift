@@ -1,0 +1,99 @@
+@testable import ClusterEngine
+import EmberCluster
+import Testing
+
+/// No step depends on a link that is cut (DESIGN D35).
+@Suite struct CutLinkPlanTests {
+    private func cluster(_ shards: String, spares: String = "", replicas: Int = 1) -> PlannedCluster
+    {
+        var spec = ClusterSpec(replicasPerShard: replicas)
+        spec.loadMode = .off
+        return PlannedCluster(shards, spares: spares, spec)
+    }
+
+    /// The plan waits for the links, and takes this step first when they work again.
+    private func expectBlocked(_ cluster: inout PlannedCluster, before step: String) {
+        cluster.run()
+        #expect(cluster.history == [] && cluster.blockers.contains(.linkCut))
+        cluster.state.cutLinks = OrderedTable()
+        cluster.run()
+        #expect(cluster.history.first == step)
+    }
+
+    @Test(arguments: [0, 2, 3])
+    func `a replica that is cut off from its shard or the leader gets no shard`(peer: Int) {
+        var cluster = cluster("abc", spares: "a", replicas: 2)
+        cluster.voters = [3]
+        cluster.spec.preferredZones = ["b"]
+        cluster.cut(1, from: peer)
+        expectBlocked(&cluster, before: "hand over 1")
+    }
+
+    @Test func `a cut link to an unrelated node prevents no handover`() {
+        var cluster = cluster("ab", spares: "c")
+        cluster.spec.preferredZones = ["b"]
+        cluster.cut(1, from: 2)
+        cluster.run()
+        #expect(cluster.history == ["hand over 1"])
+    }
+
+    @Test func `an impaired primary waits for a successor that the leader reaches`() {
+        var cluster = cluster("ab", spares: "c")
+        cluster.voters = [2]
+        cluster.impair(0, .diskSlow)
+        cluster.cut(1, from: 2)
+        expectBlocked(&cluster, before: "hand over 1")
+    }
+
+    @Test(arguments: ["a", "aa"])
+    func `a spare does not join a primary that it cannot reach`(shard: String) {
+        var cluster = cluster(shard, spares: "b")
+        cluster.cut(0, from: shard.count)
+        expectBlocked(&cluster, before: "add \(shard.count)")
+    }
+
+    @Test func `a spare in the same zone is better than one that is cut off`() {
+        var cluster = cluster("a", spares: "ba")
+        cluster.cut(0, from: 1)
+        cluster.run()
+        #expect(cluster.history == ["add 2"])
+    }
+
+    @Test func `two spares that are cut off from each other form no shard`() {
+        var cluster = cluster("ab", spares: "ab")
+        cluster.spec.shardCount = 2
+        cluster.cut(2, from: 3)
+        cluster.run()
+        #expect(cluster.history == [] && cluster.blockers == [.linkCut])
+    }
+
+    @Test func `no slots move over a cut link`() {
+        var cluster = cluster("ab ba")
+        cluster.spec.shardCount = 1
+        cluster.cut(0, from: 2)
+        expectBlocked(&cluster, before: "move")
+    }
+
+    @Test func `a maintenance chooses a successor that the leader reaches, or waits`() {
+        var cluster = cluster("abc", spares: "a", replicas: 2)
+        cluster.voters = [3]
+        let order = MaintenanceOrder(.nodes([PlannedCluster.id(0)]))
+        var handover = FailoverOrder(
+            shard: cluster.shard(of: 0).id, successor: PlannedCluster.id(2), mode: .graceful)
+        handover.expectedPrimary = PlannedCluster.id(0)
+        cluster.cut(1, from: 3)
+        #expect(MaintenancePlan(for: order, in: cluster.view).steps == [.handOver(handover)])
+        cluster.cut(2, from: 3)
+        let plan = MaintenancePlan(for: order, in: cluster.view)
+        #expect(plan.steps.isEmpty && plan.obstacles.contains { "\($0.error)".contains("is cut") })
+    }
+
+    @Test func `a cut link decides only between otherwise equal successors`() {
+        var cluster = cluster("abcd", replicas: 3)
+        cluster.cut(1, from: 2)
+        let shard = cluster.shard(of: 0)
+        #expect(cluster.state.rankedSuccessors(in: shard) == [3, 1, 2].map(PlannedCluster.id))
+        cluster.describe(2) { $0.promotion = .prefer }
+        #expect(cluster.state.rankedSuccessors(in: shard) == [2, 3, 1].map(PlannedCluster.id))
+    }
+}
