@@ -174,10 +174,6 @@ struct ClockDrift: Sendable {
 
 /// Settings for the choice and the replacement of voters (DESIGN D2).
 package struct AutopilotSettings: Hashable, Sendable {
-    /// The most voters. Default 5: two may fail at once. 3 commits a little faster; 7 survives one
-    /// more failure at the price of slower commits.
-    package var voterCountMax = 5
-
     /// Learners kept caught up beside the voters, ready to replace one. Default 2.
     package var standbyCount = 2
 

@@ -18,6 +18,22 @@ public struct ClusterSettings: Hashable, Sendable {
         case degrade = 1
     }
 
+    /// How many nodes vote in Raft, if the cluster has that many (DESIGN D2).
+    ///
+    /// There are no even numbers, because they survive no more failures than the next lower one.
+    public enum Voters: UInt8, Hashable, Sendable, CaseIterable {
+        /// Five voters, seven from 20 nodes on, and nine from 100.
+        case auto = 0
+        /// One voter may fail.
+        case three = 1
+        /// Two voters may fail at once.
+        case five = 2
+        /// Three voters may fail at once.
+        case seven = 3
+        /// Four voters may fail at once.
+        case nine = 4
+    }
+
     /// Default: ``KeyspaceKind/slots``. It is chosen when the cluster is formed.
     public var keyspace = KeyspaceKind.slots
     /// The databases that clients can select in ``KeyspaceKind/databases``. Default 16. An empty
@@ -39,6 +55,9 @@ public struct ClusterSettings: Hashable, Sendable {
     public var leaseLength: Duration?
     /// Set from a lowering of ``leaseLength`` until the longer leases have ended.
     package var formerLease: FormerLease?
+    /// Default: ``Voters/auto``. Higher: each commit waits for more nodes. Lower: fewer
+    /// simultaneous failures stop all shards.
+    public var voters = Voters.auto
     /// Whether effects follow the backups into the archive, so that any moment can be restored. It
     /// matters only if the nodes have a location.
     public var archivesContinuously = true
@@ -114,5 +133,7 @@ extension ClusterSetting {
             12, "databases", .number(\.databaseCount, 1...1_024), role: .operator,
             isRestored: false,
             isResettable: false),
+        // Their number belongs to the machines of a cluster, not to its data.
+        ClusterSetting(14, "voters", .choice(\.voters), role: .operator, isRestored: false),
     ]
 }

@@ -57,6 +57,9 @@ package struct Scenario: Sendable {
             plan.addFaults([.partition, .pause, .crash], count: 8, &random)
             return plan
         },
+        Scenario("voter-count", "operators change the number of voters while nodes fail") {
+            Plan.changingVoterCount(&$0)
+        },
         Scenario("raft-storage", "disks tear, fail, fill, rot and crawl") { random in
             var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
             plan.addFaults([.crash, .disk], count: 14, &random)

@@ -17,6 +17,23 @@ import Testing
             }, "\(cluster.voters.map { zones[$0] })")
     }
 
+    @Test func `the number of voters follows the cluster's setting`() {
+        let cluster = VirtualCluster.bootstrapped(9, seed: 200)
+        cluster.expectChange(.configure(SettingsChange(\.voters, .nine)))
+        #expect(cluster.convergeVoters(9, standbys: 0))
+        #expect(cluster.state(0)?.isNeededAsVoter(cluster.id(8)) == true)
+        cluster.expectChange(.configure(SettingsChange(\.voters, .three)))
+        #expect(cluster.convergeVoters(3, standbys: 2))
+        cluster.expectChange(.configure(SettingsChange(\.voters, .auto)))
+        #expect(cluster.convergeVoters(5, standbys: 2))
+    }
+
+    @Test func `twenty nodes have seven voters, and none must stay a member for that`() {
+        let cluster = VirtualCluster.bootstrapped(20, seed: 199)
+        #expect(cluster.convergeVoters(7, standbys: 2))
+        #expect(cluster.state(0)?.isNeededAsVoter(cluster.id(19)) == false)
+    }
+
     @Test(arguments: [202, 203, 204] as [UInt64])
     func `the only voter of two is removed, and the other one goes on`(seed: UInt64) {
         let cluster = VirtualCluster.bootstrapped(2, seed: seed)

@@ -19,22 +19,23 @@ import Testing
     }
 
     private func plan(
-        _ current: RaftConfiguration, _ nodes: [VoterPlan.Candidate], leader: UInt64 = 1
+        _ current: RaftConfiguration, _ nodes: [VoterPlan.Candidate], leader: UInt64 = 1,
+        wanted: ClusterSettings.Voters = .auto
     ) -> VoterPlan {
         VoterPlan(
-            current: current, candidates: nodes, leader: RaftID(leader),
+            current: current, candidates: nodes, leader: RaftID(leader), wanted: wanted,
             settings: AutopilotSettings())
     }
 
     /// Plans until nothing is left to do; learners catch up at once.
     private func converged(
-        _ start: RaftConfiguration, _ nodes: [VoterPlan.Candidate], leader: UInt64 = 1
+        _ start: RaftConfiguration, _ nodes: [VoterPlan.Candidate], leader: UInt64 = 1,
+        wanted: ClusterSettings.Voters = .auto
     ) -> RaftConfiguration {
         var current = start
         for _ in 0..<20 {
-            guard case .configure(let next) = plan(current, nodes, leader: leader).step else {
-                return current
-            }
+            let step = plan(current, nodes, leader: leader, wanted: wanted).step
+            guard case .configure(let next) = step else { return current }
             #expect(next.voters.contains(RaftID(leader)), "the leader stays")
             current = next
         }
@@ -45,12 +46,25 @@ import Testing
     @Test(
         arguments: [
             (1, [1], []), (2, [1], [2]), (3, [1, 2, 3], []), (4, [1, 2, 3], [4]),
-            (5, [1, 2, 3, 4, 5], []), (7, [1, 2, 3, 4, 5], [6, 7]), (30, [1, 2, 3, 4, 5], [6, 7]),
+            (5, [1, 2, 3, 4, 5], []), (7, [1, 2, 3, 4, 5], [6, 7]), (19, [1, 2, 3, 4, 5], [6, 7]),
         ] as [(UInt64, [UInt64], [UInt64])])
     func `voters and standbys for each size`(
         count: UInt64, voters: [UInt64], standbys: [UInt64]
     ) {
         #expect(converged(configuration([1]), nodes(count)) == configuration(voters, standbys))
+    }
+
+    @Test(
+        arguments: [
+            (.auto, 19, 5), (.auto, 20, 7), (.auto, 99, 7), (.auto, 100, 9), (.three, 100, 3),
+            (.five, 20, 5), (.seven, 9, 7), (.nine, 9, 9), (.nine, 8, 7),
+        ] as [(ClusterSettings.Voters, UInt64, Int)])
+    func `the group grows or shrinks to what the size and the setting ask for`(
+        wanted: ClusterSettings.Voters, count: UInt64, expected: Int
+    ) {
+        for start in [configuration([1]), configuration(Array(1...9))] {
+            #expect(converged(start, nodes(count), wanted: wanted).voters.count == expected)
+        }
     }
 
     @Test func `a group that lacks voters does not wait, and grows by pairs`() {

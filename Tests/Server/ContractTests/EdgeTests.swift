@@ -83,6 +83,7 @@ import Testing
         (#"{"databases":0}"#, "/databases"),
         (#"{"lease_ms":199}"#, "/lease_ms"),
         (#"{"max_lag_ms":999}"#, "/max_lag_ms"), (#"{"durability":"maybe"}"#, "/durability"),
+        (#"{"voters":"four"}"#, "/voters"),
     ])
     func `a setting out of its range is refused with a pointer`(
         body: String, pointer: String

@@ -95,8 +95,10 @@ struct MetricsReferenceTests {
 
             - A metric without a sample is left out. For example, only the leader has
               `ember_raft_peer_*`.
-            - All nodes report what the Raft log holds, such as shards, failovers and
+            - All nodes report what the Raft log holds, such as the counts of failovers and
               operations. Combine those with `max`, not with `sum`.
+            - Raft's voters and standbys report every shard. Any other node reports only its own
+              shard, with that shard's members and migrations. Combine those with `max` too.
             - A gauge that says "whether" is 1 or 0.
             - A histogram has the series `_bucket`, `_sum` and `_count`.
             - An *effect* is a write in the form in which replicas get it.

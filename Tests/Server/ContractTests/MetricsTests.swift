@@ -26,6 +26,49 @@ import Testing
             .map { String($0.dropFirst(sample.count + 1)) }
     }
 
+    /// The series of a node with this role, in a cluster with so many more shards than the stub's.
+    private static func series(of role: RaftView.Role, adding count: Int) async throws -> [String] {
+        var text = ""
+        try await RunningAPI.run { api in
+            api.cluster.publish { view in
+                var state = view.state
+                for number in 100..<100 + count {
+                    let admission = NodeAdmission(
+                        id: NodeID(high: UInt64(number), middle: 0, low: 7),
+                        address: StubCluster.address(number), slots: SlotSet(), nonce: 1)
+                    _ = state.apply(.addNode(admission), at: UInt64(number))
+                }
+                return StubCluster.view(state, applied: state.revision)
+                    .losing(StubCluster.nodeIDs[1])
+                    .with {
+                        $0.role = role
+                        $0.leader = nil
+                    }
+            }
+            text = try await api.send(.get("/metrics")).text
+        }
+        return text.split(separator: "\n").filter { $0.hasPrefix("ember_") }.map { String($0) }
+    }
+
+    @Test func `a node outside the Raft group has as many series in a larger cluster`() async throws
+    {
+        let small = try await Self.series(of: .observer, adding: 10)
+        let large = try await Self.series(of: .observer, adding: 100)
+        #expect(large.count == small.count)
+        #expect(large.count { $0.hasPrefix("ember_shard_has_primary") } == 1)
+    }
+
+    @Test(arguments: [RaftView.Role.follower, .candidate, .learner])
+    func `the Raft group reports every shard, also a dead one and without a leader`(
+        role: RaftView.Role
+    ) async throws {
+        let small = try await Self.series(of: role, adding: 10)
+        let large = try await Self.series(of: role, adding: 100)
+        let seriesPerShard = 8
+        #expect(large.count - small.count == 90 * seriesPerShard)
+        #expect(large.contains(#"ember_shard_has_primary{shard_id="\#(Exchanges.otherShard)"} 0"#))
+    }
+
     @Test func `promtool finds nothing to complain about`() async throws {
         let promtool = "/usr/bin/promtool"
         let page = try await Self.page(after: [.get("/v1/cluster"), .get("/nothing")])

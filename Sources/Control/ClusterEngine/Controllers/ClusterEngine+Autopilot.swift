@@ -32,7 +32,7 @@ extension ClusterEngine {
         }
         return VoterPlan(
             current: raft.configuration, candidates: candidates,
-            leader: local.raftID, settings: settings.autopilot)
+            leader: local.raftID, wanted: state.settings.voters, settings: settings.autopilot)
     }
 
     private func candidate(_ node: ClusterNode, at now: Instant) -> VoterPlan.Candidate {
@@ -99,10 +99,7 @@ extension ClusterEngine {
         }
         let plan = raft.isLeader ? controllers.autopilot.plan : nil
         return AutopilotStatus(
-            voterTarget: plan?.voterTarget
-                ?? min(
-                    VoterPlan.voterCount(nodes: state.nodes.count),
-                    settings.autopilot.voterCountMax),
+            voterTarget: plan?.voterTarget ?? state.voterTarget(),
             voters: configuration.voters, standbys: configuration.learners,
             failureTolerance: alive - (configuration.voters.count / 2 + 1),
             waits: plan?.waits ?? [])

@@ -1,7 +1,7 @@
-// The choice of the voters (DESIGN D2): 1 voter with one or two nodes, 3 with three or four, 5 from
-// five on, spread over zones, shards and roles; up to two learners stand by, kept caught up; nobody
-// else is in the configuration. A pure plan, one step at a time, each a configuration that Raft can
-// go to. After hashicorp/raft-autopilot, with joint changes: a voter is replaced in one step.
+// The choice of the voters (DESIGN D2): an odd number that grows with the cluster, spread over
+// zones, shards and roles; up to two learners stand by, kept caught up; nobody else is in the
+// configuration. A pure plan, one step at a time, each a configuration that Raft can go to. After
+// hashicorp/raft-autopilot, with joint changes: a voter is replaced in one step.
 
 import EmberCluster
 package import RaftConsensus
@@ -62,27 +62,28 @@ package struct VoterPlan: Equatable, Sendable {
     var voterTarget: Int
     var waits: [Wait] = []
 
-    /// The odd number of voters for so many nodes.
-    static func voterCount(nodes: Int) -> Int {
-        switch nodes {
-        case ..<3: 1
-        case 3...4: 3
-        default: 5
-        }
-    }
-
-    /// The same, if at most `limit` of them may vote.
-    static func voterCount(nodes: Int, limit: Int) -> Int {
-        let wanted = min(voterCount(nodes: nodes), limit)
+    /// The odd number of voters for so many nodes, if at most `limit` of them may vote.
+    static func voterCount(_ setting: ClusterSettings.Voters, nodes: Int, limit: Int) -> Int {
+        let ideal =
+            switch setting {
+            case .auto where nodes >= 100: 9
+            case .auto where nodes >= 20: 7
+            case .three: 3
+            case .auto, .five: 5
+            case .seven: 7
+            case .nine: 9
+            }
+        let wanted = min(ideal, nodes, limit)
         return max(1, wanted % 2 == 1 ? wanted : wanted - 1)
     }
 
     init(
         current: RaftConfiguration, candidates: [Candidate], leader: RaftID,
-        settings: AutopilotSettings
+        wanted: ClusterSettings.Voters, settings: AutopilotSettings
     ) {
         let planner = VoterChoice(
-            current: current, candidates: candidates, leader: leader, settings: settings)
+            current: current, candidates: candidates, leader: leader, wanted: wanted,
+            settings: settings)
         voterTarget = planner.target
         guard !current.isJoint else {
             waits = [.change]
@@ -124,7 +125,7 @@ private struct VoterChoice {
 
     init(
         current: RaftConfiguration, candidates: [Candidate], leader: RaftID,
-        settings: AutopilotSettings
+        wanted: ClusterSettings.Voters, settings: AutopilotSettings
     ) {
         self.current = current
         self.leader = leader
@@ -134,8 +135,7 @@ private struct VoterChoice {
         let willing = staying.filter { $0.preference != .never }
         // Somebody must vote, whatever the operator prefers.
         eligible = willing.isEmpty ? (staying.isEmpty ? candidates : staying) : willing
-        target = VoterPlan.voterCount(
-            nodes: staying.count, limit: min(settings.voterCountMax, eligible.count))
+        target = VoterPlan.voterCount(wanted, nodes: staying.count, limit: eligible.count)
     }
 
     // MARK: Judgements

@@ -47,8 +47,8 @@ extension ClusterEngine {
         else { return nil }
         let nodes = Array(gatheredFounders.prefix(forming.founders.count))
         // The cluster takes keys only when it survives as many losses as its size allows.
-        let voterCount = min(
-            VoterPlan.voterCount(nodes: nodes.count), settings.autopilot.voterCountMax)
+        let voterCount = VoterPlan.voterCount(
+            state.settings.voters, nodes: nodes.count, limit: nodes.count)
         guard nodes.count == forming.founders.count, nodes.allSatisfy({ isServing($0.id) }),
             raft.configuration.voters.count >= voterCount,
             raft.configuration.outgoingVoters.isEmpty

@@ -96,16 +96,19 @@ package struct Impact: Sendable {
 
 extension ClusterState {
     /// The number of voters that the members provide for, whether they are up or not.
+    ///
+    /// - Parameter excluded: A member that cannot vote, but still counts for the cluster's size.
     func voterTarget(without excluded: NodeID? = nil) -> Int {
         VoterPlan.voterCount(
-            nodes: nodes.count { $0.id != excluded },
+            settings.voters, nodes: nodes.count,
             limit: nodes.count { $0.id != excluded && $0.voting != .never })
     }
 
-    /// Whether the cluster would have fewer voters without this member.
+    /// Whether too few members would be left to fill all votes without this one.
     ///
     /// Three members with a dead one still have three voters, and get their tolerance back when the
     /// dead one returns. Two members have one voter. If that one fails, no node can even rejoin.
+    /// The twentieth member is not needed: a cluster of 19 has fewer voters by choice.
     package func isNeededAsVoter(_ node: NodeID) -> Bool {
         voterTarget(without: node) < voterTarget()
     }

@@ -90,6 +90,8 @@ package struct Fault: Hashable, Sendable {
         case voting(Int, VotingPreference)
         /// An operator asks the node to change the length of the cluster's leases.
         case setLease(Int, milliseconds: Int)
+        /// An operator asks the node to change the number of voters.
+        case setVoters(Int, ClusterSettings.Voters)
         /// An operator wants a node to lead.
         case transfer(Int)
         /// An operator wants the shard of the node to have another primary: this node, if it is a
@@ -214,6 +216,7 @@ extension Fault.Action: CustomStringConvertible {
         case .voting(let node, let preference): "\(preference) n\(node)"
         case .transfer(let node): "transfer n\(node)"
         case .setLease(let node, let milliseconds): "lease n\(node) \(milliseconds)"
+        case .setVoters(let node, let voters): "voters n\(node) \(voters.rawValue)"
         case .handOver(let node): "handover n\(node)"
         case .takeOver(let node): "takeover n\(node)"
         case .migrate(let node, let slot, let count): "migrate n\(node) \(slot) \(count)"
@@ -273,6 +276,10 @@ extension Fault.Action: CustomStringConvertible {
         case ("drift", 2, 1, 1): self = .drift(nodes[0], numbers[0])
         case ("jump", 2, 1, 1): self = .jump(nodes[0], numbers[0])
         case ("lease", 2, 1, 1): self = .setLease(nodes[0], milliseconds: numbers[0])
+        case ("voters", 2, 1, 1):
+            guard let voters = ClusterSettings.Voters(rawValue: UInt8(clamping: numbers[0]))
+            else { return nil }
+            self = .setVoters(nodes[0], voters)
         case ("slow", 2, 1, 1): self = .slow(nodes[0], numbers[0])
         case ("migrate", 3, 1, 2):
             self = .migrate(nodes[0], slot: numbers[0], count: numbers[1])

@@ -1,5 +1,5 @@
 // The plans of runs in which nodes differ in their settings, and operators change the length of
-// leases (DESIGN D5).
+// leases (DESIGN D5) or the number of voters (DESIGN D2).
 
 import ClusterEngine
 import EmberCluster
@@ -37,6 +37,18 @@ extension Plan {
         plan.addFaults([.crash, .crash, .pause, .clock], count: 2 + random.below(5), &random)
         plan.addLeaseChanges(&random)
         if random.chance(300) { plan.addUpgrade(&random) }
+        return plan
+    }
+
+    /// The Raft group grows and shrinks between three and nine voters during the faults.
+    static func changingVoterCount(_ random: inout SplitMix64) -> Plan {
+        var plan = Plan.varied(nodeCount: 7 + random.below(4), &random)
+        plan.addFaults([.partition, .pause, .crash], count: 8, &random)
+        for _ in 0..<6 {
+            let at = Int64(random.below(Int(plan.faultDuration)))
+            let voters = random.pick(ClusterSettings.Voters.allCases)
+            plan.schedule.add(Fault(at: at, .setVoters(random.below(plan.nodeCount), voters)))
+        }
         return plan
     }
 

@@ -76,7 +76,9 @@ extension World {
         case .remove(let index): letGo(nodes[index])
         case .voting(let index, let preference): setVoting(of: nodes[index], to: preference)
         case .transfer(let index): letLead(nodes[index])
-        case .setLease(let index, let milliseconds): setLease(milliseconds, through: nodes[index])
+        case .setLease(let index, let milliseconds):
+            configure(\.leaseLength, .milliseconds(milliseconds), through: nodes[index])
+        case .setVoters(let index, let voters): configure(\.voters, voters, through: nodes[index])
         case .meet(let first, let second): letMeet(nodes[first], nodes[second])
         case .gather(let index): letGather(nodes[index])
         case .handOver(let index): failOver(nodes[index], .graceful)
@@ -131,7 +133,8 @@ extension World {
             start(nodes[index])
         case .restart, .drift, .jump, .failFlush, .reset, .copy, .join, .remove, .voting, .transfer,
             .meet, .gather, .handOver, .takeOver, .migrate, .cancel, .steer, .ambush, .stall,
-            .stallData, .hangKeys, .interrupt, .setLease, .destroy, .order, .maintain, .archive,
+            .stallData, .hangKeys, .interrupt, .setLease, .setVoters, .destroy, .order, .maintain,
+            .archive,
             .loseShard, .object, .longCommand:
             break
         }
@@ -271,8 +274,10 @@ extension World {
         }
     }
 
-    private func setLease(_ milliseconds: Int, through node: SimNode) {
-        let change = SettingsChange(\.leaseLength, .milliseconds(milliseconds))
+    private func configure<Value>(
+        _ field: WritableKeyPath<ClusterSettings, Value>, _ value: Value, through node: SimNode
+    ) {
+        let change = SettingsChange(field, value)
         spawn(on: node) { api in try? await api.service.change(.configure(change)).commit() }
     }
 

@@ -45,7 +45,7 @@ final class FailoverMetrics: Sendable {
         writeTotals(count(view.state), to: &page)
         Self.writeShards(view, to: &page)
         Self.writeReplicas(view, to: &page)
-        Self.writeAutomation(view.state, at: now, to: &page)
+        Self.writeAutomation(view, at: now, to: &page)
     }
 
     private func count(_ state: ClusterState) -> Totals {
@@ -97,32 +97,33 @@ final class FailoverMetrics: Sendable {
     }
 
     private static func writeShards(_ view: ClusterView, to page: inout MetricsText) {
+        let shards = view.exportedShards
         page.family(
             "ember_shard_has_primary", .gauge, "Whether the shard's primary is there, by gossip.")
-        for shard in view.state.shards {
+        for shard in shards {
             page.sample(["shard_id": "\(shard.id)"], view.service(of: shard).isPresent)
         }
         page.family(
             "ember_shard_writes_refused", .gauge,
             "Whether clients can only read: no replica is in sync, or disk or memory is full.")
         let readOnly = ClusterSummary(view).readOnlyShards
-        for shard in view.state.shards {
+        for shard in shards {
             page.sample(["shard_id": "\(shard.id)"], readOnly.contains(shard.id))
         }
         var slots: [ShardID: Int] = [:]
         for run in view.state.slots.runs { slots[run.shard, default: 0] += run.range.count }
         page.family("ember_shard_slots", .gauge, "Slots of the shard.")
-        for shard in view.state.shards {
+        for shard in shards {
             page.sample(["shard_id": "\(shard.id)"], slots[shard.id] ?? 0)
         }
         page.family("ember_shard_epoch", .gauge, "Changes of the shard's primary or members.")
-        for shard in view.state.shards {
+        for shard in shards {
             page.sample(["shard_id": "\(shard.id)"], shard.epoch.rawValue)
         }
         page.family(
             "ember_failover_last_timestamp_seconds", .gauge,
             "When the shard's last failover on record began.")
-        for shard in view.state.shards {
+        for shard in shards {
             guard let last = view.state.failovers.last(where: { $0.shard == shard.id }) else {
                 continue
             }
@@ -131,8 +132,9 @@ final class FailoverMetrics: Sendable {
     }
 
     private static func writeReplicas(_ view: ClusterView, to page: inout MetricsText) {
+        let shards = view.exportedShards
         page.family("ember_shard_replicas", .gauge, "Replicas of the shard by state.")
-        for shard in view.state.shards {
+        for shard in shards {
             let states = shard.replicas.map { replica in
                 if !view.health(of: replica).isPresent { return "down" }
                 return view.isInSync(replica, in: shard) ? "in_sync" : "behind"
@@ -145,7 +147,7 @@ final class FailoverMetrics: Sendable {
         page.family(
             "ember_replication_promotable", .gauge,
             "Whether the replica has all data of its primary and may take over.")
-        for shard in view.state.shards {
+        for shard in shards {
             for replica in shard.replicas {
                 page.sample(
                     ["shard_id": "\(shard.id)", "node_id": "\(replica)"],
@@ -156,12 +158,13 @@ final class FailoverMetrics: Sendable {
     }
 
     private static func writeAutomation(
-        _ state: ClusterState, at now: Int64, to page: inout MetricsText
+        _ view: ClusterView, at now: Int64, to page: inout MetricsText
     ) {
+        let state = view.state
         page.family(
             "ember_failover_blocked", .gauge,
             "Whether the shard has had too many failovers to get another one by itself.")
-        for shard in state.shards {
+        for shard in view.exportedShards {
             page.sample(
                 ["shard_id": "\(shard.id)"], state.failoverBlock(of: shard.id, at: now) != nil)
         }

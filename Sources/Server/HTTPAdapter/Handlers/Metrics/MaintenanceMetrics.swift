@@ -4,7 +4,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 
-/// The metrics of maintenances. Each node has the same ones, but for the health of the members.
+/// The metrics of maintenances. Each node has the same ones, but for the members that are down.
 enum MaintenanceMetrics {
     /// - Parameter now: Wall-clock milliseconds since 1970.
     static func write(_ view: ClusterView, at now: Int64, to page: inout MetricsText) {
@@ -22,7 +22,7 @@ enum MaintenanceMetrics {
             "ember_maintenance_node_down", .gauge,
             "A node that is not alive, and whose maintenance is granted or has expired; always 1.")
         for (maintenance, nodes) in view.downtimes(at: now) {
-            for node in nodes {
+            for node in nodes where view.exports(node.shard) {
                 page.sample(
                     [
                         "node_id": "\(node.id)", "shard_id": "\(node.shard)",

@@ -29,7 +29,7 @@ final class MetricsCollector: Sendable {
             let view = service.view.withPreview
             let now = service.wallMilliseconds()
             page.append(
-                cluster.value(for: true, in: view, at: now) {
+                cluster.value(for: view.exportsAllShards, in: view, at: now) {
                     write(view, service.latestPlan(in: view), at: now)
                 })
             OperationMetrics.writeAges(view.state, at: now, to: &page)
@@ -47,7 +47,7 @@ final class MetricsCollector: Sendable {
         failovers.write(view, at: now, to: &page)
         SpecMetrics.write(plan, in: view, to: &page)
         ArchiveMetrics.write(view, at: now, to: &page)
-        operations.write(view.state, to: &page)
+        operations.write(view, to: &page)
         return page
     }
 }

@@ -1,6 +1,7 @@
 // Lets alerts find operations that fail or hang, and migrations that do not advance.
 
 import APIDocuments
+import ClusterEngine
 import EmberCluster
 import Synchronization
 
@@ -29,11 +30,11 @@ final class OperationMetrics: Sendable {
 
     private let totals = Mutex(Totals())
 
-    func write(_ state: ClusterState, to page: inout MetricsText) {
-        let totals = count(state)
+    func write(_ view: ClusterView, to page: inout MetricsText) {
+        let totals = count(view.state)
         writeDurations(totals, to: &page)
         writeSteps(totals, to: &page)
-        Self.writeMigrations(state, to: &page)
+        Self.writeMigrations(view, to: &page)
     }
 
     /// - Parameter now: Wall-clock milliseconds since 1970.
@@ -94,8 +95,9 @@ final class OperationMetrics: Sendable {
 
     // MARK: Migrations
 
-    private static func writeMigrations(_ state: ClusterState, to page: inout MetricsText) {
-        let flows = flows(in: state).sorted { $0.key.lexicographicallyPrecedes($1.key) }
+    private static func writeMigrations(_ view: ClusterView, to page: inout MetricsText) {
+        let flows = flows(in: view.state).filter { $0.key.contains(where: view.exports) }
+            .sorted { $0.key.lexicographicallyPrecedes($1.key) }
         func family(_ name: String, _ help: String, _ value: (Flow) -> Double?) {
             page.family("ember_migration_\(name)", .gauge, help)
             for (shards, flow) in flows {
@@ -115,7 +117,7 @@ final class OperationMetrics: Sendable {
         }
         page.gauge(
             "ember_migration_slots_paused", "Slots whose clients wait, because they change hands.",
-            state.pausedSlots.reduce(0) { $0 + $1.move.slots.count })
+            view.state.pausedSlots.reduce(0) { $0 + $1.move.slots.count })
     }
 
     /// By source and target.
