@@ -34,6 +34,7 @@ import Testing
             text: "case a = \"1\"\ncase b = \"2\"\n")
         let code = SourceFile(
             path: "Sources/Control/RaftConsensus/A.swift", text: "if Mutant.a.isPlanted {}\n")
-        #expect(MutantRules.unplanted(in: [list, code]).map(\.reason) == ["b is planted nowhere"])
+        let findings = MutantRules.unplanted(of: list.path, in: [list, code])
+        #expect(findings.map(\.reason) == ["b is planted nowhere"])
     }
 }

@@ -1,14 +1,18 @@
-/// Planted bugs are for `ember-sim mutants` alone: what everybody else builds does not have them.
+/// Planted bugs are for Tests/Mutants alone: what everybody else builds does not have them.
 enum MutantRules {
     static let condition = "EMBER_MUTANTS"
 
-    private static let definition = "Sources/EmberCluster/Support/Mutant.swift"
-
-    /// Where the condition may be named: its definition, and the command that builds with it.
-    private static let folders = [
-        definition, "Sources/Simulation/ember-sim/", "Tests/Mutants/",
-        "Tests/TidyTests/MutantRule",
+    static let definitions = [
+        "Sources/EmberCluster/Support/Mutant.swift",
+        "Sources/Platform/HostSystem/RuntimeMutant.swift",
     ]
+
+    /// Where the condition may be named: its definitions, and the commands that build with it.
+    private static let folders =
+        definitions + [
+            "Sources/Simulation/ember-sim/", "Tests/Mutants/",
+            "Tests/TidyTests/MutantRule",
+        ]
 
     static func condition(_ file: SourceFile) -> [Finding] {
         guard !folders.contains(where: file.path.hasPrefix) else { return [] }
@@ -24,7 +28,8 @@ enum MutantRules {
         guard file.sourceTarget != nil, file.isSwift else { return [] }
         return file.code(has: ".isPlanted").compactMap { offset in
             let line = file.text(ofLine: file.line(at: offset))
-            guard line.prefixMatch(of: #/\s*if Mutant\.\w+\.isPlanted(,| \{)/#) == nil else {
+            guard line.prefixMatch(of: #/\s*if (Runtime)?Mutant\.\w+\.isPlanted(,| \{)/#) == nil
+            else {
                 return nil
             }
             return file.finding(
@@ -34,7 +39,7 @@ enum MutantRules {
     }
 
     /// A bug that is listed, but stands nowhere in the code, could never be caught.
-    static func unplanted(in files: [SourceFile]) -> [Finding] {
+    static func unplanted(of definition: String, in files: [SourceFile]) -> [Finding] {
         guard let list = files.first(where: { $0.path == definition }) else {
             return [Finding(path: definition, line: 0, reason: "missing", remedy: "fix this rule")]
         }

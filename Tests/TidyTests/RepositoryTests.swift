@@ -78,8 +78,9 @@ import Testing
         expectNone(of: MutantRules.ownLine)
     }
 
-    @Test func `every planted bug stands in the code`() {
-        expectNone(MutantRules.unplanted(in: repository.files))
+    @Test(arguments: MutantRules.definitions)
+    func `every planted bug stands in the code`(definition: String) {
+        expectNone(MutantRules.unplanted(of: definition, in: repository.files))
     }
 
     @Test func `error tables are exhaustive`() {

@@ -349,6 +349,8 @@ extension ControlLoop: NodePorts {
     var publishedLease: Instant { published.leaseDeadline }
 
     func publishLease(until deadline: Instant, orWaitUntil end: Instant) {
+        var deadline = deadline
+        if RuntimeMutant.leaseTooLong.isPlanted { deadline = deadline.advanced(by: .seconds(60)) }
         dispatcher.publishLease(until: deadline, orWaitUntil: end, on: published)
     }
 

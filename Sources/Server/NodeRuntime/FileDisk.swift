@@ -1,5 +1,6 @@
 package import DurableLog
 import Glibc
+import HostSystem
 import Synchronization
 
 /// A directory of the file system as a ``Disk``.
@@ -128,6 +129,7 @@ package final class FileDisk: Disk, Sendable {
     }
 
     package func flush(_ name: String) throws(DiskError) {
+        if RuntimeMutant.fdatasyncMissing.isPlanted, name.hasPrefix("keys-") { return }
         // fdatasync also flushes the size, without which the bytes could not be read back.
         guard fdatasync(try descriptor(of: name, .flush)) == 0 else {
             throw Self.error(.flush, name)

@@ -3,9 +3,9 @@ import Simulator
 
 struct CheckCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "check", abstract: "Checks that a recorded history of slots is linearizable.")
+        commandName: "check", abstract: "Checks that a recorded history is linearizable.")
 
-    @Option(name: .customLong("history"), help: "A file that the benchmark control has written.")
+    @Option(name: .customLong("history"), help: "A file of operations on slots or on lists.")
     var path: String
 
     func run() throws {
@@ -22,9 +22,12 @@ struct CheckCommand: ParsableCommand {
             for record in records { print("  \(record)") }
         }
         if !undecided.isEmpty { print("given up: slots \(undecided)") }
-        let isShown = violations.isEmpty && undecided.isEmpty
+        let listViolations = history.listViolations()
+        for violation in listViolations { print(violation) }
+        let isShown = violations.isEmpty && undecided.isEmpty && listViolations.isEmpty
         print(
-            "\(history.count) operations on \(history.slots.count) slots: "
+            "\(history.count) operations on \(history.slots.count) slots "
+                + "and \(history.lists.count) lists: "
                 + (isShown ? "linearizable" : "NOT shown linearizable"))
         guard isShown else { throw ExitCode.failure }
     }

@@ -97,6 +97,7 @@ private struct EventReader: Sendable {
         let journal = service.events
         let content = service.published.content
         var number = await resumedNumber()
+        if RuntimeMutant.eventRepeated.isPlanted { number = number.map { max($0, 1) - 1 } }
         var markerType = lastID == nil ? EventType.streamStarted : .gap
         while !Task.isCancelled {
             let generation = content.generation

@@ -35,7 +35,21 @@ import Testing
         #expect(split.check().violations.map(\.slot) == [3])
     }
 
+    @Test func `each list is checked by itself`() throws {
+        let history = try HistoryFile(
+            """
+            1 0 100 200 append 5 done
+            1 1 150 - append 6 -
+            1 2 300 400 range 5 6
+            2 0 100 200 append 7 done
+            2 1 300 400 range
+            """)
+        #expect(history.count == 5)
+        #expect(history.listViolations() == ["list 2: 7 was acknowledged, and no read shows it"])
+    }
+
     @Test(arguments: [
+        "7 0 100 200 append done", "7 0 100 200 append 1", "7 0 100 200 range 1 x",
         "7 0 100 200 assign done", "7 0 100 200 read", "x 0 1 2 read none 1",
         "7 0 100 - read none 9", "7 0 100 200 read none 9 9", "7 0 100 200 drop",
     ])

@@ -1,12 +1,18 @@
-// A history of slots that was recorded outside of the simulator, as text: one operation a line,
+// A history that was recorded outside of the simulator, as text: one operation a line,
 //
-//     SLOT CLIENT CALLED ANSWERED OPERATION OUTCOME
+//     SUBJECT CLIENT CALLED ANSWERED OPERATION OUTCOME
 //
-// with times in nanoseconds of one clock, `-` for an answer that never came, and
+// with times in nanoseconds of one clock, and `-` for an answer that never came. The subject is
+// the number of a slot for
 //
 //     assign SHARD     done | refused | -
 //     unassign any     done | refused | -
 //     read             SHARD REVISION | none REVISION | -
+//
+// and the number of a list for
+//
+//     append ELEMENT   done | -
+//     range            ELEMENT… | -
 
 import EmberCluster
 
@@ -17,14 +23,22 @@ package struct HistoryFile {
     /// Operations by slot, in the order in which slots first occur.
     package private(set) var slots: [(slot: Int, records: [Record])] = []
 
-    /// The operations of all slots together.
-    package var count: Int { slots.reduce(0) { $0 + $1.records.count } }
+    /// Operations by list.
+    package private(set) var lists: [Int: [AppendListChecker.Record]] = [:]
+
+    /// The operations of all slots and lists together.
+    package private(set) var count = 0
 
     /// - Throws: ``HistoryFileError`` with the number of the first line that cannot be read.
     package init(_ text: String) throws(HistoryFileError) {
         var indices: [Int: Int] = [:]
         for (number, line) in text.split(separator: "\n").enumerated() {
-            guard let (slot, record) = Self.parse(line) else {
+            count += 1
+            if let (list, record) = Self.parse(line, Self.listOperation, Self.listOutcome) {
+                lists[list, default: []].append(record)
+                continue
+            }
+            guard let (slot, record) = Self.parse(line, Self.operation, Self.outcome) else {
                 throw HistoryFileError(line: number + 1)
             }
             if let index = indices[slot] {
@@ -54,21 +68,53 @@ package struct HistoryFile {
         return (violations, undecided)
     }
 
-    private static func parse(_ line: Substring) -> (slot: Int, record: Record)? {
+    /// One sentence for each fault of a list; empty if all lists are linearizable.
+    package func listViolations() -> [String] {
+        lists.sorted { $0.key < $1.key }.flatMap { list, records in
+            AppendListChecker(records).violations().map { "list \(list): \($0)" }
+        }
+    }
+
+    private static func parse<Operation, Outcome>(
+        _ line: Substring, _ readOperation: (inout ArraySlice<Substring>) -> Operation?,
+        _ readOutcome: (inout ArraySlice<Substring>, Operation) -> Outcome?
+    ) -> (subject: Int, record: RecordedOperation<Operation, Outcome>)? {
         var words = line.split(separator: " ")[...]
-        guard let slot = words.popFirst().flatMap({ Int($0) }),
+        guard let subject = words.popFirst().flatMap({ Int($0) }),
             let client = words.popFirst().flatMap({ Int($0) }),
             let called = words.popFirst().flatMap({ Int64($0) }), let end = words.popFirst(),
-            let operation = operation(&words)
+            let operation = readOperation(&words)
         else { return nil }
-        var record = Record(
+        var record = RecordedOperation<Operation, Outcome>(
             client: client, operation: operation, calledAt: Instant(nanoseconds: called))
-        if end == "-" { return words == ["-"] ? (slot, record) : nil }
-        guard let answered = Int64(end), let outcome = outcome(&words, of: operation),
+        if end == "-" { return words == ["-"] ? (subject, record) : nil }
+        guard let answered = Int64(end), let outcome = readOutcome(&words, operation),
             words.isEmpty
         else { return nil }
         record.answer = .init(at: Instant(nanoseconds: answered), outcome: outcome)
-        return (slot, record)
+        return (subject, record)
+    }
+
+    private static func listOperation(
+        _ words: inout ArraySlice<Substring>
+    ) -> AppendListModel.Operation? {
+        switch words.popFirst() {
+        case "append": words.popFirst().flatMap { Int($0) }.map { .append($0) }
+        case "range": .read
+        default: nil
+        }
+    }
+
+    private static func listOutcome(
+        _ words: inout ArraySlice<Substring>, of operation: AppendListModel.Operation
+    ) -> AppendListModel.Outcome? {
+        guard operation == .read else { return words.popFirst() == "done" ? .appended : nil }
+        var elements: [Int] = []
+        while let word = words.popFirst() {
+            guard let element = Int(word) else { return nil }
+            elements.append(element)
+        }
+        return .elements(elements)
     }
 
     private static func operation(_ words: inout ArraySlice<Substring>) -> SlotModel.Operation? {
