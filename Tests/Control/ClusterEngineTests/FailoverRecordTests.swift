@@ -14,6 +14,19 @@ extension FailoverTests {
         return cluster
     }
 
+    @Test func `a replica does not take over while an entry that drops it is uncommitted`() throws {
+        let cluster = try ledByAnother(seed: 50)
+        cluster.expectChange(.configure(SettingsChange(\.durability, .sync)))
+        cluster.run(for: .seconds(2))
+        let shard = try #require(cluster.state(2)?.shards.first { !$0.replicas.isEmpty })
+        for node in [0, 1, 3] { cluster.hangDisk(of: node, for: .milliseconds(150)) }
+        let alone = shard.inSync.filter { $0.node == shard.primary }
+        _ = cluster.call(2, .propose(.setInSync(shard.id, primarySince: shard.primarySince, alone)))
+        cluster.killWithWitness(0, streamEndsAt: 620)
+        #expect(!cluster.run(for: .seconds(3)) { cluster.hasLease(1) })
+        #expect(cluster.state(2)?.shards[shard.id]?.inSync == alone)
+    }
+
     @Test(arguments: [0, 150, 300])
     func `a reported death is detected at once, whenever the last report came`(delay: Int) throws {
         let cluster = try ledByAnother(seed: 50)

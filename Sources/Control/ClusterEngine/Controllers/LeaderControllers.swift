@@ -14,6 +14,8 @@ struct LeaderControllers: Sendable {
     var nextResignation = Instant.zero
     var arrivals = ArrivalReminders()
     var failovers: FailoverController
+    /// The index of the last entry that changes the in-sync set of each shard, until it is applied.
+    var pendingInSyncSets: [ShardID: Revision] = [:]
     var outages = OutageWatch()
     var upgrade = UpgradeController()
     /// Since when a migration has nothing left to move and is not ended yet.

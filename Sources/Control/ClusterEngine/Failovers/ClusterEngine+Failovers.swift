@@ -15,6 +15,9 @@ extension ClusterEngine {
         guard raft.isLeader, raft.leadsWithFullKnowledge else { return }
         let state = state
         controllers.failovers.forget { state.shards[$0]?.replicas.isEmpty ?? true }
+        controllers.pendingInSyncSets = controllers.pendingInSyncSets.filter {
+            $0.value > applied.rawValue
+        }
         for job in state.jobs where !job.status.isEnded { endIfDone(job, at: now) }
         for shard in state.shards { decideFailover(of: shard, at: now) }
     }
@@ -31,6 +34,7 @@ extension ClusterEngine {
         view.restraint = state.restraint(on: shard.id, at: view.wallClock)
         view.isSyncOrdered = state.settings.durability == .sync
         view.requiresReplicas = state.settings.requiresReplicas
+        view.isInSyncSetPending = controllers.pendingInSyncSets[shard.id] ?? 0 > applied.rawValue
         view.nodes = state.nodes
         view.endedAt = view.hasEnded ? gossip.report(of: shard.primary)?.since : nil
         if controllers.failovers.isDeciding(shard.id, since: shard.primarySince) {

@@ -42,6 +42,9 @@ struct FailoverController: Sendable {
         var isSyncOrdered = false
         /// Whether a primary refuses writes while no replica is in sync.
         var requiresReplicas = false
+        /// Whether the log has a change of the in-sync set that is not applied. The old primary may
+        /// apply it before the failover, and acknowledge writes that a dropped member lacks.
+        var isInSyncSetPending = false
         /// Where the present history began. Data of the last one is whole up to there.
         let fork: StreamPosition?
         let wallClock: Int64
@@ -368,7 +371,7 @@ struct FailoverController: Sendable {
         let waitsLonger = isCatchingUp || attempt.mayGain(from: missing, in: view)
         let timeout = waitsLonger ? Self.handoverTime : Self.collectingTime
         let isOver = since.advanced(by: timeout) <= now
-        guard missing.isEmpty || isOver else {
+        guard missing.isEmpty || isOver, !view.isInSyncSetPending else {
             // The primary may answer, but nobody waits for it.
             return ask(missing + (mayGoOn ? [shard.primary] : []), &attempt, at: now)
         }

@@ -218,6 +218,9 @@ extension ClusterEngine {
     /// The leader's log has a new entry.
     mutating func appended(_ command: ClusterCommand, at index: LogIndex) {
         if let key = state.leaseEnded(by: command) { granter.appended(ending: key, at: index) }
+        if case .setInSync(let shard, _, _) = command.action {
+            controllers.pendingInSyncSets[shard] = index.rawValue
+        }
     }
 
     private mutating func grant(_ request: LeaseGranter.Request, at now: Instant) {
