@@ -56,10 +56,11 @@ class HostedCluster(ZonedCluster):
 
     host_kind = Machine
 
-    def __init__(self, shards=SHARDS, replicas=1, spares=0, **settings):
+    def __init__(self, shards=SHARDS, replicas=1, spares=0, log_directory=None, **settings):
         super().__init__(shards=shards, replicas=replicas, has_hosts=True, has_spec=True,
                          timeouts=DEFAULT_TIMINGS, **settings)
         self.spare_count = spares
+        self.log_directory = log_directory
         self.timeline = Timeline(self)
 
     def launch(self):
@@ -104,7 +105,7 @@ class HostedCluster(ZonedCluster):
                 if job["state"] == "succeeded" and shard_id in (None, job["failover"]["shard_id"])]
 
     def explain(self):
-        directory = pathlib.Path(tempfile.mkdtemp(prefix="ember-logs-"))
+        directory = self.log_directory or pathlib.Path(tempfile.mkdtemp(prefix="ember-logs-"))
         for node in self.nodes:
             shutil.copy(node.log, directory / f"{node.host.address}.log")
         lines = list(self.timeline.lines)

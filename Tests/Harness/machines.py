@@ -16,6 +16,8 @@ from Tests.Harness.tools import Failure, needing, require_swift, run
 
 # The image is sparse, so only what a node writes takes room.
 DISK_BYTES = 4 << 30
+# What "about the last second" of durability.md may be on a busy machine.
+UNFLUSHED_SECONDS = 2.5
 # Stops a file system at once, and writes neither its cached data nor its journal.
 EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
 # The fields of `struct faults` in faults.c.

@@ -226,9 +226,10 @@ class Node(Server):
         """Host and port, if it has the setting `sentinel_port`."""
         return self.endpoint[0], self.settings["sentinel_port"]
 
-    def open(self, path, method="GET", body=None, timeout=90, url=None):
+    def open(self, path, method="GET", body=None, timeout=90, url=None, headers=None):
         """The response of the API. Raises a `Problem`."""
-        request = urllib.request.Request((url or self.url) + path, method=method)
+        request = urllib.request.Request((url or self.url) + path, method=method,
+                                         headers=headers or {})
         if self.token:
             request.add_header("Authorization", f"Bearer {self.token}")
         if body is not None:

@@ -23,7 +23,7 @@ PACKAGES = {
     "wrk": "wrk", "/usr/share/doc/php-redis": "php-redis", "/usr/share/php/Predis": "php-predis",
     "ruby": "ruby", "sidekiq": "ruby-sidekiq", "/usr/share/doc/ruby-redis": "ruby-redis",
     "/usr/share/doc/ruby-activesupport": "ruby-activesupport",
-    "/usr/include/mimalloc.h": "libmimalloc-dev",
+    "/usr/include/mimalloc.h": "libmimalloc-dev", "gcc": "gcc", "spin": "spin",
     "/usr/share/php/Symfony/Component/Cache": "php-symfony-cache",
 }
 # How long an interrupted program may clean up.
@@ -143,6 +143,13 @@ def product(name):
         if path.exists():
             return path
     return pathlib.Path(prepared('build_product "$1"; echo "$binaries/$1"', name))
+
+
+def debian_package():
+    """DEBIAN_PACKAGE names one that is built already."""
+    options = ["--programs", product("emberctl").parent] if BUILT_NODE else []
+    return pathlib.Path(os.environ.get("DEBIAN_PACKAGE")
+                        or run(REPOSITORY / "deploy/debian/build", *options).strip())
 
 
 def command(words):

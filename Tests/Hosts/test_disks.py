@@ -7,12 +7,9 @@ import pytest
 import redis
 
 from Tests.Harness.hosted import DEFAULT_REPAIR_WAIT, HostedCluster, write_megabytes
-from Tests.Harness.machines import power_cut
+from Tests.Harness.machines import UNFLUSHED_SECONDS, power_cut
 from Tests.Harness.processes import wait_until
 from Tests.Harness.workloads import KEYS, Ledger, lossless_writes
-
-# What "about the last second" of durability.md may be on a busy machine.
-UNFLUSHED_SECONDS = 2.5
 
 
 def await_replacement(cluster, primary, replica, seconds):

@@ -11,7 +11,7 @@ import shutil
 import pytest
 
 from Tests.Harness.tools import (
-    BUILT_NODE, REPOSITORY, attempt, conda_tools, product, require, require_root, run, run_visibly)
+    attempt, conda_tools, debian_package, product, require, require_root, run, run_visibly)
 
 HERE = pathlib.Path(__file__).parent
 UNIT = "ember@6379.service"
@@ -20,10 +20,7 @@ KUBERNETES = "helm etcd kubectl kube-apiserver kube-controller-manager kube-sche
 
 @pytest.fixture(scope="module")
 def package():
-    """DEBIAN_PACKAGE names one that is built already."""
-    options = ["--programs", product("emberctl").parent] if BUILT_NODE else []
-    return pathlib.Path(os.environ.get("DEBIAN_PACKAGE")
-                        or run(REPOSITORY / "deploy/debian/build", *options).strip())
+    return debian_package()
 
 
 @pytest.fixture(scope="module")

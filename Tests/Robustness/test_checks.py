@@ -1,0 +1,134 @@
+"""Each check of the robustness suite fails on a history that breaks its rule."""
+
+import collections
+import itertools
+
+import pytest
+
+from Tests.Robustness.events import check_delivery, check_events
+from Tests.Robustness.faults import KINDS, schedule
+from Tests.Robustness.history import TAGS, Operation, Violation, check_history, check_progress
+from Tests.Robustness.losses import Allowance, Fault, Harm, Mode, Round
+
+PRIMARY, REPLICA, BOTH = {"primary"}, {"replica"}, {"primary", "replica"}
+
+
+def write(at, *elements, **outcome):
+    return Operation(0, 1, "primary", "append", at, appends=elements,
+                     **{"answered": at + 0.01} | outcome)
+
+
+def read(at, *elements, kind="read"):
+    return Operation(0, 2, "primary", kind, at, at + 0.01, seen=elements)
+
+
+def replica_read(at, *elements):
+    return read(at, *elements, kind="replica-read")
+
+
+@pytest.fixture
+def check(tmp_path):
+    return lambda history, *allowances: check_history(history, allowances, tmp_path / "history")
+
+
+def test_unanswered_writes_may_happen_or_not_and_replicas_may_lag(check):
+    assert check([write(1, 1), write(2, 2, answered=None), write(3, 3, answered=None),
+                  replica_read(4), replica_read(5, 1, 2, 3), read(6, 1, 2)]) == 0
+
+
+@pytest.mark.parametrize("rule, history", [
+    ("durability", [write(1, 1), read(2)]),
+    ("durability", [write(1, 1, answered=None), read(2, 1), read(3)]),
+    ("linearizability", [write(1, 1), read(2), read(3, 1)]),
+    ("linearizability", [write(1, 1), write(2, 2), read(3, 2, 1)]),
+    ("origin", [write(1, 1), read(2, 1, 1)]),
+    ("origin", [write(1, 1, refusal="CLUSTERDOWN"), read(2, 1)]),
+    ("origin", [read(1, 7), read(2)]),
+    ("origin", [replica_read(1, 1), write(2, 1), read(3, 1)]),
+    ("atomicity", [write(1, 1, 2), replica_read(2, 1), read(3, 1, 2)]),
+    ("atomicity", [write(1, 1, 2), write(1, 3), read(2, 1, 3, 2)]),
+    ("atomicity", [write(1, 1, 2, seen=(1, 2, 3)), write(1, 3), read(2, 1, 2, 3)]),
+    ("order", [write(1, 1), write(2, 2), replica_read(3, 2), read(4, 1, 2)]),
+])
+def test_a_wrong_history_is_found(check, rule, history):
+    with pytest.raises(Violation, match=f"^{rule}:"):
+        check(history)
+
+
+def test_an_allowance_excuses_nothing_but_its_losses(check):
+    allowance = Allowance({TAGS[0]}, since=2, began=5, until=6, reason="")
+    assert check([write(1, 1), write(3, 2), read(4, 1, 2), read(7, 1)], allowance) == 1
+    for rule, history in (
+        ("durability", [write(1, 1), read(7)]),
+        ("durability", [write(7, 1), read(8)]),
+        ("durability", [write(3, 1), read(4), read(7)]),
+        ("order", [write(2, 1), write(3, 2), read(4, 1, 2), read(7, 2)]),
+        ("linearizability", [write(3, 1), read(5), read(7, 1)]),
+    ):
+        with pytest.raises(Violation, match=f"^{rule}:"):
+            check(history, allowance)
+
+
+@pytest.mark.parametrize("mode, faults, deposed, age, may_be_lost", [
+    ("sync always", {Harm.NETWORK: PRIMARY, Harm.POWER: BOTH}, PRIMARY, 0, False),
+    ("sync everysec", {Harm.POWER: BOTH}, set(), 1, True),
+    ("sync everysec", {Harm.POWER: BOTH}, set(), 3, False),
+    ("sync everysec", {Harm.DISK: PRIMARY, Harm.POWER: BOTH}, set(), 3, True),
+    ("sync everysec", {Harm.POWER: PRIMARY}, PRIMARY, 0, False),
+    ("sync everysec", {Harm.POWER: {"other", "shard"}}, set(), 0, False),
+    ("async everysec", {Harm.KILL: BOTH}, PRIMARY, 0, False),
+    ("async everysec", {Harm.KILL: PRIMARY}, PRIMARY, 0, False),
+    ("async everysec", {Harm.PAUSE: REPLICA, Harm.KILL: PRIMARY}, PRIMARY, 1, True),
+    ("async everysec", {Harm.POWER: PRIMARY}, PRIMARY, 0.1, True),
+    ("async everysec", {Harm.POWER: PRIMARY}, PRIMARY, 1, False),
+    ("async always", {Harm.POWER: BOTH}, set(), 0, False),
+    ("async always", {Harm.NETWORK: PRIMARY}, PRIMARY, -1, True),
+    ("async always", {Harm.NETWORK: PRIMARY}, PRIMARY, 1, False),
+    ("async always", {Harm.NETWORK: PRIMARY}, set(), -1, False),
+    ("async none", {Harm.KILL: BOTH}, set(), 100, True),
+    ("async none", {Harm.KILL: PRIMARY}, PRIMARY, 0, False),
+])
+def test_a_mode_may_lose_only_what_the_manual_says(mode, faults, deposed, age, may_be_lost):
+    """The faults are a second apart. The write is `age` seconds old when the last one begins."""
+    timed = [Fault(harm, victims, at, at) for at, (harm, victims) in enumerate(faults.items())]
+    played = Round(timed, {"primary": {TAGS[0]}}, deposed, recovered=10)
+    lost = write(timed[-1].began - age, 1)
+    assert may_be_lost == any(allowance.covers(lost, lost.answered, missed=11)
+                              for allowance in played.allowances(Mode(*mode.split())))
+
+
+def events(*indices, kind="slots_changed"):
+    return [{"id": f"cluster-1-{index}-0", "type": kind} for index in indices]
+
+
+def test_events_may_be_missing_only_at_a_gap():
+    assert check_events([events(1, 2), events(4, 5, 6)], [events(2, 3, 4, 5)]) == 3
+
+
+@pytest.mark.parametrize("watched", [
+    events(1, 2, 2, 4), events(1, 4, 2), events(1, 4), events(1, 2, 3, 4),
+    events(1, 2, 4, kind="node_added"),
+], ids=["twice", "reordered", "missing", "invented", "different"])
+def test_a_wrong_event_is_found(watched):
+    with pytest.raises(Violation, match="^events:"):
+        check_events([watched], [events(1, 2, 4)])
+
+
+def test_too_little_progress_is_found():
+    history = [write(1, 1), write(2, 2, refusal="LOADING"), write(3, 3, answered=None)]
+    samples = [events(1), events(1, 2, 3, 4)]
+    check_progress(history, ["append"], least=1)
+    check_delivery(3, samples)
+    for claim in (lambda: check_progress(history, ["append"], least=2),
+                  lambda: check_delivery(1, samples), lambda: check_delivery(0, [[], []])):
+        with pytest.raises(Violation, match="^progress:"):
+            claim()
+
+
+def test_a_seed_repeats_its_faults_and_a_fifth_of_them_are_power_cuts():
+    def drawn(seed):
+        return list(itertools.islice(itertools.chain.from_iterable(schedule(KINDS, seed)), 500))
+
+    assert drawn(1) == drawn(1) != drawn(2)
+    assert set(drawn(1)) == set(KINDS)
+    assert collections.Counter(KINDS[name].harm for name in drawn(1))[Harm.POWER] >= 100

@@ -1,0 +1,206 @@
+"""One run. Each round injects up to three overlapping faults, ends them, waits until the cluster
+has recovered by itself, and checks the history. At the end, all lists are read and checked again.
+"""
+
+import collections
+import contextlib
+import pathlib
+import random
+import tempfile
+import time
+
+from Tests.Harness.hosted import HostedCluster
+from Tests.Harness.processes import REFUSALS, wait_until
+from Tests.Harness.tools import Failure, report
+from Tests.Robustness.clients import Workload
+from Tests.Robustness.events import Watcher, check_delivery, check_events, latest_events
+from Tests.Robustness.faults import KINDS, Scene, schedule
+from Tests.Robustness.history import Violation, check_history, check_progress
+from Tests.Robustness.losses import Fault, Harm, Round
+
+RECOVERY_SECONDS = 60
+# The watcher pauses between its requests, so it gets this time for the last events.
+WATCHER_LAG_SECONDS = 3
+# A fault ends well within the default lease of 1.5 s, about when the lease does, or well after it.
+FAULT_SECONDS = (0.1, 0.8), (1.2, 2.0), (2.5, 3.5)
+
+
+class Trial:
+    def __init__(self, program, mode, options):
+        self.mode = mode
+        self.options = options
+        self.title = (f"seed {options.seed}, {mode.durability} with {mode.persistence}, "
+                      f"keyspace {options.keyspace}")
+        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="ember-robustness-"))
+        self.cluster = HostedCluster(2, replicas=2, program=program, keyspace=options.keyspace,
+                                     persistence=mode.persistence, log_directory=self.directory)
+        self.counts = collections.Counter()
+        self.allowances = []
+        self.event_samples = []
+        # The former primary of each failover that was no handover, by the id of its record.
+        self.failovers = {}
+        self.longest_recovery = 0
+
+    def run(self):
+        report(self.title)
+        with self.cluster as cluster:
+            cluster.timeline.note(self.title)
+            cluster.configure(durability=self.mode.durability)
+            cluster.wait()
+            self.nodes = {member["id"]: cluster.at(address)
+                          for address, member in cluster.members().items()}
+            self.workload = Workload(cluster.nodes, self.options.keyspace, self.options.seed)
+            self.watcher = Watcher(cluster.nodes, self.options.seed)
+            try:
+                with self.workload, self.watcher:
+                    self.event_samples.append(latest_events(cluster.nodes[0]))
+                    self.await_recovery()
+                    self.play_rounds()
+                    self.check_everything()
+            except Failure as failure:
+                cluster.timeline.note(f"FAILED {failure}")
+                raise
+            finally:
+                self.save()
+
+    def play_rounds(self):
+        options = self.options
+        names = [name for name in options.only or KINDS
+                 if name != "move" or options.keyspace == "slots"]
+        if not names:
+            raise Failure("the keyspace databases has no slots to move")
+        for number, hand in zip(range(1, 2 * options.faults + 1), schedule(names, options.seed)):
+            self.cluster.timeline.note(f"ROUND {number}, lists {list(self.workload.lists)}")
+            report(f"round {number}, after {self.counts.total()} faults: {', '.join(hand)}")
+            self.play_round(hand, random.Random(f"{options.seed} round {number}"))
+            if self.counts.total() >= options.faults:
+                return
+        raise Violation("progress", f"only {self.counts.total()} faults could be injected")
+
+    def play_round(self, names, generator):
+        def whole_scene():
+            scene = Scene(self.cluster, generator)
+            return scene.members and scene.leader and scene
+
+        known_failovers = set(self.failovers)
+        # These may be on the former lists, and show who is the primary if a fault comes at once.
+        writes = list(self.workload.last_writes.values())
+        faults = self.inject(names, wait_until(whole_scene, "a leader", RECOVERY_SECONDS))
+        self.await_recovery()
+        operations = self.audit(self.workload.begin_new_lists())
+        wait_until(self.collect_failovers, "the records of the failovers", RECOVERY_SECONDS)
+        served = collections.defaultdict(set)
+        for write in writes + [each for each in operations if each.appends and each.has_succeeded]:
+            served[write.node].add(write.tag)
+        deposed = {node for key, node in self.failovers.items() if key not in known_failovers}
+        for allowance in Round(faults, served, deposed, time.monotonic()).allowances(self.mode):
+            self.cluster.timeline.note(str(allowance))
+            self.allowances.append(allowance)
+        check_history(operations, self.allowances, self.directory / "history.txt")
+        self.event_samples.append(latest_events(generator.choice(self.cluster.nodes)))
+        # The watcher may not have reached the last sample yet.
+        check_events(self.watcher.segments, self.event_samples[-2:])
+
+    def inject(self, names, scene):
+        """Returns the faults when they have ended. Those that could not begin do not count."""
+        note, faults, taken = self.cluster.timeline.note, [], []
+        with contextlib.ExitStack() as stack:
+            for name in names:
+                kind = KINDS[name]
+                victims = kind.choose_victims(scene)
+                if kind.is_exclusive:
+                    if len(victims) == 1 and victims[0] in taken:
+                        victims = scene.others(taken)[:1]
+                    victims = [node for node in victims if node not in taken]
+                    taken += victims
+                if not victims:
+                    continue
+                if faults:
+                    time.sleep(scene.random.choice((0, 0.05, 1)) * scene.random.random())
+                addresses, began = {node.address for node in victims}, time.monotonic()
+                note(f"FAULT {name} of {', '.join(sorted(addresses))}")
+                # A kill would hide that a node has crashed by itself.
+                self.cluster.check()
+                try:
+                    stack.enter_context(kind.inject(scene, victims))
+                except REFUSALS as refusal:
+                    if kind.harm is not Harm.NONE:
+                        raise
+                    scene.note(f"it was refused: {refusal}")
+                    continue
+                faults.append(Fault(kind.harm, addresses, began, time.monotonic()))
+                self.counts[name] += 1
+            time.sleep(scene.random.uniform(*scene.random.choice(FAULT_SECONDS)))
+            note("the faults end")
+        return faults
+
+    def await_recovery(self):
+        began = time.monotonic()
+        wait_until(lambda: self.collect_failovers() and self.is_whole(),
+                   "all nodes are up, and all replicas in sync", RECOVERY_SECONDS, self.cluster,
+                   interval=0.25)
+        whole = time.monotonic()
+        wait_until(lambda: self.workload.has_written_since(whole), "all lists take writes",
+                   RECOVERY_SECONDS, self.cluster)
+        self.longest_recovery = max(self.longest_recovery, time.monotonic() - began)
+        self.cluster.timeline.note("the cluster has recovered")
+
+    def is_whole(self):
+        """`emberctl wait` would also wait for impairments to expire, which takes much longer."""
+        for node in self.cluster.nodes:
+            node.read("/readyz")
+        shards = self.cluster.get("/v1/shards?consistency=linearizable")["shards"]
+        return all(replica in shard["in_sync_replica_ids"] and self.nodes[replica].is_linked()
+                   for shard in shards if shard["slot_count"] for replica in shard["replica_ids"])
+
+    def collect_failovers(self):
+        """Also acknowledges them, because five failovers of a shard would block its next one."""
+        for job in self.cluster.get(
+                "/v1/failovers?page_size=20&consistency=linearizable")["operations"]:
+            record = job["failover"]
+            if (job["state"] == "succeeded" and record["cause"] != "requested"
+                    and job["id"] not in self.failovers):
+                self.cluster.post(f"/v1/failovers/{job['id']}/acknowledge")
+                self.failovers[job["id"]] = self.nodes[record["former_primary_id"]].address
+        return True
+
+    def audit(self, lists):
+        """Reads these lists, and returns all operations on them."""
+        for number in lists:
+            wait_until(lambda: self.workload.audit(number, self.cluster),
+                       f"a read of list {number}", RECOVERY_SECONDS)
+        return [each for each in self.workload.operations if each.list_number in lists]
+
+    def check_everything(self):
+        """A later fault may have damaged the lists of an earlier round."""
+        operations = self.audit(range(self.workload.begin_new_lists().stop))
+        self.workload.close()
+        self.lost_count = check_history(operations, self.allowances, self.directory / "history.txt")
+        check_progress(operations, self.workload.kinds, least=2 * self.counts.total())
+        time.sleep(WATCHER_LAG_SECONDS)
+        self.event_count = check_events(self.watcher.segments, self.event_samples)
+        check_delivery(self.event_count, self.event_samples)
+
+    def save(self):
+        """After a failure, the cluster adds its logs, and its operations to the timeline."""
+        operations = sorted(self.workload.operations, key=lambda operation: operation.called)
+        files = {"operations.txt": operations, "events.txt": self.watcher.lines,
+                 "timeline.txt": self.cluster.timeline.lines}
+        for name, lines in files.items():
+            with (self.directory / name).open("w") as file:
+                file.writelines(f"{line}\n" for line in lines)
+
+    def summary(self):
+        def listed(counts):
+            return ", ".join(f"{count:,} {name}" for name, count in sorted(counts.items()))
+
+        operations = collections.Counter(
+            each.kind for each in self.workload.operations if each.has_succeeded)
+        return "\n  ".join((
+            f"{self.title}: no violation",
+            f"{self.counts.total()} faults: {listed(self.counts)}",
+            f"{len(self.failovers)} failovers; the longest recovery took "
+            f"{self.longest_recovery:.1f} s",
+            f"{operations.total():,} successful operations: {listed(operations)}",
+            f"{self.lost_count:,} writes lost where the mode allows it",
+            f"{self.event_count:,} events compared, with {len(self.watcher.segments) - 1} gaps"))
