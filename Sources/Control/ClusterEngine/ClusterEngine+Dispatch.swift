@@ -35,11 +35,11 @@ extension ClusterEngine {
         }
         followAddress(of: peer, at: now)
         acquaint(with: peer, at: now)
-        noteRoute(of: message, from: peer, through: relay, at: now)
         if message.isOfMember, isOutdated(peer) || hasDied(peer) { return }
         if evidence.requestOrder.isOvertaken(message, from: peer, isRelayed: relay != nil) {
             return
         }
+        noteRoute(of: message, from: peer, through: relay, at: now)
         evidence.restartWaits.heard(peer, among: state.nodes)
         switch message {
         case .hello: break
@@ -62,7 +62,7 @@ extension ClusterEngine {
         case .streamPong(let sequence):
             gossip.streamPingAnswered(by: peer.node, sequence: sequence, at: now)
         case .removed(let revision): removalHeard(at: revision)
-        case .relay(let inner, let address): self.relay(inner, from: peer, to: address)
+        case .relay(let inner, let address): self.relay(inner, from: peer, to: address, at: now)
         case .relayed(let inner, let origin): relayed(inner, from: origin, by: peer, at: now)
         }
     }

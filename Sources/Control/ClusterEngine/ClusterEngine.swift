@@ -282,7 +282,7 @@ package struct ClusterEngine: Sendable {
     package mutating func takeActions() -> [EngineAction] {
         if let now = clock.takeDirty() {
             runUntilIdle(at: now)
-            outbox.routes.startTimers(heartbeat: settings.raft.heartbeatInterval, at: now)
+            outbox.routes.endTurn(heartbeat: settings.raft.heartbeatInterval, at: now)
             measureStall(at: now)
             measureHealth(at: now)
         }

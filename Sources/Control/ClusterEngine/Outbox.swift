@@ -10,7 +10,7 @@ struct Outbox: Sendable {
     /// Whether the view that the service layer reads is out of date.
     private(set) var isViewStale = true
     private var openCallCount = 0
-    var routes = RouteTable()
+    var routes = PeerRoutes()
 
     var isEmpty: Bool { actions.isEmpty && !isViewStale }
 
@@ -30,7 +30,12 @@ struct Outbox: Sendable {
     mutating func send(_ message: BusMessage, to address: NodeAddress?) {
         guard let address, address != NodeAddress.none else { return }
         guard message.isRelayable else { return add(.message(message, to: address)) }
-        if case .request = message { routes.expectAnswer(from: address) }
+        switch message {
+        // These go to all members, and get no answer.
+        case .request(_, .pendingImpairments), .request(_, .shareImport): break
+        case .request: routes.expectAnswer(from: address)
+        default: break
+        }
         send(message, to: address, through: routes.relay(to: address))
     }
 

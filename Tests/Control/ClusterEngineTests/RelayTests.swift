@@ -84,6 +84,19 @@ import WireCodec
         #expect(!cluster.holdsLease(0))
     }
 
+    @Test func `a relay that was frozen passes nothing on at first`() {
+        var routes = PeerRoutes()
+        func time(_ milliseconds: Int) -> Instant {
+            .zero.advanced(by: .milliseconds(milliseconds))
+        }
+        routes.endTurn(heartbeat: .milliseconds(100), at: time(0))
+        #expect(!routes.mayHaveOldMessages(at: time(300)))
+        #expect(routes.mayHaveOldMessages(at: time(5_000)))
+        routes.endTurn(heartbeat: .milliseconds(100), at: time(5_000))
+        #expect(routes.mayHaveOldMessages(at: time(5_100)))
+        #expect(!routes.mayHaveOldMessages(at: time(5_600)))
+    }
+
     @Test func `a quiesce that its resume has overtaken pauses nothing`() throws {
         let cluster = try replicated()
         let leader = try #require(cluster.nodes[2].engine)

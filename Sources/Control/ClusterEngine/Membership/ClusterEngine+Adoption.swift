@@ -55,7 +55,7 @@ extension ClusterEngine {
         stateMachine.restart(in: local.cluster)
         recovery = LogRecovery()
         addresses = AddressBook()
-        outbox.routes = RouteTable()
+        outbox.routes = PeerRoutes()
         evidence.restartWaits = RestartWaits()
         follower = LogFollower()
         guide = LeaderGuide()

@@ -10,7 +10,9 @@ import WireCodec
 extension ClusterEngine {
     /// The sequence numbers of gossip stay far below this one.
     private static let routePing = BusMessage.streamPing(.max)
-    private static let relaysPerSearch = 5
+
+    /// When the leader stalls, all nodes search at once. So each tries fewer in a large cluster.
+    private var relaysPerSearch: Int { state.nodes.count <= 32 ? 5 : 2 }
 
     /// After a restart these are the members on disk, because catching up may need a relay.
     private var routableMembers: OrderedTable<ClusterNode> { (recovery.remembered ?? state).nodes }
@@ -31,9 +33,9 @@ extension ClusterEngine {
                 if probe.isNewRoute { relayBegan(to: node.id, through: relay, at: now) }
             }
             // After a mass failure, searches for all the dead would flood the Raft group.
-            guard let search = probe.search, gossip.health(of: node.id)?.isPresent != false else {
-                continue
-            }
+            let mayBeAlive =
+                gossip.health(of: node.id)?.isPresent != false || RaftID(node.raftID) == leader
+            guard let search = probe.search, mayBeAlive else { continue }
             for relay in relayCandidates(to: node, search: search) where relay != probe.relay {
                 outbox.send(Self.routePing, to: node.address, through: relay)
             }
@@ -41,7 +43,8 @@ extension ClusterEngine {
     }
 
     /// The Raft group comes first, because all nodes have streams to it anyway. Each search goes on
-    /// where the last one has stopped, so every member is tried in the end.
+    /// where the last one has stopped, so every member is tried in the end. Each node begins at
+    /// another member, to spread the load.
     private func relayCandidates(to target: ClusterNode, search: Int) -> [NodeAddress] {
         let usable = routableMembers.filter {
             $0.id != local.id && $0.address != target.address && $0.address != .none
@@ -49,11 +52,15 @@ extension ClusterEngine {
                 && outbox.routes.isDirect($0.address)
         }
         let group = raft.configuration
+        func rotated(_ nodes: [ClusterNode]) -> [ClusterNode] {
+            let start = Int(local.raftID.rawValue % UInt64(max(1, nodes.count)))
+            return Array(nodes[start...] + nodes[..<start])
+        }
         let ordered =
-            usable.filter { group.contains(RaftID($0.raftID)) }
-            + usable.filter { !group.contains(RaftID($0.raftID)) }
-        return (0..<min(Self.relaysPerSearch, ordered.count)).map {
-            ordered[(search * Self.relaysPerSearch + $0) % ordered.count].address
+            rotated(usable.filter { group.contains(RaftID($0.raftID)) })
+            + rotated(usable.filter { !group.contains(RaftID($0.raftID)) })
+        return (0..<min(relaysPerSearch, ordered.count)).map {
+            ordered[(search * relaysPerSearch + $0) % ordered.count].address
         }
     }
 
@@ -94,7 +101,10 @@ extension ClusterEngine {
     // MARK: Receiving
 
     /// A member asks this node to pass a message on. It takes one hop at most, so it cannot loop.
-    mutating func relay(_ message: BusMessage, from peer: PeerIdentity, to address: NodeAddress) {
+    mutating func relay(
+        _ message: BusMessage, from peer: PeerIdentity, to address: NodeAddress, at now: Instant
+    ) {
+        guard !outbox.routes.mayHaveOldMessages(at: now) else { return }
         let members = routableMembers
         guard members[peer.node] != nil, address != .none, address != local.address,
             members.contains(where: { $0.address == address })

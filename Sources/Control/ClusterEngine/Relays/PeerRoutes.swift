@@ -8,7 +8,7 @@ import EmberCluster
 ///
 /// Only pings try a route. Requests take it after a ping has returned on it while earlier direct
 /// pings have not, so a member that is dead or slow causes no relayed request.
-struct RouteTable: Sendable {
+struct PeerRoutes: Sendable {
     /// The pings that are due for one member. One of them always goes directly.
     struct Probe: Equatable, Sendable {
         let address: NodeAddress
@@ -38,10 +38,14 @@ struct RouteTable: Sendable {
     private static let answerHeartbeats = 2
     private static let slowProbeHeartbeats = 10
     private static let idleHeartbeats = 30
+    /// A running engine takes several turns in this time.
+    private static let stallTime = Duration.seconds(1)
 
     private var routes: [NodeAddress: Route] = [:]
     private var lastNumber: UInt64 = 0
     private var newRequests: [NodeAddress] = []
+    private var lastTurn: Instant?
+    private var backlogEnd = Instant.zero
     /// No probe is due before this instant.
     private(set) var deadline = Instant.distantFuture
 
@@ -60,12 +64,22 @@ struct RouteTable: Sendable {
 
     var hasRelays: Bool { routes.values.contains { $0.relay != nil } }
 
+    /// Whether this process has just been frozen. It must not relay what has waited in its sockets,
+    /// because the senders have long gone on without it.
+    func mayHaveOldMessages(at now: Instant) -> Bool { hasStalled(at: now) || now < backlogEnd }
+
+    private func hasStalled(at now: Instant) -> Bool {
+        lastTurn.map { $0.advanced(by: Self.stallTime) < now } ?? false
+    }
+
     // MARK: Inputs
 
-    /// A request has left. It is timed from the next ``startTimers(heartbeat:at:)``.
+    /// A request has left. It is timed from the next ``endTurn(heartbeat:at:)``.
     mutating func expectAnswer(from address: NodeAddress) { newRequests.append(address) }
 
-    mutating func startTimers(heartbeat: Duration, at now: Instant) {
+    mutating func endTurn(heartbeat: Duration, at now: Instant) {
+        if hasStalled(at: now) { backlogEnd = now.advanced(by: Self.stallTime / 2) }
+        lastTurn = now
         for address in exchange(&newRequests, with: []) {
             let due = now.advanced(by: heartbeat * Self.answerHeartbeats)
             use(address, at: now) { route in
@@ -77,11 +91,12 @@ struct RouteTable: Sendable {
     /// Goes on probing a link although no request needs it.
     mutating func keep(_ address: NodeAddress, at now: Instant) { routes[address]?.usedAt = now }
 
-    /// - Parameter isPong: Only a pong ends a relay, because the request for another answer may
-    ///   have taken the relay.
+    /// - Parameter isPong: Only a pong proves that both directions work. Other replies may come
+    ///   without a request, so they end neither a search nor a relay.
     /// - Returns: Whether a relay has ended.
     mutating func answeredDirectly(by address: NodeAddress, isPong: Bool) -> Bool {
-        guard let route = routes[address], isPong || route.relay == nil else { return false }
+        guard let route = routes[address], isPong || route.relay == nil && route.probeCount == 0
+        else { return false }
         routes[address] = nil
         if routes.isEmpty { deadline = .distantFuture }
         return route.relay != nil
