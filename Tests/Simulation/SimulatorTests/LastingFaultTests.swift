@@ -1,5 +1,6 @@
 import EmberCluster
 import Testing
+import WireCodec
 
 @testable import Simulator
 
@@ -26,6 +27,31 @@ import Testing
         world.checkers = [LastingFaultChecker()]
         world.runToEnd()
         #expect(world.violation?.rule == rule, "\(world.violation?.message ?? "")")
+    }
+
+    private final class RelayBlocker: Attacker {
+        func frames(replacing frame: [UInt8]) -> [[UInt8]] {
+            let body = Array(frame.dropFirst(BusFrame.headerByteCount))
+            if case .relay? = try? BusMessage(wireBytes: body) { return [] }
+            return [frame]
+        }
+
+        func datagrams(replacing datagram: [UInt8]) -> [[UInt8]] { [datagram] }
+    }
+
+    @Test(arguments: [true, false])
+    func `a shard that is cut off from the leader needs relays`(hasRelays: Bool) throws {
+        let scenario = try #require(Scenario.named("cut-links"))
+        let plans = (1...50).map { scenario.plan(seed: $0) }
+        // The primary n0 has the replica n3, and n2 is a spare.
+        var plan = try #require(plans.first { $0.nodeCount == 2 && $0.spareCount == 3 })
+        let faults = "1 transfer n2\n2 split n2 n0\n2 split n2 n3"
+        plan.schedule = try #require(Schedule.parse(faults).schedule)
+        plan.faultDuration = 12 * Self.second
+        let world = World(plan: plan, seed: 1)
+        if !hasRelays { world.attacker = RelayBlocker() }
+        world.runToEnd()
+        #expect(world.violation?.rule == (hasRelays ? nil : "H10"))
     }
 
     /// A run whose shard has acknowledged its first write after so many seconds.
