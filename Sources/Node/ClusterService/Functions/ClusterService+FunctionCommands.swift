@@ -68,13 +68,13 @@ extension ClusterService {
         if latest.libraries[name] == nil { published.answeredChanges.add([name], in: latest) }
     }
 
-    /// `FUNCTION FLUSH`. Tools send it to reset a server. So a node without libraries needs no
-    /// leader for it, and asks the leader only to rule out that it lags.
+    /// `FUNCTION FLUSH`. Tools send it to reset a server. So a lone node without libraries needs no
+    /// leader for it. A member asks the leader, because it may have missed a library.
     package func flushFunctions() async throws(ClusterError) {
         try authorize(.admin)
         let view = view
         var table = view.functions
-        let mayLag = !view.knowsFunctions || view.state.nodes.count > 1 && view.raft.leader != nil
+        let mayLag = !view.knowsFunctions || view.state.nodes.count > 1
         if !table.libraries.isEmpty || mayLag { table = try await stableState().functions }
         if !table.libraries.isEmpty { try await make(.flush, of: table).commit() }
         published.answeredChanges.add(table.deletions.map(\.id), in: table)
