@@ -319,10 +319,11 @@ struct FailoverController: Sendable {
         let primary = view.shard.primary
         let answer = attempt.answers[primary]
         let isGraceful = attempt.mode == .graceful
-        // A later process of the primary may lack writes that clients know of.
+        // A later process of the primary may lack writes that clients know of. Nor can it give back
+        // the lease of the former one, which may still run if this one is a clone.
         let boots = [answer?.process.boot, view.state?.processes[primary]?.boot].compactMap(\.self)
         let hasRestarted = returned[attempt.id] != nil || boots.first != boots.last
-        if let report = answer?.report, report.isComplete, !(isGraceful && hasRestarted) {
+        if let report = answer?.report, report.isComplete, !hasRestarted {
             attempt.target = isGraceful ? report.position?.offset : nil
             if Mutant.handoverEarly.isPlanted { attempt.target = nil }
             return collect(&attempt, behind: .released, in: view, at: now)

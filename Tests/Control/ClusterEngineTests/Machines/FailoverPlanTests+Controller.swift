@@ -65,8 +65,9 @@ extension FailoverPlanTests {
         #expect(failover.account.mode == .forced)
     }
 
-    @Test func `a primary that has restarted does not hand over`() {
-        let job = order(.graceful, to: Self.node(2))
+    @Test(arguments: [FailoverAccount.Mode.graceful, .forced])
+    func `a primary that has restarted does not hand over`(mode: FailoverAccount.Mode) {
+        let job = order(mode, to: Self.node(2))
         var view = view(shard, job: job, ready: [Self.node(2)])
         view.state = ClusterState(id: ClusterID(high: 1, middle: 1, low: 1))
         view.state?.processes[Self.node(1)] = answer(1, 5).process
