@@ -32,12 +32,6 @@ struct EventLog {
             log.notice(
                 "member is at another address",
                 metadata: ["node": "\(node)", "listed": "\(listed)", "heard": "\(heard)"])
-        case .routeChanged(let node, let relay?):
-            log.notice(
-                "member answers only through another node",
-                metadata: member(node, ["relay": "\(relay.bus)"]))
-        case .routeChanged(let node, nil):
-            log.notice("member answers directly again", metadata: member(node, [:]))
         case .datagramsLost: break  // The bus logs it, with the addresses.
         case .topologyDiffers(let node, let hint):
             log.error(
@@ -74,7 +68,7 @@ struct EventLog {
             if !learners.isEmpty { fields["learners"] = members(learners) }
             if !leaving.isEmpty { fields["leaving"] = members(leaving) }
             log.info("raft members changed", metadata: fields)
-        case .joined, .removed, .joinTakenBack, .hostsMixed, .notFormed:
+        case .joined, .removed, .joinTakenBack, .hostsMixed, .notFormed, .routeChanged:
             writeMembership(event)
         case .leaseGained, .leaseEnded, .leaderMissing, .storageFull, .diskHangs, .diskWritesAgain,
             .threadStuck, .threadsRun, .secondLeaderFound, .otherLeaderWasFirst, .fsyncOverdue:
@@ -99,6 +93,12 @@ struct EventLog {
             log.notice(
                 "the join is taken back; this node goes on as it was",
                 metadata: ["cluster": "\(cluster)", "reason": "\(reason)"])
+        case .routeChanged(let node, let relay?):
+            log.notice(
+                "member answers only through another node",
+                metadata: member(node, ["relay": "\(relay.bus)"]))
+        case .routeChanged(let node, nil):
+            log.notice("member answers directly again", metadata: member(node))
         case .hostsMixed(let node, let address):
             log.warning(
                 """

@@ -54,6 +54,13 @@ import Testing
         #expect(converged(configuration([1]), nodes(count)) == configuration(voters, standbys))
     }
 
+    @Test func `a standby that is cut off from the leader is replaced`() {
+        var nodes = nodes(8)
+        nodes[5].isCutOff = true
+        let voters: [UInt64] = [1, 2, 3, 4, 5]
+        #expect(converged(configuration(voters, [6, 7]), nodes) == configuration(voters, [7, 8]))
+    }
+
     @Test(
         arguments: [
             (.auto, 19, 5), (.auto, 20, 7), (.auto, 99, 7), (.auto, 100, 9), (.three, 100, 3),

@@ -263,7 +263,7 @@ extension Draw {
             .automate(.pause(pause())), .automate(.resume(.failover)),
             .automate(.skip(skippedFailover())), .automate(.acknowledge(counter())),
             .automate(.report(list(0...2) { $0.outage() })),
-            .automate(.diagnose([impairment()], clocks: [clockSkew()], links: [CutLink(node(), node())])),
+            .automate(.diagnose([impairment()], clocks: [clockSkew()], links: [cutLink()])),
             .pauseSlots(slotPause()), .moveSlots(counter()), .resumeSlots(counter()),
             .steerMigration(
                 jobID(),
@@ -465,7 +465,7 @@ extension Draw {
         if bool() { state.outages = OrderedTable([outage()]) }
         if bool() { state.impairments = OrderedTable([impairment()]) }
         if bool() { state.clockSkews = OrderedTable([clockSkew()]) }
-        if bool() { state.cutLinks = OrderedTable([CutLink(node(), node())]) }
+        if bool() { state.cutLinks = OrderedTable([cutLink()]) }
         if bool() {
             state.unknownSections = [UnknownSection(tag: 200, bytes: bytes(0...9))]
         }

@@ -15,6 +15,8 @@ extension Draw {
         ClockSkew(of: node(), milliseconds: Int64(int(-9_000...9_000)))
     }
 
+    mutating func cutLink() -> CutLink { CutLink(node(), node()) }
+
     mutating func healthReport() -> HealthReport {
         var report = HealthReport()
         report.diskFullShare = int(0...100)

@@ -20,7 +20,7 @@ import Testing
     @Test(arguments: [(1, 3, "its primary"), (1, 2, "the leader"), (2, 3, "Pub/Sub")])
     func `the finding names both ends and the effect`(one: Int, other: Int, effect: String) throws {
         let text = try evidence(view(.replicated, cutting: [CutLink(node(one), node(other))]))
-        for part in ["\(address(one))", "\(address(other))", effect] {
+        for part in [address(one).resp, address(other).resp, effect] {
             #expect(text.contains(part))
         }
     }

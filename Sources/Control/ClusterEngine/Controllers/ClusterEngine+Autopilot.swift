@@ -28,6 +28,7 @@ extension ClusterEngine {
             var candidate = candidate(node, at: now)
             candidate.maintenance = maintenances[node.id]
             candidate.isImpaired = state.impairments[node.id]?.slowsConsensus == true
+            candidate.isCutOff = state.isCut(node.id, from: local.id)
             return candidate
         }
         return VoterPlan(

@@ -37,6 +37,8 @@ package struct VoterPlan: Equatable, Sendable {
         var maintenance: Maintenance.Status?
         /// Its disk, processor or network would slow down commits.
         var isImpaired = false
+        /// Its link to the leader is cut, so it could not catch up as a standby.
+        var isCutOff = false
     }
 
     enum Step: Equatable, Sendable {
@@ -257,7 +259,7 @@ private struct VoterChoice {
     func standbys(beside voters: [RaftID]) -> [RaftID] {
         let count = max(0, target - voters.count) + settings.standbyCount
         let usable = eligible.filter { candidate in
-            guard !voters.contains(candidate.id) else { return false }
+            guard !voters.contains(candidate.id), !candidate.isCutOff else { return false }
             return current.contains(candidate.id) ? !isFailed(candidate) : candidate.aliveFor != nil
         }
         let chosen = voters.compactMap { candidates[$0] }

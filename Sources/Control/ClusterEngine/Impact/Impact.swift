@@ -51,7 +51,9 @@ package struct Impact: Sendable {
     /// The shards that have slots.
     package let shards: OrderedTable<ShardState>
     package let voterCount: Int
-    package let liveVoterCount: Int
+    /// For each live voter, the live voters that it reaches directly, itself included; descending.
+    /// Raft is never relayed, so these are the votes that each could have as the leader.
+    private let voterReaches: [Int]
 
     /// - Parameters:
     ///   - step: Nil for the cluster as it is.
@@ -67,13 +69,19 @@ package struct Impact: Sendable {
         state = projection.state
         let concerned = state.shards.filter { chosen?.contains($0.id) ?? true }
         shards = OrderedTable(concerned.compactMap(projection.outcome))
-        (voterCount, liveVoterCount) = projection.voters
+        (voterCount, voterReaches) = projection.voters
     }
+
+    /// The live voters that the best leader would reach.
+    package var liveVoterCount: Int { voterReaches.first ?? 0 }
 
     package var hasQuorum: Bool { liveVoterCount > voterCount / 2 }
 
-    /// How many more voters may be lost before nothing can be decided.
-    package var failureTolerance: Int { max(0, liveVoterCount - (voterCount / 2 + 1)) }
+    /// How many more voters may be lost before nothing can be decided. With cut links it is a lower
+    /// bound: each loss may take the best leader away, and a vote from the next best.
+    package var failureTolerance: Int {
+        voterReaches.indices.last { voterReaches[$0] - $0 > voterCount / 2 } ?? 0
+    }
 
     /// The number of replicas that each shard with slots should have: that of the spec, or else
     /// that of most of them.
@@ -102,6 +110,11 @@ extension ClusterState {
         VoterPlan.voterCount(
             settings.voters, nodes: nodes.count,
             limit: nodes.count { $0.id != excluded && $0.voting != .never })
+    }
+
+    /// How many of these nodes are not cut off from the node.
+    func reach(of node: NodeID, among nodes: [NodeID]) -> Int {
+        nodes.count { !isCut(node, from: $0) }
     }
 
     /// Whether too few members would be left to fill all votes without this one.
@@ -147,14 +160,23 @@ private struct Projection {
     // MARK: Voters
 
     /// The autopilot chooses anew when the nodes that may vote change. It prefers live ones.
-    var voters: (count: Int, live: Int) {
+    var voters: (count: Int, reaches: [Int]) {
         let willing = state.nodes.filter { $0.voting != .never }.map(\.id)
         if willing.count != view.state.nodes.count(where: { $0.voting != .never }) {
             let count = state.voterTarget()
-            return (count, min(count, willing.count(where: isUp)))
+            let live = willing.filter(isUp)
+            // With more candidates than votes, it is not known yet whose links will count.
+            return (
+                count, live.count > count ? Array(repeating: count, count: count) : reaches(live)
+            )
         }
         let voters = view.raft.members.filter(\.isVoter).map(\.id.rawValue)
-        return (voters.count, state.nodes.count { voters.contains($0.raftID) && isUp($0.id) })
+        let live = state.nodes.filter { voters.contains($0.raftID) && isUp($0.id) }.map(\.id)
+        return (voters.count, reaches(live))
+    }
+
+    private func reaches(_ voters: [NodeID]) -> [Int] {
+        voters.map { state.reach(of: $0, among: voters) }.sorted(by: >)
     }
 
     // MARK: Shards

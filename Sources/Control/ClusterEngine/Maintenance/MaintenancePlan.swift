@@ -258,13 +258,21 @@ private struct Assessment {
         if view.raft.isJoint, tolerance < .outage {
             return obstruct(node, .notReady("the voters are being changed"))
         }
+        let left = voters.filter { !gone.contains($0) }
         if !impact.hasQuorum {
+            let link = left.compactMap { state.cutLink(from: $0, toAnyOf: left) }.first
+            let cause = link.map { Cause(clause: $0.clause) } ?? cause(among: voters)
             let harm = "only \(impact.liveVoterCount) of \(impact.voterCount) voters would be left"
-            risk(.outage, node, "cluster:\(state.id)", harm, because: cause(among: voters))
+            risk(.outage, node, "cluster:\(state.id)", harm, because: cause)
         }
         if Mutant.leaderGranted.isPlanted { return }
-        guard let leader = view.leader, plan.nodes.contains(leader.id),
-            let heir = best(of: voters.filter { !gone.contains($0) })
+        let connected = left.filter { state.reach(of: $0, among: left) * 2 > voters.count }
+        guard let leader = view.leader?.id else { return }
+        let connectedHeir = best(of: connected.filter { !state.isCut($0, from: leader) })
+        let isStopped = plan.nodes.contains(leader)
+        let losesMajority = left.contains(leader) && !connected.contains(leader)
+        guard isStopped || losesMajority,
+            let heir = connectedHeir ?? (isStopped ? best(of: left) : nil)
         else { return }
         plan.steps.append(.transferLeadership(to: heir))
     }

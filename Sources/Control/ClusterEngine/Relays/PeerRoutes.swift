@@ -162,7 +162,10 @@ struct PeerRoutes: Sendable {
                 route.probeCount = 0
             }
             let isQuick = route.probeCount < Self.quickProbeCount
-            if !isQuick { (route.relay, route.relayedSince) = (nil, nil) }
+            if !isQuick {
+                route.relay = nil
+                route.relayedSince = nil
+            }
             let search = route.probeCount > 0 ? route.probeCount - 1 : nil
             probes.append(
                 Probe(

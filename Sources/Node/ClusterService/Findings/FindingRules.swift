@@ -232,9 +232,13 @@ package struct FindingRules: Sendable {
             !view.health(of: node.id).isPresent
                 && view.raft.members.contains { $0.isVoter && $0.id.rawValue == node.raftID }
         }
-        let causes: [Finding.Whole] =
-            [(.noLeader, cluster)] + foundersAwaited + down.map { (.nodeDown, "node:\($0.id)") }
-        let clause = down.isEmpty || view.raft.leader == nil ? nil : "no further voter may be lost"
+        let cuts: [Finding.Whole] =
+            down.isEmpty && !state.cutLinks.isEmpty ? [(.linkCut, cluster)] : []
+        var causes: [Finding.Whole] = [(.noLeader, cluster)] + cuts + foundersAwaited
+        causes += down.map { (.nodeDown, "node:\($0.id)") }
+        let clause =
+            down.isEmpty && cuts.isEmpty || view.raft.leader == nil
+            ? nil : "no further voter may be lost"
         return [
             Finding(
                 .lowFailureTolerance, of: cluster,

@@ -61,7 +61,13 @@ struct CutLinkRules {
             isWithinReach(member) && members.allSatisfy { isLinked(member, $0) }
         }
         let lacksReplica = shard.replicas.isEmpty && census.state.settings.requiresReplicas
-        if isConnected, !lacksReplica, !census.isServed(shard) { add("H10", "takes no writes") }
+        if isConnected, !lacksReplica, !census.isServed(shard) {
+            // "After the repair, it can take 12 s to follow its primary again" (`failover.md`).
+            let awaitsReplica =
+                census.state.settings.requiresReplicas
+                && shard.replicas.allSatisfy { census.wasEverCut($0, shard.primary) }
+            add("H10", "takes no writes", limit: awaitsReplica ? 12 : Self.serviceLimit)
+        }
         if !census.isHealthy(shard.primary), !shard.replicas.isEmpty,
             shard.replicas.allSatisfy({ isWithinReach($0) && census.view.isInSync($0, in: shard) })
         {

@@ -66,6 +66,11 @@ struct FaultCensus {
         return world.network.isBlockedEitherWay(first, second)
     }
 
+    func wasEverCut(_ first: NodeID, _ second: NodeID) -> Bool {
+        guard let first = index(of: first), let second = index(of: second) else { return false }
+        return world.network.wasEverBlocked(first, second)
+    }
+
     private func index(of id: NodeID) -> Int? { world.nodes.firstIndex { $0.identity?.node == id } }
 
     // MARK: Shards

@@ -62,7 +62,7 @@ extension World {
         for arriving in attacker?.frames(replacing: frame) ?? [frame] {
             link.inFlight.append((arrival, arriving))
         }
-        wake(link, at: link.inFlight[0].arrival)
+        if let next = link.inFlight.first { wake(link, at: next.arrival) }
     }
 
     /// Ends all loss. A segment that was lost before arrives after one more retransmission, because

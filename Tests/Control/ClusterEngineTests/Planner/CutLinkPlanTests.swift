@@ -88,6 +88,20 @@ import Testing
         #expect(plan.steps.isEmpty && plan.obstacles.contains { "\($0.error)".contains("is cut") })
     }
 
+    @Test func `the voter that bridges a cut is needed for the quorum`() {
+        var cluster = cluster("ab", spares: "c")
+        cluster.voters = [0, 1, 2]
+        #expect(Impact(in: cluster.view).failureTolerance == 1)
+        cluster.cut(0, from: 2)
+        #expect(Impact(in: cluster.view).failureTolerance == 0)
+        #expect(Impact(stopping: [PlannedCluster.id(2)], in: cluster.view).hasQuorum)
+        let order = MaintenanceOrder(.nodes([PlannedCluster.id(1)]))
+        let obstacles = MaintenancePlan(for: order, in: cluster.view).obstacles.map {
+            "\($0.error)"
+        }
+        #expect(obstacles.contains { $0.contains("voters") && $0.contains("is cut") })
+    }
+
     @Test func `a cut link decides only between otherwise equal successors`() {
         var cluster = cluster("abcd", replicas: 3)
         cluster.cut(1, from: 2)
