@@ -60,7 +60,7 @@ def node_program(scratch):
 def find_planted_bug(bug, program, options):
     mode, pattern = PLANTED_BUGS[bug]
     os.environ["PLANTED_BUG"] = bug
-    trial = Trial(program, mode, options)
+    trial = Trial(program, mode, options, planted_bug=bug)
     try:
         trial.run()
     except Failure as failure:

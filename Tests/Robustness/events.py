@@ -38,8 +38,8 @@ def latest_events(node):
 
 
 def position(event):
-    """An id ends with the index of a log entry, and the number of its events that follow."""
-    index, remaining = event["id"].split("-")[-2:]
+    """An id has the cluster, the term and index of an entry, and how many of its events follow."""
+    index, remaining = event["id"].split("-")[2:4]
     return int(index), -int(remaining)
 
 
@@ -52,6 +52,8 @@ class Watcher(Repeater):
         self.gaps_in_a_row = 0
         # The events of the log. A new segment begins after each gap that was accepted.
         self.segments = [[]]
+        # The position of the last event of the log, or of the first accepted gap after it.
+        self.reached = (0, 0)
         self.lines = []
 
     def step(self):
@@ -65,9 +67,12 @@ class Watcher(Repeater):
                 self.gaps_in_a_row += 1
                 if self.gaps_in_a_row < GAP_LIMIT:
                     return
+                if self.segments[-1]:
+                    self.reached = position(event)
                 self.segments.append([])
             elif event["type"] not in LOCAL_TYPES:
                 self.segments[-1].append(event)
+                self.reached = position(event)
             self.gaps_in_a_row = 0
             self.last_id = event["id"]
 
@@ -94,10 +99,21 @@ def check_events(segments, samples):
     return len(compared)
 
 
-def check_delivery(compared_count, samples):
-    """A stream of nothing but gaps would pass the other check. The first sample is of the time
-    before the faults, when the watcher had not begun."""
-    before, *later = ({event["id"] for event in sample} for sample in samples)
-    count = len(set().union(*later) - before)
-    if not any(later) or compared_count < count / 2:
+def new_positions(samples):
+    """The first sample is of the time before the faults, when the watcher had not begun."""
+    before, *later = (set(map(position, sample)) for sample in samples)
+    start = max(before, default=(0, 0))
+    return {each for each in set().union(*later) if each > start}
+
+
+def has_caught_up(reached, samples):
+    return all(each <= reached for each in new_positions(samples))
+
+
+def check_delivery(compared_count, reached, samples):
+    """A stream that stalls, or has nothing but gaps, would pass the other check."""
+    count = len(new_positions(samples))
+    if not any(samples[1:]) or compared_count < count / 2:
         raise Violation("progress", f"the watcher got only {compared_count} of {count} events")
+    if not has_caught_up(reached, samples):
+        raise Violation("progress", f"the watcher got no event after the log entry {reached[0]}")

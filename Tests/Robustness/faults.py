@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import random
+import time
 from collections.abc import Callable
 from typing import NamedTuple
 
@@ -12,6 +13,10 @@ from Tests.Harness.resp import slot_of
 from Tests.Harness.zones import ZONES
 from Tests.Robustness.history import TAGS
 from Tests.Robustness.losses import Harm
+
+# A fault ends well within the default lease of 1.5 s, about when the lease does, or well after it.
+# A rare one outlasts `max_lag_ms` and `--restart-wait-ms`, which are 10 s.
+WEIGHTS_OF_DURATIONS = {(0.1, 0.8): 10, (1.2, 2.0): 10, (2.5, 3.5): 10, (12, 12): 1}
 
 
 class Scene:
@@ -27,6 +32,12 @@ class Scene:
             self.shard_id = cluster.get(f"/v1/slots/{self.slot}")["shard_id"]
         self.members = self.shards.get(self.shard_id)
         self.leader = cluster.leader()
+        # The links on which the latest fault drops packets, each as a set of two addresses.
+        self.links = []
+
+    def duration(self):
+        ranges, weights = zip(*WEIGHTS_OF_DURATIONS.items())
+        return self.random.uniform(*self.random.choices(ranges, weights)[0])
 
     def one(self):
         primary = self.members[0]
@@ -46,7 +57,11 @@ class Scene:
     def note(self, text):
         self.cluster.timeline.note(f"    {text}")
 
+    def record_links(self, some, others):
+        self.links += [{one.address, other.address} for one in some for other in others]
+
     def dropping(self, senders, receivers):
+        self.record_links(senders, receivers)
         sources, targets = (", ".join(node.host.address for node in nodes)
                             for nodes in (senders, receivers))
         self.note(f"no packet passes from {sources} to {targets}")
@@ -59,8 +74,7 @@ class Scene:
     def request(self, method, path, body):
         """The cluster carries it out while the other faults of the round begin."""
         self.note(f"{method} {path} {body}")
-        self.leader.call(method, path, body, timeout=5)
-        return contextlib.nullcontext()
+        return contextlib.nullcontext(self.leader.call(method, path, body, timeout=5))
 
 
 def change_spec(scene, _):
@@ -103,6 +117,11 @@ def partition_with_bridge(scene, victims):
     return scene.separating(victims + others[:count], others[count:])
 
 
+def lose_packets(scene, victims):
+    scene.record_links(victims, scene.others(victims))
+    return victims[0].host.losing_packets(30)
+
+
 @contextlib.contextmanager
 def kill(_, victims):
     end(victims)
@@ -112,6 +131,16 @@ def kill(_, victims):
 
 
 def cut_power(_, victims):
+    return power_cut(*victims)
+
+
+def restart_and_cut_power(scene, victims):
+    """A restarted node reads writes from the page cache, and must not take them for flushed."""
+    with kill(scene, victims):
+        scene.note("the nodes are killed, and start again")
+    time.sleep(scene.random.uniform(0.2, 2.5))
+    scene.cluster.check()
+    scene.note("the power is cut")
     return power_cut(*victims)
 
 
@@ -134,17 +163,33 @@ KINDS = {
     "partition": Kind(Harm.NETWORK, Scene.one, partition, weight=2),
     "one-way-partition": Kind(Harm.NETWORK, Scene.one, partition_one_way),
     "bridged-partition": Kind(Harm.NETWORK, Scene.one, partition_with_bridge),
-    "packet-loss": Kind(Harm.NETWORK, Scene.one, lambda _, nodes: nodes[0].host.losing_packets(30)),
+    "packet-loss": Kind(Harm.NETWORK, Scene.one, lose_packets),
     "hanging-fsync": Kind(Harm.DISK, Scene.one, lambda _, nodes: nodes[0].host.hanging_fsync()),
     "stalled-disk": Kind(Harm.DISK, Scene.one, lambda _, nodes: nodes[0].host.stalled_disk(),
                          is_exclusive=True),
     "pause": Kind(Harm.PAUSE, Scene.one, lambda _, nodes: nodes[0].suspended(), is_exclusive=True),
     "kill": Kind(Harm.KILL, Scene.one, kill, is_exclusive=True),
     "kill-shard": Kind(Harm.KILL, Scene.shard, kill, is_exclusive=True),
+    "kill-restart-power-cut": Kind(Harm.POWER, Scene.shard, restart_and_cut_power,
+                                   is_exclusive=True),
     "power-cut": Kind(Harm.POWER, Scene.one, cut_power, weight=3, is_exclusive=True),
     "power-cut-shard": Kind(Harm.POWER, Scene.shard, cut_power, weight=2, is_exclusive=True),
     "power-cut-all": Kind(Harm.POWER, Scene.everyone, cut_power, is_exclusive=True),
 }
+
+
+def claim_victims(name, scene, taken):
+    """Returns the name under which the fault counts, and its victims. An exclusive fault avoids
+    the nodes in `taken`, and adds its own."""
+    kind = KINDS[name]
+    wanted = kind.choose_victims(scene)
+    if not kind.is_exclusive:
+        return name, wanted
+    if kind.choose_victims is Scene.one and wanted[0] in taken:
+        wanted = scene.others(taken)[:1]
+    victims = [node for node in wanted if node not in taken]
+    taken.extend(victims)
+    return name if len(victims) == len(wanted) else f"partial {name}", victims
 
 
 def schedule(names, seed):

@@ -16,6 +16,8 @@ from Tests.Harness.tools import Failure, attempt, product
 WALL_CLOCK_OFFSET = time.time() - time.monotonic()
 # Each list has one of these hash tags. Their slots are spread over all shards.
 TAGS = "b", "c", "d", "a"
+# A shorter run has so few moves and handovers that other faults may defeat all of them.
+LONG_RUN_FAULTS = 200
 
 
 class Violation(Failure):
@@ -171,3 +173,10 @@ def check_progress(operations, kinds, least):
         if counts[kind] < least:
             raise Violation("progress", f"only {counts[kind]} operations of the kind {kind} have "
                                         f"succeeded, and {least} must")
+
+
+def check_jobs(successes, names, fault_count):
+    """A cluster that gives up every move or handover would pass all other checks."""
+    for name in names:
+        if fault_count >= LONG_RUN_FAULTS and not successes[name]:
+            raise Violation("progress", f"no {name} has succeeded")

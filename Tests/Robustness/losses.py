@@ -1,6 +1,7 @@
-"""Which acknowledged writes a fault may lose, according to deploy/docs/durability.md."""
+"""Which acknowledged writes a fault may lose, according to deploy/docs/consistency.md."""
 
 import enum
+import itertools
 import math
 from typing import NamedTuple
 
@@ -32,6 +33,8 @@ class Fault(NamedTuple):
     began: float
     # By this time it had hit all its victims.
     injected: float
+    # The links on which it drops packets, each as a set of two addresses.
+    links: tuple = ()
 
 
 class Allowance(NamedTuple):
@@ -42,15 +45,19 @@ class Allowance(NamedTuple):
     began: float
     until: float
     reason: str
+    # If it is given, only the writes that this node has executed may be missing.
+    node: str | None = None
 
     def covers(self, write, acknowledged, missed):
-        return (write.tag in self.tags and self.since <= acknowledged
-                and write.called <= self.until and self.began <= missed)
+        return (write.tag in self.tags and self.node in (None, write.node)
+                and self.since <= acknowledged and write.called <= self.until
+                and self.began <= missed)
 
     def __str__(self):
         since = "the start" if self.since == -math.inf else time_of_day(self.since)
         return (f"writes with the tags {', '.join(sorted(self.tags))} from {since} to "
-                f"{time_of_day(self.until)} may be lost, because {self.reason}")
+                f"{time_of_day(self.until)} at {self.node or 'any node'} may be lost, "
+                f"because {self.reason}")
 
 
 class Round(NamedTuple):
@@ -62,6 +69,9 @@ class Round(NamedTuple):
     # The primaries that were replaced without a handover.
     deposed: set
     recovered: float
+    # The set of the members of each shard, before the faults and after the recovery.
+    shards_before: list
+    shards_after: list
 
     def allowances(self, mode):
         found = [*self.unreplicated(mode), *self.unpersisted(mode)]
@@ -73,36 +83,56 @@ class Round(NamedTuple):
     def having(self, *harms):
         return [fault for fault in self.faults if fault.harm in harms]
 
+    def shards_of(self, node):
+        return [members for members in self.shards_before + self.shards_after if node in members]
+
+    def has_changed_members(self, node):
+        return any(members not in self.shards_before or members not in self.shards_after
+                   for members in self.shards_of(node))
+
+    def may_delay_replicas(self, fault, primary):
+        """A primary sends each write before its reply, so its own kill or pause delays nothing."""
+        replicas = set().union(*self.shards_of(primary)) - {primary}
+        if fault.harm is Harm.NETWORK:
+            return any({primary, replica} in fault.links for replica in replicas)
+        return (fault.harm is not Harm.NONE and primary not in fault.victims
+                and not replicas.isdisjoint(fault.victims))
+
     def unreplicated(self, mode):
         """With `async`, a failover loses the writes that have not reached the replica."""
         if mode.durability == "sync":
             return
-        for fault in self.faults:
-            since = fault.began - IN_FLIGHT_SECONDS
-            if fault.harm is Harm.POWER:
-                yield Allowance(self.tags_of(self.deposed & fault.victims), since, fault.began,
-                                fault.injected, "they were on their way to a replica")
-            hindered = {node for node in self.deposed if may_delay_replicas(fault, node)}
-            yield Allowance(self.tags_of(hindered), since, fault.began, self.recovered,
-                            "a replica could not keep up before a failover")
+        for fault, node in itertools.product(self.faults, sorted(self.deposed)):
+            tags, since = self.tags_of([node]), fault.began - IN_FLIGHT_SECONDS
+            if fault.harm is Harm.POWER and node in fault.victims:
+                yield Allowance(tags, since, fault.began, fault.injected,
+                                "they were on their way to a replica", node)
+            if self.may_delay_replicas(fault, node):
+                yield Allowance(tags, since, fault.began, self.recovered,
+                                "a replica could not keep up before a failover", node)
 
     def unpersisted(self, mode):
         """A write that is on no disk is lost if all nodes that have it lose their memory."""
         harms = {"always": (), "everysec": (Harm.POWER,), "none": (Harm.POWER, Harm.KILL)}
         crashes = self.having(*harms[mode.persistence])
-        victims = {node for fault in crashes for node in fault.victims}
-        may_be_only_copy = mode.durability == "async" and any(
-            may_delay_replicas(fault, node) for fault in self.faults for node in victims)
-        if len(victims) < 2 and not may_be_only_copy:
+        if not crashes:
             return
+        nodes = [node for node in self.served if self.may_lose_all_copies(node, crashes, mode)]
         since = -math.inf
         if mode.persistence == "everysec":
             since = self.having(Harm.POWER, Harm.DISK)[0].began - UNFLUSHED_SECONDS
-        yield Allowance(self.tags_of(victims), since, crashes[0].began, crashes[-1].injected,
+        yield Allowance(self.tags_of(nodes), since, crashes[0].began, crashes[-1].injected,
                         "they were on no disk")
 
-
-def may_delay_replicas(fault, primary):
-    """A primary sends each write before its reply, so its own kill or pause holds nothing back."""
-    return fault.harm is Harm.NETWORK or (
-        fault.harm is not Harm.NONE and primary not in fault.victims)
+    def may_lose_all_copies(self, primary, crashes, mode):
+        """The whole shard must crash, unless a surviving member has a reason to lack writes."""
+        victims = {node for fault in crashes for node in fault.victims}
+        shards = self.shards_of(primary)
+        if any(members <= victims for members in shards):
+            return True
+        fewest_copies = 2 if mode.durability == "sync" else 1
+        if primary not in victims or len(victims & set().union(*shards)) < fewest_copies:
+            return False
+        return self.has_changed_members(primary) or any(
+            self.may_delay_replicas(fault, primary)
+            for fault in self.faults if fault not in crashes)

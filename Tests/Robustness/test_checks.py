@@ -2,15 +2,18 @@
 
 import collections
 import itertools
+import types
 
 import pytest
 
 from Tests.Robustness.events import check_delivery, check_events
-from Tests.Robustness.faults import KINDS, schedule
-from Tests.Robustness.history import TAGS, Operation, Violation, check_history, check_progress
+from Tests.Robustness.faults import KINDS, claim_victims, schedule
+from Tests.Robustness.history import (
+    LONG_RUN_FAULTS, TAGS, Operation, Violation, check_history, check_jobs, check_progress)
 from Tests.Robustness.losses import Allowance, Fault, Harm, Mode, Round
 
 PRIMARY, REPLICA, BOTH = {"primary"}, {"replica"}, {"primary", "replica"}
+ALL_THREE, OTHER_SHARD = BOTH | {"third"}, {"other", "shard"}
 
 
 def write(at, *elements, **outcome):
@@ -69,13 +72,28 @@ def test_an_allowance_excuses_nothing_but_its_losses(check):
             check(history, allowance)
 
 
+def is_excused(mode, faults, deposed, age=0, node="primary", before=BOTH, after=BOTH):
+    """The faults are a second apart. The write is `age` seconds old when the last one begins."""
+    def links(victims):
+        return [{one, other} for one in victims for other in (before | OTHER_SHARD) - victims]
+
+    timed = [Fault(harm, victims, at, at, links(victims))
+             for at, (harm, victims) in enumerate(faults.items())]
+    played = Round(timed, {"primary": {TAGS[0]}, node: {TAGS[0]}}, deposed, recovered=10,
+                   shards_before=[before, OTHER_SHARD], shards_after=[after, OTHER_SHARD])
+    lost = write(timed[-1].began - age, 1)
+    lost.node = node
+    return any(allowance.covers(lost, lost.answered, missed=11)
+               for allowance in played.allowances(Mode(*mode.split())))
+
+
 @pytest.mark.parametrize("mode, faults, deposed, age, may_be_lost", [
     ("sync always", {Harm.NETWORK: PRIMARY, Harm.POWER: BOTH}, PRIMARY, 0, False),
     ("sync everysec", {Harm.POWER: BOTH}, set(), 1, True),
     ("sync everysec", {Harm.POWER: BOTH}, set(), 3, False),
     ("sync everysec", {Harm.DISK: PRIMARY, Harm.POWER: BOTH}, set(), 3, True),
     ("sync everysec", {Harm.POWER: PRIMARY}, PRIMARY, 0, False),
-    ("sync everysec", {Harm.POWER: {"other", "shard"}}, set(), 0, False),
+    ("sync everysec", {Harm.POWER: OTHER_SHARD}, set(), 0, False),
     ("async everysec", {Harm.KILL: BOTH}, PRIMARY, 0, False),
     ("async everysec", {Harm.KILL: PRIMARY}, PRIMARY, 0, False),
     ("async everysec", {Harm.PAUSE: REPLICA, Harm.KILL: PRIMARY}, PRIMARY, 1, True),
@@ -85,16 +103,32 @@ def test_an_allowance_excuses_nothing_but_its_losses(check):
     ("async always", {Harm.NETWORK: PRIMARY}, PRIMARY, -1, True),
     ("async always", {Harm.NETWORK: PRIMARY}, PRIMARY, 1, False),
     ("async always", {Harm.NETWORK: PRIMARY}, set(), -1, False),
+    ("async always", {Harm.NETWORK: BOTH}, PRIMARY, -1, False),
+    ("async always", {Harm.NETWORK: {"other"}, Harm.KILL: PRIMARY}, PRIMARY, 0, False),
+    ("async always", {Harm.PAUSE: {"other"}, Harm.KILL: PRIMARY}, PRIMARY, 0, False),
+    ("sync none", {Harm.KILL: {"primary", "other"}}, PRIMARY, 0, False),
     ("async none", {Harm.KILL: BOTH}, set(), 100, True),
     ("async none", {Harm.KILL: PRIMARY}, PRIMARY, 0, False),
 ])
 def test_a_mode_may_lose_only_what_the_manual_says(mode, faults, deposed, age, may_be_lost):
-    """The faults are a second apart. The write is `age` seconds old when the last one begins."""
-    timed = [Fault(harm, victims, at, at) for at, (harm, victims) in enumerate(faults.items())]
-    played = Round(timed, {"primary": {TAGS[0]}}, deposed, recovered=10)
-    lost = write(timed[-1].began - age, 1)
-    assert may_be_lost == any(allowance.covers(lost, lost.answered, missed=11)
-                              for allowance in played.allowances(Mode(*mode.split())))
+    assert is_excused(mode, faults, deposed, age) == may_be_lost
+
+
+@pytest.mark.parametrize("faults, after, may_be_lost", [
+    ({Harm.KILL: ALL_THREE}, ALL_THREE, True),
+    ({Harm.KILL: BOTH}, ALL_THREE, False),
+    ({Harm.KILL: REPLICA, Harm.POWER: PRIMARY}, ALL_THREE, False),
+    ({Harm.PAUSE: {"third"}, Harm.KILL: BOTH}, ALL_THREE, True),
+    ({Harm.PAUSE: {"third"}, Harm.KILL: PRIMARY}, ALL_THREE, False),
+    ({Harm.PAUSE: {"other"}, Harm.KILL: BOTH}, ALL_THREE, False),
+    ({Harm.KILL: BOTH}, BOTH | {"new"}, True),
+])
+def test_a_surviving_member_keeps_the_writes_unless_it_may_lack_them(faults, after, may_be_lost):
+    assert is_excused("sync none", faults, PRIMARY, before=ALL_THREE, after=after) == may_be_lost
+
+
+def test_a_failover_may_not_lose_the_writes_of_the_successor():
+    assert not is_excused("async always", {Harm.NETWORK: PRIMARY}, PRIMARY, -1, node="replica")
 
 
 def events(*indices, kind="slots_changed"):
@@ -118,11 +152,23 @@ def test_too_little_progress_is_found():
     history = [write(1, 1), write(2, 2, refusal="LOADING"), write(3, 3, answered=None)]
     samples = [events(1), events(1, 2, 3, 4)]
     check_progress(history, ["append"], least=1)
-    check_delivery(3, samples)
+    check_delivery(3, (4, 0), samples)
+    successes = collections.Counter(move=1)
+    check_jobs(successes, ["move"], LONG_RUN_FAULTS)
+    check_jobs(successes, ["handover"], LONG_RUN_FAULTS - 1)
     for claim in (lambda: check_progress(history, ["append"], least=2),
-                  lambda: check_delivery(1, samples), lambda: check_delivery(0, [[], []])):
+                  lambda: check_jobs(successes, ["move", "handover"], LONG_RUN_FAULTS),
+                  lambda: check_delivery(1, (4, 0), samples),
+                  lambda: check_delivery(2, (3, 0), samples),
+                  lambda: check_delivery(0, (0, 0), [[], []])):
         with pytest.raises(Violation, match="^progress:"):
             claim()
+
+
+def test_a_fault_counts_as_partial_if_another_has_taken_one_of_its_nodes():
+    scene = types.SimpleNamespace(members=["primary", "replica"])
+    assert claim_victims("kill-shard", scene, []) == ("kill-shard", scene.members)
+    assert claim_victims("kill-shard", scene, ["primary"]) == ("partial kill-shard", ["replica"])
 
 
 def test_a_seed_repeats_its_faults_and_a_fifth_of_them_are_power_cuts():

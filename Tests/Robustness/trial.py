@@ -13,28 +13,40 @@ from Tests.Harness.hosted import HostedCluster
 from Tests.Harness.processes import REFUSALS, wait_until
 from Tests.Harness.tools import Failure, report
 from Tests.Robustness.clients import Workload
-from Tests.Robustness.events import Watcher, check_delivery, check_events, latest_events
-from Tests.Robustness.faults import KINDS, Scene, schedule
-from Tests.Robustness.history import Violation, check_history, check_progress
+from Tests.Robustness.events import (
+    Watcher, check_delivery, check_events, has_caught_up, latest_events)
+from Tests.Robustness.faults import KINDS, Scene, claim_victims, schedule
+from Tests.Robustness.history import Violation, check_history, check_jobs, check_progress
 from Tests.Robustness.losses import Fault, Harm, Round
 
 RECOVERY_SECONDS = 60
 # The watcher pauses between its requests, so it gets this time for the last events.
-WATCHER_LAG_SECONDS = 3
-# A fault ends well within the default lease of 1.5 s, about when the lease does, or well after it.
-FAULT_SECONDS = (0.1, 0.8), (1.2, 2.0), (2.5, 3.5)
+WATCHER_LAG_SECONDS = 30
+# These faults start an operation of the cluster, which may fail after it was accepted.
+JOB_FAULTS = "move", "handover"
+
+
+def member_addresses(shards):
+    return [{node.address for node in members} for members in shards.values()]
 
 
 class Trial:
-    def __init__(self, program, mode, options):
+    def __init__(self, program, mode, options, planted_bug=None):
         self.mode = mode
         self.options = options
         self.title = (f"seed {options.seed}, {mode.durability} with {mode.persistence}, "
                       f"keyspace {options.keyspace}")
+        if planted_bug:
+            self.title += f", with the planted bug {planted_bug}"
+        self.names = [name for name in options.only or KINDS
+                      if name != "move" or options.keyspace == "slots"]
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="ember-robustness-"))
         self.cluster = HostedCluster(2, replicas=2, program=program, keyspace=options.keyspace,
                                      persistence=mode.persistence, log_directory=self.directory)
         self.counts = collections.Counter()
+        # The name of the fault, by the id of each of these operations that has not ended yet.
+        self.jobs = {}
+        self.successes = collections.Counter()
         self.allowances = []
         self.event_samples = []
         # The former primary of each failover that was no handover, by the id of its record.
@@ -64,9 +76,7 @@ class Trial:
                 self.save()
 
     def play_rounds(self):
-        options = self.options
-        names = [name for name in options.only or KINDS
-                 if name != "move" or options.keyspace == "slots"]
+        options, names = self.options, self.names
         if not names:
             raise Failure("the keyspace databases has no slots to move")
         for number, hand in zip(range(1, 2 * options.faults + 1), schedule(names, options.seed)):
@@ -85,15 +95,20 @@ class Trial:
         known_failovers = set(self.failovers)
         # These may be on the former lists, and show who is the primary if a fault comes at once.
         writes = list(self.workload.last_writes.values())
-        faults = self.inject(names, wait_until(whole_scene, "a leader", RECOVERY_SECONDS))
+        scene = wait_until(whole_scene, "a leader", RECOVERY_SECONDS)
+        faults = self.inject(names, scene)
         self.await_recovery()
         operations = self.audit(self.workload.begin_new_lists())
         wait_until(self.collect_failovers, "the records of the failovers", RECOVERY_SECONDS)
+        self.collect_jobs()
+        shards = wait_until(self.cluster.shards, "the members of the shards", RECOVERY_SECONDS)
         served = collections.defaultdict(set)
         for write in writes + [each for each in operations if each.appends and each.has_succeeded]:
             served[write.node].add(write.tag)
         deposed = {node for key, node in self.failovers.items() if key not in known_failovers}
-        for allowance in Round(faults, served, deposed, time.monotonic()).allowances(self.mode):
+        played = Round(faults, served, deposed, time.monotonic(),
+                       member_addresses(scene.shards), member_addresses(shards))
+        for allowance in played.allowances(self.mode):
             self.cluster.timeline.note(str(allowance))
             self.allowances.append(allowance)
         check_history(operations, self.allowances, self.directory / "history.txt")
@@ -107,30 +122,29 @@ class Trial:
         with contextlib.ExitStack() as stack:
             for name in names:
                 kind = KINDS[name]
-                victims = kind.choose_victims(scene)
-                if kind.is_exclusive:
-                    if len(victims) == 1 and victims[0] in taken:
-                        victims = scene.others(taken)[:1]
-                    victims = [node for node in victims if node not in taken]
-                    taken += victims
+                label, victims = claim_victims(name, scene, taken)
                 if not victims:
                     continue
                 if faults:
                     time.sleep(scene.random.choice((0, 0.05, 1)) * scene.random.random())
                 addresses, began = {node.address for node in victims}, time.monotonic()
-                note(f"FAULT {name} of {', '.join(sorted(addresses))}")
+                note(f"FAULT {label} of {', '.join(sorted(addresses))}")
                 # A kill would hide that a node has crashed by itself.
                 self.cluster.check()
+                scene.links.clear()
                 try:
-                    stack.enter_context(kind.inject(scene, victims))
+                    reply = stack.enter_context(kind.inject(scene, victims))
                 except REFUSALS as refusal:
                     if kind.harm is not Harm.NONE:
                         raise
                     scene.note(f"it was refused: {refusal}")
                     continue
-                faults.append(Fault(kind.harm, addresses, began, time.monotonic()))
-                self.counts[name] += 1
-            time.sleep(scene.random.uniform(*scene.random.choice(FAULT_SECONDS)))
+                faults.append(
+                    Fault(kind.harm, addresses, began, time.monotonic(), tuple(scene.links)))
+                self.counts[label] += 1
+                if name in JOB_FAULTS:
+                    self.jobs[reply["id"]] = name
+            time.sleep(scene.duration())
             note("the faults end")
         return faults
 
@@ -164,6 +178,14 @@ class Trial:
                 self.failovers[job["id"]] = self.nodes[record["former_primary_id"]].address
         return True
 
+    def collect_jobs(self):
+        """If the node does not know of an operation yet, the next round asks again."""
+        for job_id in list(self.jobs):
+            with contextlib.suppress(*REFUSALS):
+                state = self.cluster.get(f"/v1/operations/{job_id}")["state"]
+                if state != "running":
+                    self.successes[self.jobs.pop(job_id)] += state == "succeeded"
+
     def audit(self, lists):
         """Reads these lists, and returns all operations on them."""
         for number in lists:
@@ -177,9 +199,14 @@ class Trial:
         self.workload.close()
         self.lost_count = check_history(operations, self.allowances, self.directory / "history.txt")
         check_progress(operations, self.workload.kinds, least=2 * self.counts.total())
-        time.sleep(WATCHER_LAG_SECONDS)
+        self.collect_jobs()
+        check_jobs(self.successes, [name for name in JOB_FAULTS if name in self.names],
+                   self.counts.total())
+        with contextlib.suppress(Failure):  # The checks below say what is wrong.
+            wait_until(lambda: has_caught_up(self.watcher.reached, self.event_samples),
+                       "the last event", WATCHER_LAG_SECONDS)
         self.event_count = check_events(self.watcher.segments, self.event_samples)
-        check_delivery(self.event_count, self.event_samples)
+        check_delivery(self.event_count, self.watcher.reached, self.event_samples)
 
     def save(self):
         """After a failure, the cluster adds its logs, and its operations to the timeline."""
@@ -199,6 +226,8 @@ class Trial:
         return "\n  ".join((
             f"{self.title}: no violation",
             f"{self.counts.total()} faults: {listed(self.counts)}",
+            " and ".join(f"{self.successes[name]} of {self.counts[name]} {name}s"
+                         for name in JOB_FAULTS) + " have succeeded",
             f"{len(self.failovers)} failovers; the longest recovery took "
             f"{self.longest_recovery:.1f} s",
             f"{operations.total():,} successful operations: {listed(operations)}",
