@@ -61,7 +61,7 @@ class Allowance(NamedTuple):
 
 
 class Round(NamedTuple):
-    """Faults that have overlapped. Before them, all nodes were up and all replicas in sync."""
+    """Faults that have overlapped. Before them, all nodes were up and no replica lagged."""
 
     faults: list
     # The tags for which each node has acknowledged writes.

@@ -156,6 +156,8 @@ class Trial:
         whole = time.monotonic()
         wait_until(lambda: self.workload.has_written_since(whole), "all lists take writes",
                    RECOVERY_SECONDS, self.cluster)
+        wait_until(self.have_replicas_caught_up, "all replicas have caught up", RECOVERY_SECONDS,
+                   self.cluster)
         self.longest_recovery = max(self.longest_recovery, time.monotonic() - began)
         self.cluster.timeline.note("the cluster has recovered")
 
@@ -166,6 +168,12 @@ class Trial:
         shards = self.cluster.get("/v1/shards?consistency=linearizable")["shards"]
         return all(replica in shard["in_sync_replica_ids"] and self.nodes[replica].is_linked()
                    for shard in shards if shard["slot_count"] for replica in shard["replica_ids"])
+
+    def have_replicas_caught_up(self):
+        """With `async`, a replica in sync may still lag after a partition, until TCP retransmits.
+        The next round could then lose writes that none of its own faults explains."""
+        return all(primary.ask("WAIT", len(replicas), 250) >= len(replicas)
+                   for primary, *replicas in self.cluster.shards().values())
 
     def collect_failovers(self):
         """Also acknowledges them, because five failovers of a shard would block its next one."""
