@@ -69,8 +69,9 @@ class Server(Process):
         self.login = {}
 
     def command_line(self):
+        """A setting that is `True` is an option without a value."""
         options = [word for name, value in self.settings.items()
-                   for word in ("--" + name.replace("_", "-"), value)]
+                   for word in ("--" + name.replace("_", "-"), value) if word is not True]
         return [*self.prefix, self.program, *options]
 
     def await_start(self):

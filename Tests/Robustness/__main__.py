@@ -21,9 +21,8 @@ from Tests.Robustness.losses import Mode
 from Tests.Robustness.trial import Trial
 
 # For each case of RuntimeMutant.swift, a mode in which it does harm, and the resulting failure.
-# A node often notices that flushed writes are missing, and then refuses to serve its keys.
 PLANTED_BUGS = {
-    "fdatasync-missing": (Mode("sync", "always"), "^durability:|key.* damaged"),
+    "fdatasync-missing": (Mode("sync", "always"), "^durability:"),
     "lease-too-long": (Mode("async", "everysec"), "^(linearizability|durability):"),
     "event-repeated": (Mode("sync", "always"), "^events:"),
 }

@@ -41,8 +41,12 @@ class Trial:
         self.names = [name for name in options.only or KINDS
                       if name != "move" or options.keyspace == "slots"]
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="ember-robustness-"))
+        # A node would notice that flushed writes are missing, and refuse to serve its keys.
+        # It is the check of the history that must find the planted bug.
+        settings = {"repair_keys": True} if planted_bug else {}
         self.cluster = HostedCluster(2, replicas=2, program=program, keyspace=options.keyspace,
-                                     persistence=mode.persistence, log_directory=self.directory)
+                                     persistence=mode.persistence, log_directory=self.directory,
+                                     **settings)
         self.counts = collections.Counter()
         # The name of the fault, by the id of each of these operations that has not ended yet.
         self.jobs = {}
