@@ -49,6 +49,7 @@ import WireCodec
         plan.schedule = try #require(Schedule.parse(faults).schedule)
         plan.faultDuration = 12 * Self.second
         let world = World(plan: plan, seed: 1)
+        world.checkers = [LastingFaultChecker()]
         if !hasRelays { world.attacker = RelayBlocker() }
         world.runToEnd()
         #expect(world.violation?.rule == (hasRelays ? nil : "H10"))
