@@ -7,7 +7,7 @@ extension FindingRules {
     /// The evidence names so many links, and counts the others.
     private static let namedLinkLimit = 5
 
-    /// What the two ends of a link are to each other. The most harmful cut comes first.
+    /// The roles of its two ends decide the harm of a cut. The most harmful case comes first.
     private enum Relation: Comparable {
         case primaryAndReplica
         case leaderAndFollower
