@@ -11,6 +11,7 @@ from Tests.Robustness.faults import KINDS, claim_victims, schedule
 from Tests.Robustness.history import (
     LONG_RUN_FAULTS, TAGS, Operation, Violation, check_history, check_jobs, check_progress)
 from Tests.Robustness.losses import Allowance, Fault, Harm, Mode, Round
+from Tests.Robustness.recovery import SERVING_SECONDS, Recovery
 
 PRIMARY, REPLICA, BOTH = {"primary"}, {"replica"}, {"primary", "replica"}
 ALL_THREE, OTHER_SHARD = BOTH | {"third"}, {"other", "shard"}
@@ -178,3 +179,19 @@ def test_a_seed_repeats_its_faults_and_a_fifth_of_them_are_power_cuts():
     assert drawn(1) == drawn(1) != drawn(2)
     assert set(drawn(1)) == set(KINDS)
     assert collections.Counter(KINDS[name].harm for name in drawn(1))[Harm.POWER] >= 100
+
+
+def test_a_recovery_may_be_slow_only_while_every_shard_takes_writes():
+    def outage(refused):
+        recovery = Recovery("round 3", began=0)
+        recovery.check_serving([
+            Operation(number, 1, "primary", "append", at, at, appends=(at,),
+                      refusal="CLUSTERDOWN" if number == 0 and at in refused else None)
+            for at in range(56) for number in range(len(TAGS))], now=56)
+        return recovery.outage
+
+    assert outage(()) == 1
+    assert outage(range(SERVING_SECONDS)) == SERVING_SECONDS
+    for refused in range(40), range(5, 45), range(5, 56):
+        with pytest.raises(Violation, match="^progress: after round 3"):
+            outage(refused)

@@ -18,6 +18,7 @@ from Tests.Robustness.events import (
 from Tests.Robustness.faults import KINDS, Scene, claim_victims, schedule
 from Tests.Robustness.history import Violation, check_history, check_jobs, check_progress
 from Tests.Robustness.losses import Fault, Harm, Round
+from Tests.Robustness.recovery import Recovery
 
 RECOVERY_SECONDS = 60
 # The watcher pauses between its requests, so it gets this time for the last events.
@@ -28,6 +29,17 @@ JOB_FAULTS = "move", "handover"
 
 def member_addresses(shards):
     return [{node.address for node in members} for members in shards.values()]
+
+
+def first_unmet(conditions):
+    """Takes pairs of a description and a function. Describes the first that is false or refused."""
+    for description, is_met in conditions:
+        try:
+            if not is_met():
+                return description
+        except REFUSALS as refusal:
+            return f"{description} ({' '.join(str(refusal).split()):.300})"
+    return None
 
 
 class Trial:
@@ -55,7 +67,7 @@ class Trial:
         self.event_samples = []
         # The former primary of each failover that was no handover, by the id of its record.
         self.failovers = {}
-        self.longest_recovery = 0
+        self.recoveries = []
 
     def run(self):
         report(self.title)
@@ -70,7 +82,7 @@ class Trial:
             try:
                 with self.workload, self.watcher:
                     self.event_samples.append(latest_events(cluster.nodes[0]))
-                    self.await_recovery()
+                    self.await_recovery("the start")
                     self.play_rounds()
                     self.check_everything()
             except Failure as failure:
@@ -86,12 +98,12 @@ class Trial:
         for number, hand in zip(range(1, 2 * options.faults + 1), schedule(names, options.seed)):
             self.cluster.timeline.note(f"ROUND {number}, lists {list(self.workload.lists)}")
             report(f"round {number}, after {self.counts.total()} faults: {', '.join(hand)}")
-            self.play_round(hand, random.Random(f"{options.seed} round {number}"))
+            self.play_round(number, hand, random.Random(f"{options.seed} round {number}"))
             if self.counts.total() >= options.faults:
                 return
         raise Violation("progress", f"only {self.counts.total()} faults could be injected")
 
-    def play_round(self, names, generator):
+    def play_round(self, number, names, generator):
         def whole_scene():
             scene = Scene(self.cluster, generator)
             return scene.members and scene.leader and scene
@@ -101,7 +113,7 @@ class Trial:
         writes = list(self.workload.last_writes.values())
         scene = wait_until(whole_scene, "a leader", RECOVERY_SECONDS)
         faults = self.inject(names, scene)
-        self.await_recovery()
+        self.await_recovery(f"round {number} ({', '.join(names)})")
         operations = self.audit(self.workload.begin_new_lists())
         wait_until(self.collect_failovers, "the records of the failovers", RECOVERY_SECONDS)
         self.collect_jobs()
@@ -152,23 +164,43 @@ class Trial:
             note("the faults end")
         return faults
 
-    def await_recovery(self):
-        began = time.monotonic()
-        wait_until(lambda: self.collect_failovers() and self.is_whole(),
-                   "all nodes are up, and all replicas in sync", RECOVERY_SECONDS, self.cluster,
-                   interval=0.25)
-        whole = time.monotonic()
-        wait_until(lambda: self.workload.has_written_since(whole), "all lists take writes",
-                   RECOVERY_SECONDS, self.cluster)
-        wait_until(self.have_replicas_caught_up, "all replicas have caught up", RECOVERY_SECONDS,
-                   self.cluster)
-        self.longest_recovery = max(self.longest_recovery, time.monotonic() - began)
-        self.cluster.timeline.note("the cluster has recovered")
+    def await_recovery(self, title):
+        recovery, note = Recovery(title, time.monotonic()), self.cluster.timeline.note
+        first = len(self.workload.operations)
 
-    def is_whole(self):
+        def wait_for(conditions):
+            deadline = time.monotonic() + RECOVERY_SECONDS
+            while True:
+                unmet = first_unmet(conditions())
+                recovery.check_serving(self.workload.operations[first:], time.monotonic())
+                if not unmet:
+                    return
+                if unmet != recovery.last_awaited:
+                    recovery.last_awaited = unmet
+                    note(f"waiting for {unmet}")
+                self.cluster.check()
+                if time.monotonic() > deadline:
+                    raise Violation("progress", f"the recovery was given up at {recovery}")
+                time.sleep(0.25)
+
+        wait_for(self.conditions_of_wholeness)
+        whole = time.monotonic()
+        # The clients need a moment even in a sound cluster, which must not hide an earlier wait.
+        with contextlib.suppress(Failure):
+            wait_until(lambda: self.workload.has_written_since(whole), "writes", 1)
+        wait_for(lambda: [("a write to each list", lambda: self.workload.has_written_since(whole)),
+                          ("all replicas to catch up", self.have_replicas_caught_up)])
+        self.recoveries.append(recovery)
+        note(f"the cluster has recovered in {recovery}; the outage was {recovery.outage:.1f} s")
+
+    def conditions_of_wholeness(self):
         """`emberctl wait` would also wait for impairments to expire, which takes much longer."""
+        yield "the records of the failovers", self.collect_failovers
         for node in self.cluster.nodes:
-            node.read("/readyz")
+            yield f"{node.address} to be ready", lambda node=node: node.read("/readyz") is not None
+        yield "all replicas to be in sync", self.are_replicas_in_sync
+
+    def are_replicas_in_sync(self):
         shards = self.cluster.get("/v1/shards?consistency=linearizable")["shards"]
         return all(replica in shard["in_sync_replica_ids"] and self.nodes[replica].is_linked()
                    for shard in shards if shard["slot_count"] for replica in shard["replica_ids"])
@@ -235,13 +267,16 @@ class Trial:
 
         operations = collections.Counter(
             each.kind for each in self.workload.operations if each.has_succeeded)
+        worst = max(self.recoveries, key=lambda each: each.outage)
         return "\n  ".join((
             f"{self.title}: no violation",
             f"{self.counts.total()} faults: {listed(self.counts)}",
             " and ".join(f"{self.successes[name]} of {self.counts[name]} {name}s"
                          for name in JOB_FAULTS) + " have succeeded",
-            f"{len(self.failovers)} failovers; the longest recovery took "
-            f"{self.longest_recovery:.1f} s",
+            f"{len(self.failovers)} failovers",
+            f"with all faults ended, a shard took no write for at most {worst.outage:.1f} s, "
+            f"after {worst.title}",
+            f"the longest recovery took {max(self.recoveries, key=lambda each: each.seconds)}",
             f"{operations.total():,} successful operations: {listed(operations)}",
             f"{self.lost_count:,} writes lost where the mode allows it",
             f"{self.event_count:,} events compared, with {len(self.watcher.segments) - 1} gaps"))
