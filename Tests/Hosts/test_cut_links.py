@@ -36,6 +36,8 @@ def test_clients_do_not_notice_that_the_leader_is_cut_off_from_their_shard(size,
     with HostedCluster(durability=durability) as cluster, lossless_writes(cluster) as ledgers:
         primary = ledgers[0].owner
         replica, leader = roles(cluster, primary)
+        for node in cluster.nodes:
+            node.ask("CONFIG", "SET", "cluster-require-full-coverage", "yes")
         failovers = cluster.failovers()
         assert relayed_requests(cluster) == 0
         for members in [primary], [primary, replica]:
@@ -65,3 +67,14 @@ def test_a_replica_that_is_cut_off_from_the_leader_takes_over(is_primary_cut):
             report(f"the replica took writes after {milliseconds:.0f} ms")
             assert milliseconds < 3_000
             assert ledger.owner is replica
+
+
+def test_a_primary_with_a_full_disk_hands_over_through_a_relay():
+    with HostedCluster() as cluster, lossless_writes(cluster) as (ledger, *_):
+        primary = ledger.owner
+        replica, leader = roles(cluster, primary)
+        with leader.host.cut_from(replica.host):
+            wait_until(lambda: names_links(cluster, [replica]), "the finding", 20, interval=0.5)
+            with primary.host.full_disk():
+                ledger.outage(primary, 60)
+                assert ledger.owner is replica

@@ -172,11 +172,15 @@ extension Planner {
     }
 
     /// A replica that was down once is better than an impaired primary. One that was impaired or
-    /// has kept failing is only better than a primary that takes no writes.
+    /// has kept failing, or that has a cut link, is only better than a
+    /// primary that takes no writes.
     private func healthyReplicas(of group: Layout.Group) -> [Layout.Member] {
-        group.replicas.filter { replica in
-            mayLead(replica, group) && replica.inSync != nil
-                && (!hasRecentDefect(replica) || outage(of: group) != nil)
+        let inSync = group.replicas.filter { $0.inSync != nil }
+        let linked = inSync.filter { mayLead($0, group) }
+        guard outage(of: group) != nil else { return linked.filter { !hasRecentDefect($0) } }
+        guard linked.isEmpty else { return linked }
+        return inSync.filter { replica in
+            isFitToLead(replica, group) && !view.state.isCut(replica.id, from: group.primary.id)
         }
     }
 

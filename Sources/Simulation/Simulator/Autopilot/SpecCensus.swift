@@ -69,13 +69,24 @@ struct SpecCensus {
             return state.isCut(node, from: primary)
         }
         switch step {
-        case .failover(let order): return order.successor.map(isCutOff) ?? false
+        case .failover(let order):
+            // "If the primary takes no writes, any replica in sync that it reaches will do."
+            if state.shards[order.shard].flatMap(state.outage) != nil {
+                return isCut(order.successor, from: order.shard)
+            }
+            return order.successor.map(isCutOff) ?? false
         case .membership(let change):
             return change.action == .add && isCut(change.node, from: change.shard)
         case .migration(let plan):
             return plan.moves.contains { isCut(state.shards[$0.source]?.primary, from: $0.target) }
         default: return false
         }
+    }
+
+    private func namesCutLink(_ message: String) -> Bool {
+        let words = message.split(separator: " ")
+        let named = state.nodes.map(\.id).filter { words.contains($0.short[...]) }
+        return named.contains { one in named.contains { state.isCut(one, from: $0) } }
     }
 
     func isOnProbation(_ id: NodeID) -> Bool {
@@ -167,7 +178,10 @@ struct SpecCensus {
         // A step waits if it would make keys "expire at least 10 s early" (`spec.md`).
         if claimed.contains(.harmful), !state.clockSkews.isEmpty { return [] }
         // "The autopilot takes no step that needs a cut link" (`spec.md`).
-        if claimed.contains(.linkCut), !state.cutLinks.isEmpty { return [] }
+        let cutBlockers = plan.blockers.filter { $0.code == .linkCut }.map(\.message)
+        if !cutBlockers.isEmpty {
+            return cutBlockers.filter { !namesCutLink($0) }.map { "it is not true that \($0)" }
+        }
         var found = differences.filter { $0.blocker == nil }.map(\.text)
         if plan.isInShape != differences.allSatisfy(\.isTolerated) {
             found.append("the plan has \(plan.differences.map(\.message))")

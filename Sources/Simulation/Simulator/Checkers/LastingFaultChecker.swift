@@ -206,7 +206,10 @@ final class LastingFaultChecker: Checker {
         guard case .failover(let order) = step.kind, let successor = order.successor,
             let view = node.process?.published.view, let shard = view.state.shards[order.shard]
         else { return }
-        let partners = [view.selfID, shard.primary] + shard.replicas
+        // "If the primary takes no writes, any replica in sync that it reaches will do"
+        // (`spec.md`).
+        let takesWrites = view.state.outage(of: shard) == nil
+        let partners = [shard.primary] + (takesWrites ? [view.selfID] + shard.replicas : [])
         guard partners.contains(where: { view.state.isCut(successor, from: $0) }) else { return }
         world.fail("H14", "a node with a cut link gets a shard: \(world.describe(step: step))")
     }
