@@ -166,6 +166,7 @@ private struct Assessment {
             participants.formUnion(voters)
             judgeQuorum(of: voters, impact, stopping: voter)
         }
+        judgeRelays()
         plan.participants = participants.sorted()
         guard !plan.obstacles.isEmpty else { return }
         plan.deferredSteps = plan.steps
@@ -238,6 +239,22 @@ private struct Assessment {
         }
     }
 
+    /// A primary that is cut off from the leader needs another node to renew its lease.
+    private mutating func judgeRelays() {
+        guard let leader = view.leader?.id, !state.cutLinks.isEmpty else { return }
+        for shard in state.shards where state.holdsKeys(shard.id) && !gone.contains(shard.primary) {
+            guard let link = state.cutLink(from: shard.primary, toAnyOf: [leader]) else { continue }
+            let relays = state.nodes.map(\.id).filter {
+                state.cutLink(from: $0, toAnyOf: [leader, shard.primary]) == nil
+            }
+            guard relays.allSatisfy(gone.contains),
+                let relay = relays.first(where: plan.nodes.contains)
+            else { continue }
+            let harm = "shard \(shard.id.short) would lose its only relay to the leader"
+            risk(.outage, relay, "shard:\(shard.id)", harm, because: Cause(clause: link.clause))
+        }
+    }
+
     private func isFull(_ node: NodeID) -> Bool { readings.memory[node]?.isFull == true }
 
     /// Among successors of the same rank, the one that will run for longest. In a rolling restart,
@@ -297,8 +314,19 @@ private struct Assessment {
                 return Cause(clause: "node \(node.short) is not in sync")
             }
         }
-        guard shard != nil else { return nil }
-        return plan.freeSpareCount > 0 ? .awaitsSpare : .noSpare
+        return shard.map(spareCause)
+    }
+
+    /// A spare must reach the primary, and also the leader if it is to take the shard over.
+    private func spareCause(for shard: Shard) -> Cause {
+        var peers = [shard.primary]
+        if plan.nodes.contains(shard.primary), let leader = view.leader { peers.append(leader.id) }
+        let links = state.nodes.compactMap { node -> CutLink? in
+            guard let link = state.cutLink(from: node.id, toAnyOf: peers) else { return nil }
+            return !plan.nodes.contains(node.id) && isFreeSpare(node) ? link : nil
+        }
+        if links.count < plan.freeSpareCount { return .awaitsSpare }
+        return links.first.map { Cause(clause: "it needs a spare, but \($0.clause)") } ?? .noSpare
     }
 
     private mutating func risk(

@@ -45,6 +45,21 @@ import Testing
         expectBlocked(&cluster, before: "hand over 1")
     }
 
+    @Test(arguments: [(2, true), (0, false)])
+    func `a primary that takes no writes needs only its own link to the successor`(
+        peer: Int, handsOver: Bool
+    ) {
+        var cluster = cluster("ab", spares: "c")
+        cluster.voters = [2]
+        cluster.impair(0, .diskFull)
+        cluster.cut(1, from: peer)
+        let shard = cluster.shard(of: 0)
+        let outage = Outage(of: shard.id, primarySince: shard.primarySince, .diskFull, noticedAt: 0)
+        cluster.apply(.automate(.report([outage])))
+        cluster.run()
+        #expect(cluster.history.contains("hand over 1") == handsOver)
+    }
+
     @Test(arguments: ["a", "aa"])
     func `a spare does not join a primary that it cannot reach`(shard: String) {
         var cluster = cluster(shard, spares: "b")
@@ -88,6 +103,27 @@ import Testing
         #expect(plan.steps.isEmpty && plan.obstacles.contains { "\($0.error)".contains("is cut") })
     }
 
+    private func obstacles(toStopping node: Int, in cluster: PlannedCluster) -> [String] {
+        let order = MaintenanceOrder(.nodes([PlannedCluster.id(node)]))
+        return MaintenancePlan(for: order, in: cluster.view).obstacles.map { "\($0.error)" }
+    }
+
+    @Test func `the only relay of a primary must not stop`() {
+        var cluster = cluster("ab", spares: "ca")
+        cluster.voters = [3]
+        cluster.cut(0, from: 3)
+        #expect(obstacles(toStopping: 2, in: cluster) == [])
+        cluster.cut(1, from: 3)
+        #expect(obstacles(toStopping: 2, in: cluster).contains { $0.contains("only relay") })
+    }
+
+    @Test func `a maintenance does not count on a spare that is cut off`() {
+        var cluster = cluster("a bc", spares: "b")
+        cluster.voters = [1]
+        cluster.cut(0, from: 3)
+        #expect(obstacles(toStopping: 0, in: cluster).contains { $0.contains("is cut") })
+    }
+
     @Test func `the voter that bridges a cut is needed for the quorum`() {
         var cluster = cluster("ab", spares: "c")
         cluster.voters = [0, 1, 2]
@@ -95,10 +131,7 @@ import Testing
         cluster.cut(0, from: 2)
         #expect(Impact(in: cluster.view).failureTolerance == 0)
         #expect(Impact(stopping: [PlannedCluster.id(2)], in: cluster.view).hasQuorum)
-        let order = MaintenanceOrder(.nodes([PlannedCluster.id(1)]))
-        let obstacles = MaintenancePlan(for: order, in: cluster.view).obstacles.map {
-            "\($0.error)"
-        }
+        let obstacles = obstacles(toStopping: 1, in: cluster)
         #expect(obstacles.contains { $0.contains("voters") && $0.contains("is cut") })
     }
 
