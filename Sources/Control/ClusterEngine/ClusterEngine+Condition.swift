@@ -84,14 +84,13 @@ extension ClusterEngine {
             timeout: leaderTimeout, at: now)
     }
 
-    /// Whether a majority is left without the voters that have ended or have no leader.
+    /// Whether the silent voters could form a majority. If all of them have ended, they cannot. If
+    /// only some have, this node may be cut off, and then it would not hear of their restarts.
     private var mayHaveQuorumElsewhere: Bool {
         let voters = raft.configuration.voters
-        let silentCount = voters.count { voter in
-            voter != local.raftID && !guide.isolation.isLeaderless(voter)
-                && addresses.node(of: voter).flatMap(gossip.report)?.hasEnded != true
-        }
-        return silentCount * 2 > voters.count
+        let silent = voters.filter { $0 != local.raftID && !guide.isolation.isLeaderless($0) }
+        return silent.count * 2 > voters.count
+            && silent.contains { addresses.node(of: $0).flatMap(gossip.report)?.hasEnded != true }
     }
 
     var condition: OwnCondition {

@@ -348,7 +348,9 @@ package struct ClusterEngine: Sendable {
     private mutating func scheduleNextRun(at now: Instant) {
         let pause = isBusy(at: now) ? EngineClock.busyInterval : EngineClock.idleInterval.upperBound
         clock.wake(by: min(now.advanced(by: pause), participant.deadline, forwards.deadline))
-        if isPulling, !isFed(at: now) { clock.wake(by: follower.deadline) }
+        if isPulling, let due = receivesEntries(at: now) ? learnerFeedEnd : follower.deadline {
+            clock.wake(by: due)
+        }
         if holder.nextRequest > now { clock.wake(by: holder.nextRequest) }
     }
 

@@ -106,6 +106,28 @@ import Testing
         #expect(cluster.run(for: .seconds(2)) { cluster.isAgreed && cluster.holdsLease(observer) })
     }
 
+    @Test func `a learner without heartbeats fetches entries before an election timeout`() throws {
+        let cluster = twelve(seed: 107)
+        let learner = try #require(cluster.raft(cluster.leaders[0])?.configuration.learners.first)
+        let index = try #require(cluster.index(of: learner))
+        let engine = try #require(cluster.nodes[index].engine)
+        let heard = try #require(engine.raft.lastHeardLeader)
+        let interval = engine.settings.raft.heartbeatInterval
+        #expect(engine.receivesEntries(at: heard.advanced(by: interval)))
+        let later = heard.advanced(by: interval * 2)
+        #expect(engine.isFed(at: later) && !engine.receivesEntries(at: later))
+    }
+
+    @Test func `a node is isolated although a voter had ended before the partition`() {
+        let cluster = VirtualCluster.bootstrapped(3, seed: 107)
+        #expect(cluster.convergeVoters(3, standbys: 0))
+        cluster.killWithWitness(1)
+        cluster.run(for: .seconds(2))
+        cluster.cuts = [[0, 1], [0, 2]]
+        cluster.start(1)
+        #expect(cluster.run(for: .seconds(10)) { cluster.view(0)?.condition.isIsolated == true })
+    }
+
     @Test func `an observer comes back from disk, from a state and a log of long ago`() {
         var settings = EngineSettings.brisk
         settings.snapshotThreshold = 30

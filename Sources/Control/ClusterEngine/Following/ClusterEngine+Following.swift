@@ -15,7 +15,7 @@ extension ClusterEngine {
         _ index: LogIndex, from source: NodeAddress?, isUrgent: Bool = false, at now: Instant
     ) {
         let isPlanned = follower.want(
-            index, from: source, isUrgent: isUrgent, isFed: isFed(at: now),
+            index, from: source, isUrgent: isUrgent, isFed: receivesEntries(at: now),
             committed: raft.commitIndex, at: now, using: &random)
         if isPlanned { clock.wake(by: follower.notBefore) }
     }
@@ -25,6 +25,19 @@ extension ClusterEngine {
         want(index, from: leaderAddress, isUrgent: true, at: now)
     }
 
+    /// Whether this node can wait for the leader to send what is committed.
+    func receivesEntries(at now: Instant) -> Bool {
+        isFed(at: now) && learnerFeedEnd.map { $0 > now } != false
+    }
+
+    /// When a learner stops counting on the leader; nil for a voter. The leader does not notify a
+    /// learner that it removes from the group, so missing heartbeats are the only sign. A handover
+    /// to that node would otherwise keep clients waiting for a whole election timeout.
+    var learnerFeedEnd: Instant? {
+        guard !raft.isLeader, !raft.configuration.voters.contains(local.raftID) else { return nil }
+        return raft.lastHeardLeader?.advanced(by: settings.raft.heartbeatInterval * 3 / 2)
+    }
+
     var isPulling: Bool { follower.isPulling(committed: raft.commitIndex) }
 
     mutating func pullTopology(at now: Instant) {
@@ -32,7 +45,7 @@ extension ClusterEngine {
             // Its own admission is the least that a member must know.
             want(LogIndex(local.raftID.rawValue), from: local.identity.contact, at: now)
         }
-        guard isPulling, !isForcedSoleVoter, follower.dispute != nil || !isFed(at: now),
+        guard isPulling, !isForcedSoleVoter, follower.dispute != nil || !receivesEntries(at: now),
             follower.isRequestDue(at: now)
         else { return }
         // There is nobody to ask now, or another node has taken the chosen member's address over.

@@ -92,8 +92,10 @@ extension ClusterEngine {
             guide.isolation.hasNoLeader(RaftID(speaker), at: now)
         }
         if isLeader { compareTopology(with: standing.hint, of: peer, at: now) }
-        guard !isFed(at: now) else { return }
-        if let leader = standing.leader, guide.named(leader, in: standing.term, at: now) {
+        guard !receivesEntries(at: now) else { return }
+        if !isFed(at: now), let leader = standing.leader,
+            guide.named(leader, in: standing.term, at: now)
+        {
             leaderChanged(to: leader, in: standing.term, at: now)
         }
         // Other nodes than the leader are asked first, to spare it.
