@@ -25,11 +25,4 @@ package struct ReplicationSettings: Sendable {
     package var drainLimitMax = Duration.milliseconds(800)
 
     package init() {}
-
-    /// How long to wait after so many failures in a row.
-    func delay(after failures: Int, duringCopy: Bool) -> Duration {
-        let first = duringCopy ? retryDelay * 100 : retryDelay
-        let factor = 1 << min(max(failures - 1, 0), 16)
-        return min(first * factor, duringCopy ? copyRetryDelayMax : retryDelayMax)
-    }
 }

@@ -81,8 +81,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     private var actions: [ReplicatorAction] = []
     private var lastLink: LinkID = 0
-    /// Links to the primary that ended before the store had everything, in a row.
-    private var failures = 0
+    private var backoff = LinkBackoff()
     private var nextAttempt = Instant.zero
     private var ticked = Instant.zero
     private struct Pause {
@@ -123,7 +122,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         store.keyspaceKind = assignment.keyspace
         // The links end before the new history begins, so that they carry nothing of it.
         endAll(.roleChanged, at: now)
-        failures = 0
+        backoff = LinkBackoff()
         nextAttempt = now
         pause = nil
         switch assignment.role {
@@ -260,7 +259,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
                 let offset = store.offset
                 primary?.acceptsCopy = pause == nil
                 try primary?.receive(bytes, into: store, at: now)
-                if primary?.phase == .following { failures = 0 }
+                if primary?.phase == .following { backoff = LinkBackoff() }
                 current = primary?.current ?? current
                 primaryOffset = primary?.primaryOffset ?? primaryOffset
                 // The kernels may hold megabytes of a dead primary. `now` is from before these
@@ -343,8 +342,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     private func planRetry(after link: ReplicaLink, at now: Instant) {
-        failures += 1
-        let delay = settings.delay(after: failures, duringCopy: link.phase == .copying)
+        let delay = backoff.linkFailed(duringCopy: link.phase == .copying, settings: settings)
         nextAttempt = now.advanced(by: delay)
     }
 
