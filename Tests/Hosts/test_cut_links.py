@@ -31,13 +31,15 @@ def relayed_requests(cluster):
     return sum(node.metric(RELAYED) for node in cluster.nodes)
 
 
-@pytest.mark.parametrize("durability", ["async", "sync"])
-def test_clients_do_not_notice_that_the_leader_is_cut_off_from_their_shard(size, durability):
+@pytest.mark.parametrize(("durability", "full_coverage"),
+                         [("async", "no"), ("sync", "no"), ("async", "yes")])
+def test_clients_do_not_notice_that_the_leader_is_cut_off_from_their_shard(size, durability,
+                                                                           full_coverage):
     with HostedCluster(durability=durability) as cluster, lossless_writes(cluster) as ledgers:
         primary = ledgers[0].owner
         replica, leader = roles(cluster, primary)
         for node in cluster.nodes:
-            node.ask("CONFIG", "SET", "cluster-require-full-coverage", "yes")
+            node.ask("CONFIG", "SET", "cluster-require-full-coverage", full_coverage)
         failovers = cluster.failovers()
         assert relayed_requests(cluster) == 0
         for members in [primary], [primary, replica]:

@@ -177,7 +177,7 @@ package final class PublishedState: Sendable {
     package func requireFullCoverage(_ isRequired: Bool) {
         // Under the lock, because a view may be published at the same moment.
         state.withLock { state in
-            serving.isHeldBack = isRequired && !state.view.isServingEverything
+            serving.isHeldBack = isRequired && !state.view.hasFullCoverage
             coverageRule.store(isRequired, ordering: .relaxed)
         }
         views.wrappingAdd(1, ordering: .releasing)
@@ -207,7 +207,7 @@ package final class PublishedState: Sendable {
             state.view = view
             // Under the lock, so that a reader who has the view finds its events, and the reverse.
             if isNew { events.note(view) }
-            if requiresFullCoverage { serving.isHeldBack = !view.isServingEverything }
+            if requiresFullCoverage { serving.isHeldBack = !view.hasFullCoverage }
             // Also under the lock: a client that has seen this view must not get an older reply.
             views.wrappingAdd(1, ordering: .releasing)
             if isNew { content.advance() }

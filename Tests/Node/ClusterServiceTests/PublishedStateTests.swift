@@ -155,6 +155,14 @@ import Testing
         #expect(!published.isOK(draft.view))
     }
 
+    @Test func `full coverage does not stop a node that knows no leader for a moment`() {
+        var draft = ViewDraft.three
+        draft.leader = nil
+        let published = PublishedState(view: draft.view)
+        published.requireFullCoverage(true)
+        #expect(!published.serving.isHeldBack)
+    }
+
     /// The view that is published at the same moment must not hold the node back for good.
     @Test func `who does not require full coverage any more is not held back`() async {
         var draft = draft

@@ -186,8 +186,12 @@ package struct ClusterView: Sendable {
     }
 
     /// Whether, in addition, every slot has a reachable owner.
-    package var isServingEverything: Bool {
-        isServing && state.slots.isComplete
+    package var isServingEverything: Bool { isServing && hasFullCoverage }
+
+    /// Whether every slot has a reachable owner. A missing leader does not count: the leases
+    /// outlast an election or the search for a relay, and the primaries stop by themselves later.
+    package var hasFullCoverage: Bool {
+        state.slots.isComplete && !condition.isIsolated
             && state.shards.allSatisfy { shard in
                 service(of: shard).isPresent || state.slots.slots(of: shard.id).isEmpty
             }
