@@ -85,7 +85,8 @@ def test_two_networks_have_the_same_addresses_and_separate_faults(hosts):
     with hosts[0].cut_from(hosts[1]), network() as other:
         a, b = other.add_host(), other.add_host()
         assert a.address == hosts[0].address
-        assert delivered(a, b) == 100
+        # The kernel can take a second to bring a new link up.
+        wait_until(lambda: delivered(a, b) == 100, "all datagrams arrive", 5)
 
 
 @pytest.mark.parametrize("call", [WRITE, *FSYNCS])
