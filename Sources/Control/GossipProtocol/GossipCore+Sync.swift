@@ -37,6 +37,17 @@ extension GossipCore {
         }
     }
 
+    /// A member has answered through `relay`, outside of gossip. If this node suspects that member
+    /// or has declared it dead, it begins an exchange with the relay.
+    ///
+    /// Rumors are sent a limited number of times, so cut links can swallow all copies of a
+    /// refutation. The relay either has the refutation, or passes the accusation on to the member.
+    public mutating func memberAnswered(_ id: NodeID, through relay: NodeID) {
+        let health = health(of: id)
+        guard health == .suspect || health == .dead, members.contains(relay) else { return }
+        requestSync(with: relay)
+    }
+
     private mutating func send(_ body: GossipSync.Body, to peer: NodeID) {
         counters.syncsSent += 1
         let sync = GossipSync(

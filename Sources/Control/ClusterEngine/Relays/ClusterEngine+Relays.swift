@@ -119,6 +119,7 @@ extension ClusterEngine {
         guard origin.cluster == local.cluster, origin.address != relay.address,
             origin.node != local.id, routableMembers[relay.node] != nil
         else { return }
+        if case .streamPong = message { gossip.memberAnswered(origin.node, through: relay.node) }
         dispatch(message, from: origin, through: relay.address, at: now)
     }
 
