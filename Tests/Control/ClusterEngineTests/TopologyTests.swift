@@ -2,6 +2,7 @@
 import EmberCluster
 import RaftConsensus
 import Testing
+import WireCodec
 
 /// Nodes beyond the voters: they follow the log without being in the Raft group.
 @Suite struct TopologyTests {
@@ -110,7 +111,11 @@ import Testing
         let cluster = twelve(seed: 107)
         let learner = try #require(cluster.raft(cluster.leaders[0])?.configuration.learners.first)
         let index = try #require(cluster.index(of: learner))
+        let leader = try #require(cluster.nodes[cluster.leaders[0]].engine)
+        let news = leader.standing(applied: leader.commitIndex.next, at: cluster.now)
+        cluster.deliver(.reply(id: 0, .standing(news)), to: index, from: cluster.leaders[0])
         let engine = try #require(cluster.nodes[index].engine)
+        #expect(engine.isPulling)
         let heard = try #require(engine.raft.lastHeardLeader)
         let interval = engine.settings.raft.heartbeatInterval
         #expect(engine.receivesEntries(at: heard.advanced(by: interval)))

@@ -92,7 +92,8 @@ extension ClusterEngine {
             guide.isolation.hasNoLeader(RaftID(speaker), at: now)
         }
         if isLeader { compareTopology(with: standing.hint, of: peer, at: now) }
-        guard !receivesEntries(at: now) else { return }
+        // A learner may just have been removed, and the leader sends the news of a failover once.
+        guard !isFed(at: now) || learnerFeedEnd != nil else { return }
         if !isFed(at: now), let leader = standing.leader,
             guide.named(leader, in: standing.term, at: now)
         {
