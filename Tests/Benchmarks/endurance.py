@@ -54,7 +54,7 @@ def admits(operation, when):
     if failover["lost_bytes"] == 0 and failover["lost_bytes_accuracy"] == "exact":
         return False
     began, kept = (text and datetime.datetime.fromisoformat(text).timestamp()
-                   for text in (failover["began_at"], failover["writes_kept_until"]))
+                   for text in (failover["started_at"], failover["writes_kept_until"]))
     # A new leader has no report. The cluster was healthy a few seconds before.
     start = kept or began - 2 * STOP_SECONDS
     return start - DELAY <= when <= began + failover["fencing_ms"] / 1e3 + DELAY

@@ -48,14 +48,14 @@ DOCUMENTS = {
     "/v1/whoami": lambda: {"user": "default", "role": "admin", "credential": "none"},
     "/v1/cluster": lambda: {
         "id": name(7), "health": "degraded", "node_id": name(0), "leader_id": name(0), "term": 3,
-        "conditions": [{"type": "nodes_alive", "is_ok": False, "message": "1 node is dead"}],
+        "checks": [{"name": "nodes_alive", "is_ok": False, "message": "1 node is dead"}],
         "node_count": 500, "nodes": {"alive": 499}, "shard_count": SHARDS, "pauses": [],
         "serving_shard_count": SHARDS, "slots_served": 16384, "slots_unassigned": 0,
         "failure_tolerance": 2, "durability": "async"},
     "/v1/nodes": lambda: {"nodes": [node(number) for number in range(500)]},
     "/v1/shards": lambda: {"shards": [shard(number) for number in range(SHARDS)]},
     "/v1/nodes/stats": lambda: {"nodes": [usage(number) for number in range(499)]},
-    "/v1/cluster/problems": lambda: {"problems": []},
+    "/v1/cluster/findings": lambda: {"findings": []},
     "/v1/operations": lambda: {"operations": []},
 }
 
@@ -82,8 +82,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def stream(self):
         self.reply("application/x-ndjson", b'{"type": "stream_started"}\n')
         for number in range(10_000):
-            event = {"id": str(number), "type": "health_changed", "time": NOW, "old": "suspect",
-                     "new": "alive", "subject": f"node:{name(number % 500)}"}
+            event = {"id": str(number), "type": "health_changed", "occurred_at": NOW,
+                     "old": "suspect", "new": "alive", "subject": f"node:{name(number % 500)}"}
             self.wfile.write(json.dumps(event).encode() + b"\n")
             time.sleep(0.02)
 

@@ -240,6 +240,6 @@ def test_a_failed_location_is_shown_and_an_emptied_one_is_reset(page, cluster, l
     page.open("/backups", "The archive has stopped")
     page.portraits("backups-diverged")
     page.open("/", "Archive diverged")
-    page.act("Reset archive", "Reset the archive", ".problem")
+    page.act("Reset archive", "Reset the archive", ".finding")
     until(lambda: cluster.get("/v1/archive")["state"] == "ok")
     page.check_policy(page.origins)

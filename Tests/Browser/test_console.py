@@ -246,7 +246,7 @@ def test_functions(page, cluster):
     code = ("#!lua name=queue\nredis.register_function{\n  function_name = 'peek',\n"
             f"  callback = function() return 1 end,\n  description = [[{ATTACK}]],\n"
             "  flags = {'no-writes'}}\n")
-    cluster.call("PUT", "/v1/functions/queue", {"code": code})
+    cluster.call("PUT", "/v1/function_libraries/queue", {"code": code})
     for text in ("peek", "no-writes", ATTACK):
         page.see(text)
     page.portraits("functions")
@@ -435,7 +435,7 @@ def test_expiry_by_pattern(page, cluster):
     page.screenshot("dialog-expire-keys")
     page.click("Expire keys", "dialog")
     page.see("Expire keys", "h1")
-    path = "/v1/key_operations/" + page.run("location.hash").split("/")[-1]
+    path = "/v1/operations/" + page.run("location.hash").split("/")[-1]
     assert cluster.get(path)["key_operation"]["keys_per_second"] == 1000
     # It must still run when a slow browser pauses it.
     cluster.call("PATCH", path, {"keys_per_second": 10})
@@ -500,7 +500,7 @@ def test_remedy(page, cluster):
     replica = cluster.shards()[0]["replica_ids"][0]
     cluster.call("PATCH", f"/v1/nodes/{replica}", {"promotion_rule": "must_not"})
     page.open("/", "No promotable replica")
-    page.act("Change node", "Update node", ".problem")
+    page.act("Change node", "Update node", ".finding")
     assert cluster.node(replica)["promotion_rule"] == "neutral"
 
 
@@ -516,7 +516,7 @@ def test_spec(page, cluster):
     page.see(f"The primary of {chosen['id'][:8]}")
     page.portraits("spec")
     page.open("/", "Steps advised")
-    page.act("Apply plan", "Hand", ".problem")
+    page.act("Apply plan", "Hand", ".finding")
     page.see("succeeded", ".title")
     assert cluster.shards()[2]["primary_id"] == successor["id"]
 
@@ -536,7 +536,8 @@ def test_spec(page, cluster):
 
 def test_maintenances(page, cluster):
     def statuses():
-        return [one["status"] for one in cluster.get("/v1/maintenances")["maintenances"]]
+        windows = cluster.get("/v1/maintenance_windows")["maintenance_windows"]
+        return [one["state"] for one in windows]
 
     shard = cluster.shards()[1]
     replica = cluster.node(shard["replica_ids"][0])
@@ -547,14 +548,15 @@ def test_maintenances(page, cluster):
     host = cluster.node(shard["primary_id"])["host_label"]
     page.act("Request maintenance", "It is not safe now", scope=f"host:{host}")
     page.see("waiting", ".title")
-    waiting, granted = cluster.get("/v1/maintenances")["maintenances"]
-    page.open("/maintenances", waiting["obstacles"][0]["message"])
+    waiting, granted = cluster.get("/v1/maintenance_windows")["maintenance_windows"]
+    page.open("/maintenances", waiting["blockers"][0]["message"])
     page.portraits("maintenances")
     page.click("Renew", "tbody tr:first-child")
     renewed = page.shell(page.wait("$('dialog pre')?.textContent") + " -o json")
     page.click("Renew", "dialog")
     page.wait("!$('dialog')")
-    assert cluster.get(f"/v1/maintenances/{granted['id']}")["expires_at"] > renewed["expires_at"]
+    window = cluster.get(f"/v1/maintenance_windows/{granted['id']}")
+    assert window["expires_at"] > renewed["expires_at"]
     page.act("End", "", "tbody tr:nth-child(2)")
     assert statuses() == ["cancelled", "granted"]
     page.act("End", "", "tbody tr:first-child")
@@ -602,10 +604,10 @@ def test_dead_primary(page, cluster):
     until(lambda: page.painted(shard["slots"][0]["start"], ".bad > .shade"))
     page.portraits("incident")
     page.open("/?color=keys", "not reported")
-    page.act("Resume failover", "Resume automatic", ".problem")
+    page.act("Resume failover", "Resume automatic", ".finding")
     page.see("Degraded", "h1")
     page.see("has failed over")
-    page.wait("$$('.problem.warn strong').map((one) => one.textContent).join() === 'Node down'")
+    page.wait("$$('.finding.warn strong').map((one) => one.textContent).join() === 'Node down'")
     page.portraits("degraded")
 
     page.open("/operations?kind=failover", "process ended")

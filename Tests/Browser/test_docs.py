@@ -48,7 +48,7 @@ def test_pages(browser, node):
              for operation in item.values() if "operationId" in operation]
     assert browser.run("document.querySelectorAll('nav a').length") == len(names)
     assert browser.run("$('nav a').hash") == "#getCluster"
-    assert browser.run("$('.index a').hash") == "#listProblems"
+    assert browser.run("$('.index a').hash") == "#listFindings"
     browser.screenshot("docs-overview")
     for name in names + [f"schema/{name}" for name in contract["components"]["schemas"]]:
         browser.open(name)
@@ -63,7 +63,7 @@ def test_pages(browser, node):
 def test_search(browser):
     browser.type("#search", "replicas_per_shard")
     links = browser.run("[...document.querySelectorAll('nav a')].map((link) => link.hash)")
-    assert "#bootstrapCluster" in links and "#schema/ClusterManifest" in links, links
+    assert "#bootstrapCluster" in links and "#schema/BootstrapRequest" in links, links
     assert "#listNodes" not in links
     browser.type("#search", "")
     browser.open("bootstrapCluster")
@@ -74,18 +74,18 @@ def test_changes(browser, node):
     """A change is a dry run at first. Its curl command works, and its reply is only text."""
     attack = "it's <img src=x onerror=\"document.title='run'\">"
     end = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 3600))
-    browser.open("pauseAutomation")
+    browser.open("setPause")
     browser.type("textarea", json.dumps({"reason": attack, "expires_at": end}, indent=2))
     assert '"plan"' in browser.send() and node.get("/v1/cluster")["pauses"] == []
     browser.run("$('[name=dry_run]').click()")
     command = browser.run("$('.command').textContent")
     run("bash", "-c", command)
     assert node.get("/v1/cluster")["pauses"][0]["reason"] == attack, command
-    browser.open("listProblems")
+    browser.open("listFindings")
     assert "<img src=x" in browser.send() and not browser.run("!!$('main img')")
     browser.run("$('#theme').click()")
     browser.screenshot("reply")
-    browser.open("resumeAutomation")
+    browser.open("deletePause")
     browser.run("$('[name=dry_run]').click()")
     browser.send()
     assert node.get("/v1/cluster")["pauses"] == []

@@ -20,8 +20,10 @@ async function run(call: Promise<ember.Operation | ember.Plan>) {
 
 async function main() {
   const admin = connect(bootstrapToken);
-  const clusterManifest = { nodes: addresses.map((address) => ({ address })), replicasPerShard: 1 };
-  await run(new ember.ClusterApi(admin).bootstrapCluster({ clusterManifest, ...terms("form") }));
+  const bootstrapRequest = {
+    nodes: addresses.map((address) => ({ address })), replicasPerShard: 1,
+  };
+  await run(new ember.ClusterApi(admin).bootstrapCluster({ bootstrapRequest, ...terms("form") }));
   expect(await refusal(new ember.ShardsApi(connect("wrong")).listShards()), 401);
 
   const access = new ember.AccessApi(admin);

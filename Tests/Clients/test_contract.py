@@ -1,5 +1,6 @@
 """Secured nodes beside their contract: generated clients, schemathesis, and repeated requests."""
 
+import json
 import os
 import pathlib
 import shlex
@@ -23,9 +24,23 @@ def with_archive(directory):
     return {"archive_url": location}
 
 
-def generate_python_client(directory, program):
-    shutil.copy(CONTRACT.with_name("ember_replies.py"), directory)
-    shutil.copy(HERE / program, directory)
+def write_closed_contract(directory):
+    """A copy of the contract that allows only the enum values and the fields of this release."""
+    def close(part):
+        if known := part.pop("x-extensible-enum", None):
+            part["enum"] = [*known, None] if part.get("nullable") else known
+        if "properties" in part:
+            part.setdefault("additionalProperties", False)
+        return part
+
+    path = directory / CONTRACT.name
+    path.write_text(json.dumps(json.loads(CONTRACT.read_text(), object_hook=close)))
+    return path
+
+
+def generate_python_client(directory, *programs):
+    for program in programs:
+        shutil.copy(HERE / program, directory)
     run("openapi-python-client", "generate", "--path", CONTRACT, "--meta", "none",
         "--output-path", "ember_client", "--fail-on-warning", cwd=directory)
 
@@ -48,9 +63,10 @@ def test_a_generated_python_client_drives_a_cluster(tmp_path):
 
 
 @pytest.mark.program("generated_clients")
-def test_a_generated_python_client_backs_up_and_restores(tmp_path):
-    """It deletes all keys, and gets them back from a backup, a restore point and a time."""
-    generate_python_client(tmp_path, "generated_backups.py")
+def test_a_generated_python_client_restores_backups_and_survives_an_upgrade(tmp_path):
+    """It deletes all keys, and gets them back from a backup, a restore point and a time. Then it
+    reads replies with unknown enum values and fields."""
+    generate_python_client(tmp_path, "generated_backups.py", "generated_upgrade.py")
     with Cluster(**with_token(), **with_archive(tmp_path)) as cluster:
         owners, node = cluster.owners(), cluster.nodes[0]
         keys = {f"key:{number}": owners[slot_of(f"key:{number}")] for number in range(100)}
@@ -58,6 +74,7 @@ def test_a_generated_python_client_backs_up_and_restores(tmp_path):
             owner.ask("SET", key, key)
         run(sys.executable, "generated_backups.py", node.url, node.token, len(keys), cwd=tmp_path)
         assert all(owner.ask("GET", key) == key.encode() for key, owner in keys.items())
+        run(sys.executable, "generated_upgrade.py", node.url, node.token, CONTRACT, cwd=tmp_path)
 
 
 @pytest.mark.program("generated_clients")
@@ -89,13 +106,13 @@ def test_schemathesis_finds_no_difference(phases, role, tmp_path, pytestconfig):
             options += ["--header", f"Authorization: Bearer {node.token}"]
         cluster.operate("/v1/backups", {})
         # An operation and a maintenance that go on, so that links lead to them.
-        cluster.post("/v1/maintenances?override=stops_serving",
+        cluster.post("/v1/maintenance_windows?override=stops_serving",
                      {"nodes": [cluster.nodes[2].address], "ttl_ms": 3_600_000})
         cluster.begin_migration(range(10), cluster.nodes[1].shard_id, cutover="manual")
         assert run_visibly(
             "schemathesis", "--config-file", CONTRACT.with_name("schemathesis.toml"), "run",
-            CONTRACT, "--url", node.url, "--tls-verify", credentials() / "ca.crt", *options,
-            cwd=tmp_path)
+            write_closed_contract(tmp_path), "--url", node.url,
+            "--tls-verify", credentials() / "ca.crt", *options, cwd=tmp_path)
 
 
 @pytest.mark.program("repeated_requests")

@@ -42,7 +42,7 @@ def members(cluster):
 def test_a_spare_replaces_a_lost_primary():
     with Cluster(2, 1, keyspace="databases", has_spec=True) as cluster:
         cluster.call("PUT", "/v1/cluster/spec", {"replicas_per_shard": 1, "repair_wait_ms": 2_000})
-        cluster.wait("--in-shape")
+        cluster.wait("--converged")
         shard, (primary, replica) = members(cluster)
         fill(primary)
         cluster.wait()

@@ -67,7 +67,8 @@ class RestartingCluster(ZonedCluster):
     def maintenances(self):
         """The oldest first."""
         self.nodes[0].get("/v1/cluster?consistency=linearizable")
-        return self.nodes[0].get("/v1/maintenances?page_size=1000")["maintenances"][::-1]
+        page = self.nodes[0].get("/v1/maintenance_windows?page_size=1000")
+        return page["maintenance_windows"][::-1]
 
 
 class FailoverWatch(Repeater):
@@ -141,13 +142,13 @@ class Script(Repeater):
 
     def restart(self, scope, nodes):
         request = scope | {"owner": self.owner, "end_on_restart": not self.is_hasty}
-        granted = {"status": "waiting"}
-        while granted["status"] == "waiting":
+        granted = {"state": "waiting"}
+        while granted["state"] == "waiting":
             if self.is_stopping:
                 return
-            granted = self.cluster.post("/v1/maintenances?wait=5s", request)
-        assert (granted["status"], len(granted["nodes"])) == ("granted", len(nodes))
-        path = f"/v1/maintenances/{granted['id']}"
+            granted = self.cluster.post("/v1/maintenance_windows?wait=5s", request)
+        assert (granted["state"], len(granted["nodes"])) == ("granted", len(nodes))
+        path = f"/v1/maintenance_windows/{granted['id']}"
         with contextlib.ExitStack() as held:
             # A hasty script may have left a node down. That one starts it too.
             victims = [node for node in nodes if self.locks[node].acquire(blocking=False)]
@@ -163,7 +164,7 @@ class Script(Repeater):
         if len(victims) < len(nodes):
             self.cluster.call("DELETE", path)
         path += "?consistency=linearizable"
-        wait_until(lambda: self.cluster.get(path)["status"] == "ended",
+        wait_until(lambda: self.cluster.get(path)["state"] == "ended",
                    f"the end of the maintenance of {self.owner}", 120, interval=0.2)
 
 
@@ -227,7 +228,7 @@ def test_three_zones_restart_in_three_waves(served, pytestconfig, tmp_path):
                          f"{supervisor.program} restart ember@$NODE_PORT")
         ended = time.monotonic()
         waves = cluster.maintenances()
-        assert [(wave["status"], len(wave["nodes"])) for wave in waves] == [("ended", shards)] * 3
+        assert [(wave["state"], len(wave["nodes"])) for wave in waves] == [("ended", shards)] * 3
         assert collections.Counter(supervisor.restarts) == collections.Counter(cluster.nodes)
         after_waves = primaries_by_zone(cluster)
         cluster.await_shape(60)
@@ -274,10 +275,10 @@ def test_the_ansible_playbook(ansible_playbook, served, tmp_path):
         assert_fails("unauthenticated", token="wrong")
 
         # Behind another maintenance it gives up, and leaves no request behind.
-        other = cluster.post("/v1/maintenances?wait=60s", {"zone": ZONES[-1]})
+        other = cluster.post("/v1/maintenance_windows?wait=60s", {"zone": ZONES[-1]})
         assert_fails("No maintenance was granted", "--extra-vars", "ember_timeout=1")
-        assert [each["status"] for each in cluster.maintenances()] == ["granted", "cancelled"]
-        cluster.call("DELETE", f"/v1/maintenances/{other['id']}")
+        assert [each["state"] for each in cluster.maintenances()] == ["granted", "cancelled"]
+        cluster.call("DELETE", f"/v1/maintenance_windows/{other['id']}")
 
         # After a restart that has failed, a run with the same owner goes on with its maintenance.
         owner = ("--extra-vars", "ember_owner=nightly")
@@ -285,6 +286,6 @@ def test_the_ansible_playbook(ansible_playbook, served, tmp_path):
         with served(cluster):
             result = play(*owner)
             assert result.returncode == 0, result.stdout + result.stderr
-        assert [(each["status"], set(each["nodes"])) for each in cluster.maintenances()[2:]] == [
+        assert [(each["state"], set(each["nodes"])) for each in cluster.maintenances()[2:]] == [
             ("ended", {node.id for node in nodes}) for nodes in machines.values()]
         assert collections.Counter(supervisor.restarts) == collections.Counter(cluster.nodes)

@@ -55,17 +55,18 @@ def test_a_node_under_maintenance_causes_no_alert_until_that_expires():
         prometheus.await_result("count(ember_node_info) == 6")
         node = cluster.nodes[-1]
         order = {"nodes": [node.address], "ttl_ms": 15_000}
-        granted = cluster.post("/v1/maintenances?wait=60s", order | {"owner": "first"})
-        assert granted["status"] == "granted"
+        granted = cluster.post("/v1/maintenance_windows?wait=60s", order | {"owner": "first"})
+        assert granted["state"] == "granted"
         with node.killed():
-            with Repeater(lambda: cluster.post(f"/v1/maintenances/{granted['id']}/renew"), pause=1):
-                waiting = cluster.post("/v1/maintenances", {"nodes": [node.address]})
+            renewal = f"/v1/maintenance_windows/{granted['id']}/renew"
+            with Repeater(lambda: cluster.post(renewal), pause=1):
+                waiting = cluster.post("/v1/maintenance_windows", {"nodes": [node.address]})
                 prometheus.await_result(firing("MaintenanceWaitsLong"))
-                cluster.call("DELETE", f"/v1/maintenances/{waiting['id']}")
-                dead = 'ember_maintenance_node_down{health="dead",status="granted"}'
+                cluster.call("DELETE", f"/v1/maintenance_windows/{waiting['id']}")
+                dead = 'ember_maintenance_node_down{health="dead",state="granted"}'
                 prometheus.await_result(f"{dead} offset 6s")
                 assert prometheus.ask("query", query=firing(alarms)) == []
-                codes = [each["code"] for each in cluster.get("/v1/cluster/problems")["problems"]]
+                codes = [each["code"] for each in cluster.get("/v1/cluster/findings")["findings"]]
                 assert "under_maintenance" in codes and "node_down" not in codes, codes
             for name in ("MaintenanceExpired", "NodeDead", "NodeNotScraped", "NoRedundancy"):
                 prometheus.await_result(firing(name))

@@ -162,7 +162,7 @@ def test_a_node_that_is_back_within_the_wait_is_not_replaced():
             wait_until(lambda: cluster.members()[victim.address]["health"] == "dead", "its death")
             deadline = time.monotonic() + wait
             cluster.assert_quiet()
-            assert "waiting" in [obstacle["code"] for obstacle in cluster.plan()["obstacles"]]
+            assert "waiting" in [blocker["code"] for blocker in cluster.plan()["blockers"]]
         cluster.await_shape()
         # The end of the wait must not start a repair either.
         time.sleep(max(0, deadline - time.monotonic()) + QUIET_SECONDS)
@@ -205,7 +205,7 @@ def reshape(cluster, shards, replicas):
     cluster.specify(shards=shards, replicas_per_shard=replicas)
     wait_until(lambda: cluster.steps().keys() - earlier, "the first step")
     change_leader(cluster)
-    assert not wait_until(cluster.plan, "a plan")["is_in_shape"], "nothing is left to the successor"
+    assert not wait_until(cluster.plan, "a plan")["is_converged"], "the successor has no work left"
     wait_until(lambda: cluster.steps("migration").keys() - earlier, "a migration", 120)
     change_leader(cluster)
     cluster.await_shape(300)
@@ -252,13 +252,13 @@ def test_advice_is_followed_only_when_the_plan_is_applied():
         cluster.specify(modes={"shape": "advise", "primaries": "advise"})
         time.sleep(QUIET_SECONDS)
         plan = cluster.plan()
-        assert not plan["is_in_shape"]
+        assert not plan["is_converged"]
         assert [step["action"] for step in plan["steps"]] == ["add_replica"] * SHARDS
         assert cluster.steps() == {}
         assert all(map(cluster.is_spare, spares))
 
         assert cluster.operate("/v1/cluster/plan")["kind"] == "plan"
-        assert cluster.plan()["is_in_shape"]
+        assert cluster.plan()["is_converged"]
         cluster.await_health()
         assert_shape(cluster, SHARDS, 1)
         assert_keys(cluster, KEYS_PER_BATCH)
@@ -288,7 +288,7 @@ def test_a_leaving_primary_is_emptied():
         # It gets nothing, even where a copy is missing.
         cluster.specify(replicas_per_shard=2)
         cluster.assert_quiet()
-        assert "needs_nodes" in [obstacle["code"] for obstacle in cluster.plan()["obstacles"]]
+        assert "needs_nodes" in [blocker["code"] for blocker in cluster.plan()["blockers"]]
 
 
 # --- Load ---------------------------------------------------------------------------------------

@@ -92,7 +92,7 @@ class HostedCluster(ZonedCluster):
                 if member["raft_role"] == "voter"]
 
     def findings(self, code=None):
-        return [finding for finding in self.list("/v1/cluster/problems", "problems")
+        return [finding for finding in self.list("/v1/cluster/findings", "findings")
                 if code in (None, finding["code"])]
 
     def impairment(self, node):
@@ -110,7 +110,7 @@ class HostedCluster(ZonedCluster):
             shutil.copy(node.log, directory / f"{node.host.address}.log")
         lines = list(self.timeline.lines)
         try:
-            for path in ("cluster", "nodes", "operations", "cluster/problems", "cluster/plan"):
+            for path in ("cluster", "nodes", "operations", "cluster/findings", "cluster/plan"):
                 (directory / f"{path.replace('/', '-')}.json").write_text(
                     json.dumps(self.get(f"/v1/{path}"), indent=2))
             lines += map(summary, self.get("/v1/operations")["operations"])

@@ -44,7 +44,7 @@ class ZonedCluster(Cluster):
         return self.get("/v1/cluster/plan")
 
     def await_shape(self, seconds=60):
-        self.wait("--in-shape", "--healthy", "--nodes", len(self.nodes), seconds=seconds)
+        self.wait("--converged", "--healthy", "--nodes", len(self.nodes), seconds=seconds)
 
     def steps(self, kind=None):
         """The operations of the autopilot, by their ids."""

@@ -245,7 +245,7 @@ extension RealProcesses {
             try "".write(toFile: location, atomically: false, encoding: .utf8)
             try await eventually("the dead location is a finding") {
                 #expect(try await cluster.send(["SET bar 4", "SET foo 4"]) == ["OK", "OK"])
-                return try await cluster.clients[0].get("/v1/cluster/problems").text
+                return try await cluster.clients[0].get("/v1/cluster/findings").text
                     .contains("archive_unavailable")
             }
         }

@@ -47,7 +47,7 @@ extension RealProcesses {
                 let done = try await clients[0].send("POST", path + "?wait=30s", "\(manifest)")
                 #expect(try done.json["state"].string == "succeeded", "\(done.text)")
                 try await Cluster.wait(clients, "--healthy")
-                let list = "/v1/cluster/problems"
+                let list = "/v1/cluster/findings"
                 try await eventually(
                     "nothing is wrong with the replicas",
                     holds: { try await !clients[1].get(list).text.contains("replica") })

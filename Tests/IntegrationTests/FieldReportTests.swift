@@ -116,7 +116,7 @@ extension RealProcesses {
                 try await eventually(
                     "the lost quorum is named",
                     holds: {
-                        try await client.get("/v1/cluster").json["conditions"].description.contains(
+                        try await client.get("/v1/cluster").json["checks"].description.contains(
                             "most voters are not alive")
                     })
                 for node in nodes[1...] { node.send(SIGCONT) }

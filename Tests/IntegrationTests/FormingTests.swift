@@ -64,7 +64,7 @@ extension RealProcesses {
                 defer { nodes.forEach { $0.destroy() } }
                 for node in nodes.dropFirst() { try node.launch() }
                 let silence = "founder localhost:\(base) is silent"
-                for path in ["/readyz", "/v1/cluster", "/v1/cluster/problems"] {
+                for path in ["/readyz", "/v1/cluster", "/v1/cluster/findings"] {
                     try await expect(silence, in: path, of: nodes[1])
                 }
                 #expect(try await get("/readyz", of: nodes[1]).hasSuffix(" 503"))

@@ -161,7 +161,7 @@ extension RealProcesses.Import {
             try await Cluster.bootstrap([client])
             let id = try await begin(#"{"source":"127.0.0.1:\#(source)","partial":true}"#, client)
             try await wait(for: "following", id, client)
-            let text = try await client.get("/v1/imports/\(id)").text
+            let text = try await client.get("/v1/operations/\(id)").text
             let hasVectors = try await ask(source, "exists v") == "1"
             #expect(text.contains("keys of type vectorset") == hasVectors)
             try await eventually("the stream arrives") {

@@ -144,7 +144,7 @@ extension RealProcesses {
             try await eventually(
                 "the import is \(phase)",
                 holds: {
-                    let progress = try await client.get("/v1/imports/\(id)")
+                    let progress = try await client.get("/v1/operations/\(id)")
                     guard try progress.json["state"].string == "running" else {
                         throw TestFailure(progress.text)
                     }

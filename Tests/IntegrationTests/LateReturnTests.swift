@@ -27,7 +27,7 @@ extension RealProcesses {
         }
 
         private func findings(at client: NodeClient) async throws -> [JSON] {
-            try await client.get("/v1/cluster/problems?code=data_set_aside").json["problems"].list
+            try await client.get("/v1/cluster/findings?code=data_set_aside").json["findings"].list
         }
 
         /// Runs the commands of the node's finding, which are those of the manual.

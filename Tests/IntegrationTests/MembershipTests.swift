@@ -16,7 +16,7 @@ extension RealProcesses {
                 let blocked = try await entry.send("DELETE", "/v1/nodes/\(leaving)")
                 #expect(blocked.status == 422, "\(blocked.text)")
                 let problem = try blocked.json
-                #expect(problem["code"].string == "blocked_by_guard")
+                #expect(problem["code"].string == "blocked")
                 #expect(problem["blockers"][0]["code"].string == "serves_slots")
 
                 #expect(try await entry.redis("cluster", "delslotsrange", "10922", "16383") == "OK")

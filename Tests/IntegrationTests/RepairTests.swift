@@ -25,10 +25,10 @@ extension RealProcesses {
                 try await nodes[0].kill()
                 // Two members would have only one voter, so the lost node stays.
                 let remaining = try await [survivor.id, spare.id, lostID].sorted()
-                try await Cluster.wait([survivor, spare], "--in-shape", "--allow-down")
+                try await Cluster.wait([survivor, spare], "--converged", "--allow-down")
                 #expect(try await Cluster.members(seenFrom: survivor) == remaining)
                 let plan = try await spare.get("/v1/cluster/plan?wait=10s").json
-                #expect(plan["is_in_shape"].bool == true, "\(plan)")
+                #expect(plan["is_converged"].bool == true, "\(plan)")
                 #expect(try await survivor.redis("GET", "kept") == "1")
                 #expect(try await spare.redis("DBSIZE") == "1")
 

@@ -6,8 +6,8 @@ extension RealProcesses {
     /// A lease of 450 ms holds only on an idle machine.
     @Suite(.defaultTimings) struct ShortLeaseTimingTests {
         /// The cluster's findings as JSON.
-        private func problems(at node: TestNode) async throws -> String {
-            try await node.client.get("/v1/cluster/problems").text
+        private func findings(at node: TestNode) async throws -> String {
+            try await node.client.get("/v1/cluster/findings").text
         }
 
         private func setLease(_ length: Int, through node: TestNode) async throws {
@@ -24,11 +24,11 @@ extension RealProcesses {
                 try await setLease(449, through: nodes[1])
                 try await eventually(
                     "the election timeout has followed",
-                    holds: { try await problems(at: nodes[1]).contains("timeout is 150 ms") })
+                    holds: { try await findings(at: nodes[1]).contains("timeout is 150 ms") })
                 try await setLease(450, through: nodes[1])
                 try await eventually(
                     "the lease fits the timings of all nodes",
-                    holds: { try await !problems(at: nodes[1]).contains("lease_too_short") })
+                    holds: { try await !findings(at: nodes[1]).contains("lease_too_short") })
                 let old = try await currentPrimary(among: nodes)
                 try await old.suspend()
                 defer { old.send(SIGCONT) }

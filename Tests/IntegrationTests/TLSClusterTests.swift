@@ -107,7 +107,7 @@ extension RealProcesses {
                     here, Self.imports, #"{"source":"127.0.0.1:\#(there)","tls":true}"#)
                 let id = try JSON(Data(begun.utf8))["id"].string ?? begun
                 try await eventually("the import follows its source") {
-                    try await api(here, "\(Self.imports)/\(id)").contains(#""phase":"following""#)
+                    try await api(here, "/v1/operations/\(id)").contains(#""phase":"following""#)
                 }
                 #expect(try await redis(here, "DBSIZE") == "2")
                 #expect(try await redis(there, "SET c 3") == "OK")

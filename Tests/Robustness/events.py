@@ -27,7 +27,7 @@ def stream(node, query, last_id=None):
         for line in response:
             if line.endswith(b"}\n"):
                 event = json.loads(line)
-                del event["time"]  # It is by the clock of the node that answers.
+                del event["occurred_at"]  # It is by the clock of the node that answers.
                 yield event
 
 

@@ -20,7 +20,8 @@ enum SizeRules {
     }
 
     static func longFiles(_ file: SourceFile) -> [Finding] {
-        guard file.isSwift, file.lineCount > fileLineLimit else { return [] }
+        let isGenerated = file.path.hasPrefix("Sources/Server/APIDocuments/Generated/")
+        guard file.isSwift, !isGenerated, file.lineCount > fileLineLimit else { return [] }
         return [
             file.finding(
                 line: 0, "\(file.lineCount) lines",

@@ -16,7 +16,7 @@
     node_ports: "{{ ember_ports | default([6379]) }}"
     scheme: "{{ 'https' if ember_ca_file is defined else 'http' }}"
     own_api: "{{ scheme }}://{{ node_host }}:{{ node_ports[0] | int + 1000 }}"
-    maintenances: "{{ ember_api | default(own_api) }}/v1/maintenances"
+    maintenances: "{{ ember_api | default(own_api) }}/v1/maintenance_windows"
     token: "{{ ember_token | default(lookup('ansible.builtin.env', 'EMBER_TOKEN')) }}"
     # An attempt takes up to 5 s: the node holds it for 4 s, and 1 s passes before the next.
     attempts: "{{ (ember_timeout | default(900) | int / 5) | round(0, 'ceil') | int }}"
@@ -93,7 +93,7 @@
       ansible.builtin.uri:
         url: "{{ maintenances }}/{{ maintenance.json.id }}"
       register: result
-      until: result.status not in transient and result.json.status | default('') != 'granted'
+      until: result.status not in transient and result.json.state | default('') != 'granted'
       retries: "{{ ember_timeout | default(900) | int }}"
       delay: 1
-      failed_when: result.json.status | default('') != 'ended'
+      failed_when: result.json.state | default('') != 'ended'

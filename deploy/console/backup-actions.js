@@ -293,7 +293,7 @@ const restoreCounts = (counts) =>
     "div.forecast",
     el(
       "p",
-      el("strong", `${counts.is_complete ? "" : "At least "}${plural(counts.keys, "key")}`),
+      el("strong", `${counts.is_complete ? "" : "At least "}${plural(counts.key_count, "key")}`),
       ` with ${bytes(counts.byte_count)}, as of ${preciseClock(counts.at)}. `,
       counts.with && `It also restores the ${counts.with.join(", ")}. `,
       !counts.is_complete &&

@@ -349,12 +349,12 @@ export function archiveCard({ kind, archive }) {
       ["Backup", el("code", { title: backup_id }, shortOperationID(backup_id))],
       origin && ["Origin", origin],
       foreign(source_cluster_id) && ["From cluster", el("code", shortID(source_cluster_id))],
-      kind === "key_restore" && at && ["Moment", preciseClock(at)],
+      kind === "restore" && at && ["Moment", preciseClock(at)],
       pattern && ["Pattern", el("code", pattern)],
       on_conflict && ["Keys that exist", words(on_conflict)],
-      ["Keys", count(archive.keys)],
+      ["Keys", count(archive.key_count)],
       ["Size", bytes(archive.byte_count)],
-      ...(kind === "key_restore" ? restoredKeys(archive) : []),
+      ...(kind === "restore" ? restoredKeys(archive) : []),
     ),
   );
 }

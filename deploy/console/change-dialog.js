@@ -36,7 +36,7 @@ class ChangeDialog {
   /** The last dry run. A node counts keys for one at a time, so the next one waits for it. */
   dryRun = Promise.resolve();
   isSending = false;
-  /** The harm that the user has accepted for the present form. */
+  /** The risk that the user has accepted for the present form. */
   overrides = [];
 
   constructor(action) {
@@ -104,7 +104,7 @@ class ChangeDialog {
     return { ...change, path: withQuery(change.path, { override: this.overrides.join() }) };
   }
 
-  /** A button for each harm that blocks the plan. It plans again, and changes nothing yet. */
+  /** A button for each risk that blocks the plan. It plans again, and changes nothing yet. */
   get overrideButtons() {
     const { plan, error } = this.attempt ?? {};
     const blockers = error?.problem?.blockers ?? plan?.blockers ?? [];
@@ -113,7 +113,7 @@ class ChangeDialog {
       .map(({ code }) => code);
     const accept = (code) => {
       this.overrides = [...this.overrides, code];
-      this.plan(0, "You have overridden a blocker. Its harm is now among the warnings.");
+      this.plan(0, "You have overridden a blocker. Its risk is now among the warnings.");
     };
     return [...new Set(codes)].map((code) =>
       el(

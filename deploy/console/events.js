@@ -73,7 +73,7 @@ function sentence({ type, subject, old, new: now, slots }) {
 
 const idsOf = (event) => [event.subject?.split(":")[1], event.old, event.new].filter(Boolean);
 
-const TIME = { title: "Time", kind: "narrow", cell: (event) => muted(time(event.time)) };
+const TIME = { title: "Time", kind: "narrow", cell: (event) => muted(time(event.occurred_at)) };
 const TYPE = { title: "Type", kind: "narrow.minor", cell: (event) => muted(words(event.type)) };
 const SENTENCE = { title: "Event", kind: "text", cell: sentence };
 

@@ -77,7 +77,7 @@ function timelineCard(failover) {
   ]
     .map(([name, ms], index) => ({ name, ms, color: `color-${index}` }))
     .filter(({ ms }) => ms != null);
-  const began = Date.parse(failover.began_at);
+  const began = Date.parse(failover.started_at);
   const step = (offset, tone, title, detail) =>
     el(
       `li.step.${tone}`,

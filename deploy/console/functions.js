@@ -23,7 +23,7 @@ const rowsOf = (library) =>
   library.functions.map((one) => ({ ...one, id: one.name, library: library.name }));
 
 export function functionsPage() {
-  const list = read("/v1/functions", { isList: true });
+  const list = read("/v1/function_libraries", { isList: true });
   const none = ["No libraries. Load one with ", el("code", "emberctl functions load FILE"), "."];
   const rows = list.value?.flatMap(rowsOf);
   return [
@@ -37,7 +37,7 @@ const deleteLibrary = (name) => ({
   title: `Delete the library ${name}`,
   about: "Calls of its functions then fail on all nodes.",
   role: "admin",
-  request: () => ({ method: "DELETE", path: `/v1/functions/${name}` }),
+  request: () => ({ method: "DELETE", path: `/v1/function_libraries/${name}` }),
   command: () => ["functions", "delete", name],
   describe: () => el("ol.steps", el("li", `Delete the library ${name}`)),
   isDangerous: () => true,
@@ -46,7 +46,7 @@ const deleteLibrary = (name) => ({
 export function libraryPage(name) {
   const head = (actions) => pageHead({ title: name, parent: "functions", actions });
   if (!hasRole("admin")) return [head(), empty("Only an admin can read a library.")];
-  const library = read(`/v1/functions/${name}`, { every: 30_000 });
+  const library = read(`/v1/function_libraries/${name}`, { every: 30_000 });
   if (!library.value) return [head(), pending(library)];
   const { code, byte_count } = library.value;
   return [

@@ -22,10 +22,10 @@ import {
   time,
 } from "./widgets.js";
 
-const PATH = "/v1/maintenances";
-const OBSTACLE_LIMIT = 3;
+const PATH = "/v1/maintenance_windows";
+const BLOCKER_LIMIT = 3;
 
-const isOpen = ({ status }) => status === "waiting" || status === "granted";
+const isOpen = ({ state }) => state === "waiting" || state === "granted";
 
 export function scopeName({ nodes, host, zone }) {
   if (!nodes) return zone ? `zone ${zone}` : `host ${host}`;
@@ -33,20 +33,20 @@ export function scopeName({ nodes, host, zone }) {
 }
 
 /** Why it waits, or what its owner may do. */
-export function maintenanceState({ status, nodes, obstacles, end_on_restart, overrides }) {
-  if (status === "waiting") {
-    const reasons = obstacles.map(({ address, message }) =>
+export function maintenanceState({ state, nodes, blockers, end_on_restart, overrides }) {
+  if (state === "waiting") {
+    const reasons = blockers.map(({ address, message }) =>
       [address, message].filter(Boolean).join(": "),
     );
     return [
       reasons.length === 0 && muted("It is being prepared."),
-      reasons.slice(0, OBSTACLE_LIMIT).map((reason) => el("div", reason)),
-      reasons.length > OBSTACLE_LIMIT &&
-        muted(`and ${count(reasons.length - OBSTACLE_LIMIT)} more`),
+      reasons.slice(0, BLOCKER_LIMIT).map((reason) => el("div", reason)),
+      reasons.length > BLOCKER_LIMIT &&
+        muted(`and ${count(reasons.length - BLOCKER_LIMIT)} more`),
     ];
   }
   return [
-    status === "granted"
+    state === "granted"
       ? `${plural(nodes.length, "node")} may stop.${end_on_restart ? " A restart ends it." : ""}`
       : muted(plural(nodes.length, "node")),
     overrides.length > 0 && el("div.hint", `Accepted: ${overrides.map(words).join(", ")}`),
@@ -55,7 +55,7 @@ export function maintenanceState({ status, nodes, obstacles, end_on_restart, ove
 
 const COMMON = [
   { title: "Scope", kind: "text", cell: ({ id, scope }) => operationLink(id, scopeName(scope)) },
-  { title: "Status", kind: "corner", cell: ({ status }) => badge(status) },
+  { title: "State", kind: "corner", cell: ({ state }) => badge(state) },
   { title: "Owner", kind: "words.minor", cell: ({ owner }) => owner },
 ];
 
@@ -93,7 +93,7 @@ export const maintenancesCard = () =>
 
 export function maintenancesPage() {
   const list = read(withQuery(PATH, { page_size: 50, page_token: route().query.page }));
-  const past = list.value?.maintenances.filter((one) => !isOpen(one));
+  const past = list.value?.maintenance_windows.filter((one) => !isOpen(one));
   return [
     pageHead({ title: "Maintenances", actions: actionButton(startMaintenance()) }),
     card("Open, in the order of their requests", { key: "open" }, openTable()),
@@ -177,7 +177,7 @@ export const startMaintenance = (scope) => ({
   verdict: safety,
 });
 
-export function maintenanceActions({ id, scope, status, ttl_ms }) {
+export function maintenanceActions({ id, scope, state, ttl_ms }) {
   const action = (label, about, request) => ({
     label,
     about,
@@ -187,7 +187,7 @@ export function maintenanceActions({ id, scope, status, ttl_ms }) {
     commandLacksReason: label === "Renew",
   });
   const afterEnd =
-    status === "granted"
+    state === "granted"
       ? "Its nodes may serve again. One that is still down counts as failed."
       : "It stops waiting, and is never granted.";
   return [

@@ -20,7 +20,7 @@ let statistics;
  * - `nodes`, `shards`: maps by id, in the order for people. A node also has `usage`,
  *   and as a replica `link`. A shard also has `members`, with the primary first, and `color`.
  * - `spares`: the nodes without slots, replicas or a primary. Each has a shard of its own.
- * - `problems`: the result of `read`.
+ * - `findings`: the result of `read`.
  * - `operations`: those that run, but for the open `maintenances`, which have the oldest first.
  * - `samples`: `{time, isAfterGap, usages}`, oldest first. `usages` is a map by node id.
  */
@@ -35,7 +35,7 @@ export function readCluster() {
   const [summary, nodes, shards] = [readSummary().value, list("/v1/nodes"), list(SHARDS)];
   // For these two the node asks all others.
   const load = read("/v1/nodes/stats", { isList: true, every: USAGE_INTERVAL, isCostly: true });
-  cluster.problems = read("/v1/cluster/problems", { isList: true, gap: 1_500 });
+  cluster.findings = read("/v1/cluster/findings", { isList: true, gap: 1_500 });
   const running = list("/v1/operations?state=running") ?? [];
   cluster.operations = running.filter(({ maintenance }) => !maintenance);
   cluster.maintenances = running.flatMap(({ maintenance }) => maintenance ?? []).reverse();

@@ -12,12 +12,12 @@ import {
 import { loadCharts } from "./charts.js";
 import { el } from "./dom.js";
 import { eventsCard } from "./events.js";
+import { findingsCard } from "./findings.js";
 import { UNKNOWN, bytes, compact, count, words } from "./format.js";
 import { icon } from "./icons.js";
 import { read } from "./live.js";
 import { startMaintenance } from "./maintenances.js";
 import { cluster, hasDatabases, hostOf, isDown } from "./model.js";
-import { problemsCard } from "./problems.js";
 import { hasRole } from "./session.js";
 import { readSpec } from "./spec.js";
 import { filterField, longTable } from "./table.js";
@@ -141,7 +141,7 @@ export function nodePage(id) {
         ["Id", el("code.id", id)],
       ),
     ),
-    problemsCard([id]),
+    findingsCard([id]),
     loadCharts([id]),
     el("div.pair", checksCard(node), eventsCard([id])),
     hasRole("admin") && !isDown(node) && logCard(node),

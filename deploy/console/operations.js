@@ -54,7 +54,7 @@ const KINDS = {
   membership: "Members",
   key_operation: "Keys",
   backup: "Backups",
-  key_restore: "Restores",
+  restore: "Restores",
 };
 const MEMBER_STEPS = {
   add_replica: "Add replica",
@@ -68,7 +68,7 @@ const isRunning = (operation) => operation.state === "running";
 
 function titleOf({ kind, request }) {
   if (request?.import?.upload) return "Import (restore)";
-  if (kind === "key_restore") return "Restore keys";
+  if (kind === "restore") return "Restore keys";
   if (kind === "verification") return "Verify backup";
   if (kind === "plan") return "Apply plan";
   if (kind === "membership") return MEMBER_STEPS[request?.membership?.action] ?? "Change members";
@@ -87,7 +87,7 @@ const keysDone = ({ request, key_operation: keys }) =>
 
 const stateBadge = (operation) =>
   badge(
-    operation.maintenance?.status ??
+    operation.maintenance?.state ??
       (isRunning(operation) && workOf(operation)?.is_paused ? "paused" : operation.state),
   );
 
@@ -100,7 +100,7 @@ const workOf = ({ archive, ...others }) =>
     ? { percent: 100 * (1 - archive.slots_left / SLOT_COUNT) }
     : Object.values(others).find((value) => value?.percent != null);
 
-const archived = ({ keys, byte_count }) => `${plural(keys, "key")}, ${bytes(byte_count)}`;
+const archived = ({ key_count, byte_count }) => `${plural(key_count, "key")}, ${bytes(byte_count)}`;
 
 /** In milliseconds. The clock of the browser can be behind that of the node. */
 const elapsed = ({ created_at, ended_at }) =>
@@ -207,7 +207,7 @@ export function operationPage(id) {
     error && notice("bad", el("strong", `${error.title}. `), error.detail),
     maintenance &&
       isRunning(operation) &&
-      notice(toneOf(maintenance.status), maintenanceState(maintenance)),
+      notice(toneOf(maintenance.state), maintenanceState(maintenance)),
     (maintenance ? [] : operation.blockers).map(({ subject, message }) =>
       notice("warn", "It waits for ", subjectLink(subject), `: ${message}`),
     ),

@@ -5,19 +5,19 @@ import { loadCharts } from "./charts.js";
 import { databasesCard } from "./databases.js";
 import { el } from "./dom.js";
 import { lossSummary } from "./failover.js";
+import { findingsCard } from "./findings.js";
 import { UNKNOWN, age, capitalized, count, plural } from "./format.js";
 import { icon } from "./icons.js";
 import { read } from "./live.js";
 import { maintenancesCard } from "./maintenances.js";
 import { SLOT_COUNT, cluster, hasDatabases, pauseOf, slotWord } from "./model.js";
 import { runningCard } from "./operations.js";
-import { problemsCard } from "./problems.js";
 import { shardsCard } from "./shards.js";
 import { slotMap } from "./slot-map.js";
 import { readSpec, shapeBadge } from "./spec.js";
 import { badge, facts, muted, nodeLink, notice, subjectLink, time, toneOf } from "./widgets.js";
 
-/** These conditions do not count for the health. */
+/** These checks do not count for the health. */
 const ADVISORY = ["tolerates_failure", "automation_enabled"];
 
 /** In milliseconds. */
@@ -27,7 +27,7 @@ const hasSlots = (shard) => shard.slot_count > 0;
 
 export const overviewPage = () => [
   verdict(cluster.summary),
-  problemsCard(),
+  findingsCard(),
   recentFailover(),
   maintenancesCard(),
   runningCard(),
@@ -64,9 +64,9 @@ function lastBackup({ state = "off", last_backup_at } = {}) {
 
 function verdict(summary) {
   const { health, nodes, node_count, leader_id } = summary;
-  // A message goes on with details and a remedy, which the problems show.
-  const reasons = summary.conditions
-    .filter(({ type, is_ok }) => !is_ok && !ADVISORY.includes(type))
+  // A message goes on with details and a remedy, which the findings show.
+  const reasons = summary.checks
+    .filter(({ name, is_ok }) => !is_ok && !ADVISORY.includes(name))
     .map(({ message }) => `${capitalized(message.split(/[;:] /)[0])}.`);
   if (summary.is_stale)
     reasons.push("This node has restarted, and shows the last state on its disk.");

@@ -94,13 +94,13 @@ const ACTIONS = {
   }),
   "DELETE /v1/set_aside/*": (request, about) => ({
     ...verbatim("Delete for good", request, about, [
-      ...["set-aside", "remove"],
+      ...["set-aside", "delete"],
       ...[nodeName(request.path.split("node_id=").pop()), request.id],
     ]),
     role: "admin",
   }),
-  "DELETE /v1/cluster/problems/*": (request, about) => ({
-    ...verbatim("Dismiss", request, about, ["problems", "dismiss", request.path.split("/").pop()]),
+  "DELETE /v1/cluster/findings/*": (request, about) => ({
+    ...verbatim("Dismiss", request, about, ["findings", "dismiss", request.path.split("/").pop()]),
     role: "admin",
   }),
 };
@@ -111,8 +111,8 @@ const PAGES = {
   "GET /v1/cluster/spec": () => ["See the spec", "spec"],
   "GET /v1/nodes": () => ["See the nodes", "nodes"],
   "GET /v1/raft": () => ["See the nodes", "nodes"],
-  "GET /v1/maintenances": () => ["See the maintenances", "maintenances"],
-  "GET /v1/maintenances/*": ({ id }) => ["See the maintenance", `operations/${id}`],
+  "GET /v1/maintenance_windows": () => ["See the maintenances", "maintenances"],
+  "GET /v1/maintenance_windows/*": ({ id }) => ["See the maintenance", `operations/${id}`],
   "GET /v1/operations/*": ({ id }) => ["See the operation", `operations/${id}`],
   "GET /v1/shards/*/failover_preview": ({ id }) => ["See the shard", `shards/${id}`],
   "GET /v1/shards/*/replication": ({ id }) => ["See the shard", `shards/${id}`],

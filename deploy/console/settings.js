@@ -33,7 +33,8 @@ const step = (name, old, next) =>
   el("ol.steps", el("li", "Change ", el("code", name), " from ", shown(old), " to ", shown(next)));
 
 function changeSetting(name, present) {
-  const choices = typeof present === "boolean" ? ["true", "false"] : schemaOf(name).enum;
+  const choices =
+    typeof present === "boolean" ? ["true", "false"] : schemaOf(name)["x-extensible-enum"];
   const typed = (text) => ({ boolean: text === "true", number: Number(text) })[typeof present];
   return {
     label: "Change",

@@ -6,12 +6,12 @@ import { databasesCard } from "./databases.js";
 import { el } from "./dom.js";
 import { eventsCard } from "./events.js";
 import { SKIP_REASONS, verdictBadge } from "./failover.js";
+import { findingsCard } from "./findings.js";
 import { compact, count, plural, shortID, slotRanges, sum } from "./format.js";
 import { read } from "./live.js";
 import { cluster, hasDatabases, isSpare } from "./model.js";
 import { NODE_COLUMNS } from "./nodes.js";
 import { operationsTable } from "./operations.js";
-import { problemsCard } from "./problems.js";
 import { slotMap } from "./slot-map.js";
 import { filterField, longTable, table } from "./table.js";
 import {
@@ -165,7 +165,7 @@ export function shardPage(id) {
         ["Epoch", count(shard.epoch)],
       ),
     ),
-    problemsCard([id, ...members]),
+    findingsCard([id, ...members]),
     loadCharts(members),
     membersCard(shard),
     hasDatabases() ? shard.slot_count > 0 && databasesCard() : slotMap({ only: id }),

@@ -99,7 +99,7 @@ function goalsTable(spec, plan) {
   const of = (list, { id }) => list.filter(({ goal }) => goal === id);
   function verdict(goal) {
     if (goal.mode === "off" || !plan) return badge(plan ? "not checked" : "unknown");
-    if (of(plan.obstacles, goal).some(({ code }) => code !== "waiting")) {
+    if (of(plan.blockers, goal).some(({ code }) => code !== "waiting")) {
       return badge("blocked", "warn");
     }
     if (of(plan.differences, goal).length > 0) return badge("differs", "info");
@@ -130,7 +130,7 @@ const asPlanStep = ({ node_id, shard_id, ...step }) =>
     ? { ...step, shard_id, subject: `node:${node_id}` }
     : { ...step, subject: `shard:${shard_id ?? ""}` };
 
-function planCard({ steps, obstacles, is_in_shape }) {
+function planCard({ steps, blockers, is_converged }) {
   const step = (one) => el("li", stepView(asPlanStep(one)), " ", !one.is_ready && badge("later"));
   return card(
     "Plan",
@@ -139,8 +139,8 @@ function planCard({ steps, obstacles, is_in_shape }) {
       "div.plan",
       steps.length > 0 && el("ol.steps", steps.map(step)),
       steps.length === 0 &&
-        muted(is_in_shape ? "There is nothing to do." : "No step is possible now."),
-      abridged(obstacles, ({ code, message }) =>
+        muted(is_converged ? "There is nothing to do." : "No step is possible now."),
+      abridged(blockers, ({ code, message }) =>
         notice(
           code === "waiting" ? "info" : "warn",
           el("strong", `${capitalized(words(code))}: `),
@@ -171,7 +171,7 @@ const holdsCard = (holds) =>
   );
 
 export const shapeBadge = (plan) =>
-  plan && (plan.is_in_shape ? badge("in shape", "good") : badge("not in shape", "warn"));
+  plan && (plan.is_converged ? badge("converged", "good") : badge("not converged", "warn"));
 
 export function specPage() {
   const { spec, plan } = readSpec();
@@ -220,7 +220,7 @@ export function specPage() {
 export const applyPlan = () => ({
   label: "Apply plan",
   startsOperation: true,
-  about: "Takes the steps that the spec only advises, until the cluster is in shape.",
+  about: "Takes the steps that the spec only advises, until the cluster is converged.",
   request: () => ({ method: "POST", path: PLAN }),
   command: () => ["spec", "apply"],
   pin: ifUnchanged,

@@ -31,13 +31,13 @@ groups:
         expr: >
           up == 0 and on (job) ember_build_info
           unless on (job, instance) (last_over_time(ember_node_info[1d])
-          and on (job, node_id) ember_maintenance_node_down{status="granted"})
+          and on (job, node_id) ember_maintenance_node_down{state="granted"})
         for: 5m
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#nodenotscraped
           summary: "{{ $labels.instance }} does not answer Prometheus"
-          action: "GET /v1/cluster/problems on another node says whether it is down."
+          action: "GET /v1/cluster/findings on another node says whether it is down."
 
       - alert: SlotsNotServed
         expr: >
@@ -81,7 +81,7 @@ groups:
         expr: >
           max by (job) (ember_raft_failure_tolerance) < 1
           and max by (job) (ember_raft_members{status="voter"}) > 1
-          unless on (job) ember_maintenance_node_down{status="granted"}
+          unless on (job) ember_maintenance_node_down{state="granted"}
         for: 5m
         labels: { severity: ticket }
         annotations:
@@ -100,7 +100,7 @@ groups:
       - alert: NodeDead
         expr: >
           max by (job) ((ember_cluster_nodes{health="dead"} - on (job, instance) group_left ()
-          sum by (job, instance) (ember_maintenance_node_down{health="dead",status="granted"})
+          sum by (job, instance) (ember_maintenance_node_down{health="dead",state="granted"})
           or ember_cluster_nodes{health="dead"})
           and on (job, instance) ember_raft_is_leader == 1) > 0
         for: 5m
@@ -118,7 +118,7 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#nodeimpaired
           summary: "{{ $value }} nodes of {{ $labels.job }} are impaired: {{ $labels.cause }}"
-          action: "GET /v1/cluster/problems names the nodes, and says what they have measured."
+          action: "GET /v1/cluster/findings names the nodes, and says what they have measured."
       - alert: NodeCheckFailed
         expr: ember_node_check_ok == 0
         for: 5m
@@ -155,7 +155,7 @@ groups:
           max by (job, shard_id) (ember_shard_replicas{state="in_sync"}) == 0
           and max by (job, shard_id) (ember_shard_slots) > 0
           and on (job) sum by (job) (ember_shard_replicas) > 0
-          unless on (job, shard_id) ember_maintenance_node_down{status="granted"}
+          unless on (job, shard_id) ember_maintenance_node_down{state="granted"}
         for: 10m
         labels: { severity: ticket }
         annotations:
@@ -167,13 +167,13 @@ groups:
           max by (job, shard_id) (ember_shard_replicas{state="in_sync"}) > 0
           < on (job) group_left max by (job) (ember_cluster_wanted_replicas)
           and max by (job, shard_id) (ember_shard_slots) > 0
-          unless on (job, shard_id) ember_maintenance_node_down{status="granted"}
+          unless on (job, shard_id) ember_maintenance_node_down{state="granted"}
         for: 10m
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#replicasmissing
           summary: "Shard {{ $labels.shard_id }} has fewer replicas in sync than it should"
-          action: "GET /v1/cluster/problems names the replica that is down, or a spare node."
+          action: "GET /v1/cluster/findings names the replica that is down, or a spare node."
       - alert: FullSyncLoop
         expr: increase(ember_replication_syncs_total{kind="full",result="failed"}[30m]) > 3
         labels: { severity: ticket }
@@ -242,7 +242,7 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#autopilotblocked
           summary: "{{ $labels.job }} cannot reach its spec: {{ $labels.code }}"
-          action: "GET /v1/cluster/problems?code=spec_blocked says what is needed."
+          action: "GET /v1/cluster/findings?code=spec_blocked says what is needed."
 
       - alert: MaintenanceWaitsLong
         expr: >
@@ -252,17 +252,17 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#maintenancewaitslong
           summary: "A maintenance of {{ $labels.job }} has waited for {{ $value | humanizeDuration }}"
-          action: "GET /v1/maintenances?open=true shows its obstacles."
+          action: "GET /v1/maintenance_windows?open=true shows its blockers."
       - alert: MaintenanceExpired
         expr: >
-          max by (job, node_id) (ember_maintenance_node_down{status="expired"}
+          max by (job, node_id) (ember_maintenance_node_down{state="expired"}
           and on (job, instance) ember_raft_is_leader == 1)
         for: 1m
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#maintenanceexpired
           summary: "Node {{ $labels.node_id }} is still down, and its maintenance has expired"
-          action: "GET /v1/maintenances names the owner. Start the node, or replace it."
+          action: "GET /v1/maintenance_windows names the owner. Start the node, or replace it."
 
       - alert: DiskSlow
         expr: >
@@ -293,7 +293,7 @@ groups:
           runbook_url: deploy/docs/runbooks.md#writesrefused
           summary: "Shard {{ $labels.shard_id }} of {{ $labels.job }} refuses writes"
           action: >-
-            The condition writes_accepted of GET /v1/cluster says why. The shard takes writes again
+            The check writes_accepted of GET /v1/cluster says why. The shard takes writes again
             by itself when its disk or memory has room, or a replica is in sync.
       - alert: MemoryAlmostFull
         expr: >
@@ -339,7 +339,7 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#keysflushed
           summary: "A FLUSHALL or FLUSHDB has removed keys of {{ $labels.job }}"
-          action: "GET /v1/cluster/problems?code=keys_flushed says how to undo or dismiss it."
+          action: "GET /v1/cluster/findings?code=keys_flushed says how to undo or dismiss it."
       # With `continuous_archive` the cluster makes a backup each day, also without a schedule.
       # Raise the 26 hours if that is off and your schedules are rarer.
       - alert: BackupTooOld
@@ -360,7 +360,7 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#backupoverdue
           summary: "A scheduled backup of {{ $labels.job }} is {{ $value | humanizeDuration }} late"
-          action: "GET /v1/cluster/problems?code=backup_overdue says what it waits for."
+          action: "GET /v1/cluster/findings?code=backup_overdue says what it waits for."
       # The other states have alerts of their own.
       - alert: ArchiveBehind
         expr: >
@@ -371,7 +371,7 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#archivebehind
           summary: "The last {{ $value | humanizeDuration }} of {{ $labels.job }} cannot be restored"
-          action: "GET /v1/cluster/problems?code=archive_behind names the cause."
+          action: "GET /v1/cluster/findings?code=archive_behind names the cause."
       - alert: ArchiveUnavailable
         expr: >
           max by (job) (ember_archive_state{state="unavailable"}
@@ -400,7 +400,7 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#archivemaintenancefailing
           summary: "{{ $labels.job }} cannot check, merge or delete objects in its archive"
-          action: "GET /v1/cluster/problems?code=archive_maintenance_failed has the error."
+          action: "GET /v1/cluster/findings?code=archive_maintenance_failed has the error."
       - alert: ArchiveDiverged
         expr: >
           max by (job) (ember_archive_state{state="diverged"}

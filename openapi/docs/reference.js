@@ -8,11 +8,11 @@ export const schemaLink = (name) => el("a", { href: `#schema/${name}` }, name);
 
 /** The operations that most readers come for, by task. */
 const TASKS = {
-  "See what is wrong": "listProblems",
+  "See what is wrong": "listFindings",
   "Form a cluster": "bootstrapCluster",
   "Add a node": "addNode",
   "Set the number of shards and replicas": "updateSpec",
-  "Ask whether a node may stop": "startMaintenance",
+  "Ask whether a node may stop": "startMaintenanceWindow",
   "Fail over a shard": "startFailover",
   "Balance the slots": "startRebalance",
   "Import from Redis": "startImport",
@@ -149,8 +149,10 @@ function limits(schema) {
       : low === undefined ? `at most ${high}` : `${low} to ${high}`;
     return text + unit;
   };
+  const values = schema.enum ?? schema["x-extensible-enum"];
   const facts = [
-    schema.enum && ["one of ", schema.enum.map((value) => [el("code", String(value)), " "])],
+    values && ["one of ", values.map((value) => [el("code", String(value)), " "])],
+    values && !schema.enum && "later releases may add values",
     range(schema.minimum, schema.maximum, ""),
     range(schema.minLength, schema.maxLength, " characters"),
     range(schema.minItems, schema.maxItems, " items"),

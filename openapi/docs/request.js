@@ -65,7 +65,8 @@ function controlFor(contract, { name, required = false, in: place, schema: refer
   // A change is only planned until the user says otherwise.
   if (name === "dry_run") return el("input", { name, type: "checkbox", checked: true });
   const schema = contract.schema(reference);
-  const values = schema.enum ?? (schema.type === "boolean" ? [true, false] : null);
+  const values = schema.enum ?? schema["x-extensible-enum"]
+    ?? (schema.type === "boolean" ? [true, false] : null);
   if (values) {
     return el("select", { name, required },
       !required && el("option"), values.map((value) => el("option", String(value))));

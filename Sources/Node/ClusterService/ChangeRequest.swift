@@ -103,7 +103,7 @@ extension ClusterService {
     package func removeSetAside(_ id: String) async throws(ClusterError) -> PlannedChange<Bool> {
         guard let persistence, try await persistence.listSetAside().contains(where: { $0.id == id })
         else { return .unchanged(false) }
-        let summary = ChangeSummary("remove_set_aside", of: "node:\(view.selfID)", id)
+        let summary = ChangeSummary("delete_set_aside", of: "node:\(view.selfID)", id)
         return PlannedChange(plan: { ChangePlan(of: summary, in: $0) }) { () throws(ClusterError) in
             guard try await persistence.removeSetAside(id) else { return false }
             recordChange(summary)

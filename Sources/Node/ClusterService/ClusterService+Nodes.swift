@@ -72,7 +72,7 @@ extension ClusterService {
     /// - Throws: ``ClusterError/notJoining`` when this node is not joining another cluster.
     package func withdrawJoin() throws(ClusterError) -> PlannedChange<Void> {
         try authorize(.operator)
-        let summary = ChangeSummary("withdraw_join", of: "node:\(view.selfID)")
+        let summary = ChangeSummary("cancel_join", of: "node:\(view.selfID)")
         return PlannedChange { planned throws(ClusterError) in
             guard view.state.seal != nil else { throw .notJoining }
             return ChangePlan(of: summary, in: planned)

@@ -1,4 +1,4 @@
-/// A kind of obstacle, in problems, in plans and in operations that failed. Where a problem has one
+/// A kind of blocker, in errors, in plans and in operations that failed. Where an error has one
 /// reason only, its own code is the same. Each stands in the OpenAPI document.
 public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     /// The node still serves slots. Drain it first.

@@ -1,7 +1,7 @@
 /// The stable codes that scripts branch on. Each stands in the OpenAPI document.
 ///
 /// ``summary`` says what a code means, and its docstring what to do. A test copies both into
-/// `deploy/docs/reference/problems.md`.
+/// `deploy/docs/reference/errors.md`.
 public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     /// Correct the request. `errors` names each wrong field or parameter.
     case invalidArgument = "invalid_argument"
@@ -48,7 +48,7 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     /// Send the data of an upload to the node that runs its import: `import.node_url`.
     case wrongNode = "wrong_node"
     /// Remove what `blockers` lists. `?dry_run=true` shows what is left.
-    case blockedByGuard = "blocked_by_guard"
+    case blocked
     /// Do what `detail` says, such as raising the feature level.
     case unsupported
     /// Take the slots from one side, with `CLUSTER DELSLOTSRANGE` or `DELETE
@@ -120,7 +120,7 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
         case .unsupportedMediaType: (415, "The body has the wrong media type")
         case .notLeader: (421, "This node does not lead")
         case .wrongNode: (421, "Another node takes this request")
-        case .blockedByGuard: (422, "Safety guards block the request")
+        case .blocked: (422, "The request is blocked")
         case .unsupported: (422, "The cluster cannot do this in its present state")
         case .slotsOverlap: (422, "Both sides own the same slots")
         case .bothHaveSeveralNodes: (422, "Clusters of several nodes never merge")
@@ -154,7 +154,7 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
             .notFound,
             .methodNotAllowed, .notAcceptable, .conflictingOperation,
             .slotBusy, .slotUnassigned, .gone, .revisionCompacted, .preconditionFailed,
-            .payloadTooLarge, .unsupportedMediaType, .blockedByGuard, .slotsOverlap,
+            .payloadTooLarge, .unsupportedMediaType, .blocked, .slotsOverlap,
             .bothHaveSeveralNodes, .peerJoiningElsewhere, .duplicateNode, .clusterFull,
             .protocolVersion, .idempotencyKeyReused, .preconditionRequired, .internalError,
             .operationEnded, .unsupported, .operationFailed, .operationCancelled, .wrongNode:

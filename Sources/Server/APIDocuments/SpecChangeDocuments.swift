@@ -39,19 +39,3 @@ public struct SpecChangeDocument: Codable, Hashable, Sendable {
         modes = try members.decodeIfPresent(SpecModesDocument.self, forKey: .modes)
     }
 }
-
-/// A field that a planned change gives another value.
-public struct FieldChangeDocument: Codable, Hashable, Sendable {
-    /// With a dot for a nested field, such as `modes.shape`.
-    public var name: String
-    /// Missing if the cluster has no spec yet.
-    public var old_value: String?
-    /// The value as text. The items of a list are separated by commas.
-    public var new_value: String
-
-    package init(name: String, old_value: String?, new_value: String) {
-        self.name = name
-        self.old_value = old_value
-        self.new_value = new_value
-    }
-}

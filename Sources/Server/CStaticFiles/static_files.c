@@ -74,6 +74,9 @@ static const struct ember_static_file files[] = {
     {"console/failover.js", (text){
 #embed "../../../deploy/console/failover.js" suffix(, 0)
     }},
+    {"console/findings.js", (text){
+#embed "../../../deploy/console/findings.js" suffix(, 0)
+    }},
     {"console/format.js", (text){
 #embed "../../../deploy/console/format.js" suffix(, 0)
     }},
@@ -118,9 +121,6 @@ static const struct ember_static_file files[] = {
     }},
     {"console/overview.js", (text){
 #embed "../../../deploy/console/overview.js" suffix(, 0)
-    }},
-    {"console/problems.js", (text){
-#embed "../../../deploy/console/problems.js" suffix(, 0)
     }},
     {"console/remedies.js", (text){
 #embed "../../../deploy/console/remedies.js" suffix(, 0)

@@ -33,7 +33,7 @@ extension BlockerCode {
 extension ProblemCode {
     /// The code of a problem that has this reason and no other.
     init(_ reason: BlockerCode) {
-        self = ProblemCode(rawValue: reason.rawValue) ?? .blockedByGuard
+        self = ProblemCode(rawValue: reason.rawValue) ?? .blocked
     }
 }
 
@@ -57,7 +57,7 @@ extension Problem {
             block(.slotQuarantined, "slot:\(slot)", "shard \(shard) may serve it for a moment")
             retryAfter = .seconds(1)
         case .blocked(let blockers):
-            self.init(.blockedByGuard, error.description)
+            self.init(.blocked, error.description)
             for blocker in blockers {
                 block(
                     BlockerCode(blocker.code), blocker.subject, blocker.message,
@@ -96,13 +96,13 @@ extension Problem {
         case .forbidden: self.init(.forbidden, detail)
         case .unknownUser, .unknownLibrary: self.init(.notFound, detail)
         case .libraryExists(let name):
-            self.init(.blockedByGuard, detail)
+            self.init(.blocked, detail)
             block(.nameTaken, "library:\(name)", error.description)
         case .functionExists(let name):
-            self.init(.blockedByGuard, detail)
+            self.init(.blocked, detail)
             block(.nameTaken, "function:\(name)", error.description)
         case .tokenExists(let name):
-            self.init(.blockedByGuard, detail)
+            self.init(.blocked, detail)
             block(.nameTaken, "token:\(name)", error.description)
         case .internal(let message): self.init(.internalError, message)
         }
@@ -141,8 +141,8 @@ extension Problem {
         let isPointer = location.isEmpty || location.hasPrefix("/")
         faults = [
             isPointer
-                ? FaultDocument(pointer: location, code: "invalid_value", message: message)
-                : FaultDocument(parameter: location, code: "invalid_value", message: message)
+                ? FieldErrorDocument(pointer: location, code: "invalid_value", message: message)
+                : FieldErrorDocument(parameter: location, code: "invalid_value", message: message)
         ]
     }
 

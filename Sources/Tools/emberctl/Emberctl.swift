@@ -20,7 +20,7 @@ struct Emberctl: ParsableCommand {
             CommandGroup(
                 name: "Inspecting",
                 subcommands: [
-                    StatusCommand.self, ProblemsCommand.self, WaitCommand.self, EventsCommand.self,
+                    StatusCommand.self, FindingsCommand.self, WaitCommand.self, EventsCommand.self,
                     DebugCommand.self,
                 ]),
             CommandGroup(

@@ -46,7 +46,7 @@ extension BlockerDocument {
     }
 }
 
-extension FaultDocument {
+extension FieldErrorDocument {
     /// Fields of requests, and the options of `emberctl` that fill them.
     private static let options = [
         "/pattern": "pattern", "/type": "--type", "/keys_per_second": "--keys-per-second",
@@ -92,7 +92,7 @@ extension String {
         "GET /v1/cluster/plan": "'emberctl spec plan'",
         "POST /v1/cluster/plan": "'emberctl spec apply'",
         "GET /v1/set_aside": "'emberctl set-aside list'",
-        "GET /v1/maintenances": "'emberctl maintenance list'",
+        "GET /v1/maintenance_windows": "'emberctl maintenance list'",
         "PUT /v1/nodes/{id}/voting": "'emberctl raft voting'",
         "GET /v1/archive": "'emberctl archive status'",
         "POST /v1/archive/reset": "'emberctl archive reset'",

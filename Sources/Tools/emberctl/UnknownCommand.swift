@@ -16,12 +16,12 @@ extension CommandError {
                 continue
             }
             let commands = command.configuration.subcommands
-            if let next = commands.first(where: { $0.names.contains(word) }) {
+            if let next = commands.first(where: { $0._commandName == word }) {
                 command = next
                 path += " \(word)"
                 continue
             }
-            let guess = commands.flatMap { $0.names }.closest(to: word)
+            let guess = commands.map { $0._commandName }.closest(to: word)
             // The word may be an argument of the default command.
             guard guess != nil || command.configuration.defaultSubcommand == nil else { return nil }
             self.init(
@@ -32,8 +32,4 @@ extension CommandError {
         }
         return nil
     }
-}
-
-extension ParsableCommand {
-    fileprivate static var names: [String] { [_commandName] + configuration.aliases }
 }

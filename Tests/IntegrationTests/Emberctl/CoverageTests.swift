@@ -12,8 +12,7 @@ import Testing
         "getScrapeTargets", "getOpenAPI", "getIndex", "getConsoleFile", "getDocs", "getDocsFile",
         // emberctl reads operations of all kinds from `/v1/operations`.
         "listDrains", "listFailovers", "listImports", "listKeyOperations", "listMigrations",
-        "listRebalances", "listRestores", "getDrain", "getFailover", "getKeyOperation",
-        "getMigration", "getRebalance", "getRestore",
+        "listRebalances", "listRestores",
         // emberctl takes these items from their lists.
         "getRaftMember", "getToken", "getBackup", "getBackupSchedule", "getPause",
         // emberctl has the same facts from the topology, or from the operation.

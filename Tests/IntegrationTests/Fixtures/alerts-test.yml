@@ -377,9 +377,9 @@ tests:
         values: '1 0x59'
       - series: 'ember_shard_replicas{shard_id="s",state="down",job="m",instance="a"}'
         values: '0 1x59'
-      - series: 'ember_maintenance_node_down{node_id="n",shard_id="s",health="dead",status="granted",job="m",instance="a"}'
+      - series: 'ember_maintenance_node_down{node_id="n",shard_id="s",health="dead",state="granted",job="m",instance="a"}'
         values: '_ 1x19 stale'
-      - series: 'ember_maintenance_node_down{node_id="n",shard_id="s",health="dead",status="expired",job="m",instance="a"}'
+      - series: 'ember_maintenance_node_down{node_id="n",shard_id="s",health="dead",state="expired",job="m",instance="a"}'
         values: '_x21 1x39'
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing",job="m"})
@@ -401,7 +401,7 @@ tests:
         values: '1x30'
       - series: 'ember_cluster_nodes{health="dead",job="m",instance="a"}'
         values: '1x10 2x19'
-      - series: 'ember_maintenance_node_down{node_id="n",shard_id="s",health="dead",status="granted",job="m",instance="a"}'
+      - series: 'ember_maintenance_node_down{node_id="n",shard_id="s",health="dead",state="granted",job="m",instance="a"}'
         values: '1x30'
       - series: 'ember_maintenance_longest_wait_seconds{job="m",instance="a"}'
         values: '0+60x30'

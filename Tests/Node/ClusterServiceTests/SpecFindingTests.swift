@@ -40,7 +40,7 @@ struct SpecFindingTests {
         return ClusterPlan(obstacles: [obstacle])
     }
 
-    @Test func `a cluster in shape has no finding, also with a replica too many`() async {
+    @Test func `a converged cluster has no finding, also with a replica too many`() async {
         #expect(await findings(cluster(replicas: [1, 1, 1])) == [])
         #expect(await findings(cluster(replicas: [2, 1, 1])) == [])
     }
@@ -142,7 +142,8 @@ struct SpecFindingTests {
         draft.health[6] = .dead
         let found = await findings(draft)
         #expect(found.map(\.severity) == [.info])
-        #expect(found.first?.commands == [.request(method: "GET", path: "/v1/maintenances/\(id)")])
+        let path = "/v1/maintenance_windows/\(id)"
+        #expect(found.first?.commands == [.request(method: "GET", path: path)])
     }
 
     @Test func `the loss of a zone is one finding of bounded length`() async {

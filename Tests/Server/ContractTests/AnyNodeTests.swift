@@ -63,7 +63,7 @@ private struct StubImports: KeyImports {
         guard let fields = value.object else { return value }
         return .object(
             fields.filter {
-                !$0.key.hasSuffix("_age_ms") && !["is_self", "began_at"].contains($0.key)
+                !$0.key.hasSuffix("_age_ms") && !["is_self", "started_at"].contains($0.key)
             }.mapValues(content)
         )
     }
@@ -169,7 +169,7 @@ private struct StubImports: KeyImports {
 
     @Test func `the progress of an import is fetched, or left out`() async throws {
         let exchange = try #require(
-            Exchanges.all.first { $0.operation == "getImport" && $0.status == 200 })
+            Exchanges.imports.first { $0.operation == "getOperation" && $0.status == 200 })
         try await RunningAPI.runPair { first, second in
             for api in [first, second] { exchange.setUp(api.cluster) }
             let live = try await second.send(exchange.request)

@@ -100,8 +100,8 @@ extension RunningAPI {
             #expect(try await api.send(.get("/v1/backups")).status == 422)
             api.cluster.apply(
                 .archive(.putSchedule(BackupSchedule("s", cron: "@daily", createdAt: 0))))
-            let problems = try await api.send(.get("/v1/cluster/problems")).text
-            #expect(!problems.contains("archive_") && !problems.contains("backup_"))
+            let findings = try await api.send(.get("/v1/cluster/findings")).text
+            #expect(!findings.contains("archive_") && !findings.contains("backup_"))
             let metrics = try await api.send(.get("/metrics")).text
             #expect(metrics.contains("ember_archive_state{state=\"off\"} 1"))
             #expect(!metrics.contains("ember_backup"))
@@ -303,7 +303,7 @@ extension RunningAPI {
         try await withArchive { api in
             try await api.expectRefusal("holds_keys", of: #"{"at":"latest"}"#)
             let counts = try await api.send(.post("/v1/restores?dry_run", keep)).json()["restore"]
-            let names = ["keys", "keys_created", "keys_kept", "keys_expired", "slots_counted"]
+            let names = ["key_count", "keys_created", "keys_kept", "keys_expired", "slots_counted"]
             #expect(names.map { counts?[$0]?.integer } == [20, 14, 4, 2, 16_384])
             api.cluster.follow { $0.reportedSlots = SlotSet([StubCluster.range(0, 9)]) }
             #expect(try await api.send(.post("/v1/restores", #"{"at":"latest"}"#)).status == 503)
@@ -427,8 +427,8 @@ extension RunningAPI {
                 let job = try #require(api.state.archiveJobs.first)
                 StubArchive.saveParts(of: job.id, in: api.cluster)
                 api.cluster.apply(.endJob(job.id, status, at: StubCluster.created))
-                let found = try await api.json("/v1/cluster/problems?code=backup_failed")
-                #expect(found["problems"]?.array?.count == count, "\(status)")
+                let found = try await api.json("/v1/cluster/findings?code=backup_failed")
+                #expect(found["findings"]?.array?.count == count, "\(status)")
             }
         }
     }

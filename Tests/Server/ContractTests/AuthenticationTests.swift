@@ -97,9 +97,9 @@ extension RunningAPI {
                     "getSnapshot", "startImport", "uploadImportData",
                     "restoreUsers", "listSlotKeys", "listKeys", "getHotKeys",
                     "getLibrary", "setLibrary", "deleteLibrary", "restoreFunctions",
-                    "removeSetAside", "listNodeLogs", "getShardRDB",
+                    "deleteSetAside", "listNodeLogs", "getShardRDB",
                     "startKeyOperation", "updateKeyOperation", "getKeyOperationResult",
-                    "dismissProblem",
+                    "dismissFinding",
                 ]
                 .contains(operation.id)
             #expect((role == "admin") == isAdmin, "\(operation.id)")
@@ -116,15 +116,13 @@ extension RunningAPI {
                 createdBy: "rest:127.0.0.1")
             api.cluster.apply(.createJob(job))
             api.cluster.close()
-            for list in ["/v1/operations", "/v1/key_operations"] {
-                for path in [list, "\(list)/\(job.id)", "\(list)/\(job.id)?wait=1ms"] {
-                    for token in ["admin", "operator", "viewer"] {
-                        let reply = try await api.send(.get(path).with(token: token))
-                        let text = "\(try reply.json())"
-                        #expect(
-                            text.contains(token == "admin" ? "secret" : "(redacted)"), "\(path)")
-                        #expect(token == "admin" || !text.contains("secret"), "\(path)")
-                    }
+            let own = "/v1/operations/\(job.id)"
+            for path in ["/v1/operations", "/v1/key_operations", own, own + "?wait=1ms"] {
+                for token in ["admin", "operator", "viewer"] {
+                    let reply = try await api.send(.get(path).with(token: token))
+                    let text = "\(try reply.json())"
+                    #expect(text.contains(token == "admin" ? "secret" : "(redacted)"), "\(path)")
+                    #expect(token == "admin" || !text.contains("secret"), "\(path)")
                 }
             }
         }

@@ -16,7 +16,7 @@ import Testing
         return schema?["schema"].map(contract.resolved)?["properties"]?.object ?? [:]
     }
 
-    @Test func `what has items has a list, and what is made in a collection is read there`() {
+    @Test func `what has items has a list`() {
         let listed = Set(lists.map(\.path))
         for operation in contract.operations where operation.path.hasPrefix("/v1/") {
             if let brace = operation.path.firstIndex(of: "{") {

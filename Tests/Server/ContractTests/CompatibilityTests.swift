@@ -21,7 +21,7 @@ struct CompatibilityTests {
         let baseline = Baseline(try Contract.load())
         #expect(try Baseline(text: baseline.text) == baseline)
         #expect(baseline.locations["out Node > zone"]?["type"] == .string("string"))
-        #expect(baseline.locations["GET /v1/cluster/problems"]?["role"] == .string("viewer"))
+        #expect(baseline.locations["GET /v1/cluster/findings"]?["role"] == .string("viewer"))
     }
 
     // MARK: The checker itself
@@ -46,7 +46,7 @@ struct CompatibilityTests {
               "id": {"type": "integer", "format": "int64"},
               "parts": {"type": "array", "items": {"allOf": [
                 {"$ref": "#/components/schemas/Thing"}]}},
-              "state": {"type": "string", "enum": ["new", "old"]}}}}}}
+              "state": {"type": "string", "x-extensible-enum": ["new", "old"]}}}}}}
         """
 
     private func breaks(replacing old: String, with new: String) throws -> [String] {

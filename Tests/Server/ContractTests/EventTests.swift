@@ -66,7 +66,7 @@ import Testing
         #expect(events.first?.type == "slots_changed")
         #expect(events.first?.new == StubCluster.shardIDs[1].description)
         #expect(events.first?.slots == [SlotRangeDocument(start: 16_100, end: 16_199)])
-        #expect(events.first?.time == "2026-10-02T09:14:05.120Z")
+        #expect(events.first?.occurred_at == "2026-10-02T09:14:05.120Z")
     }
 
     @Test(arguments: [

@@ -5,17 +5,17 @@ import Testing
 
 /// What the API says about a `FLUSHALL`.
 @Suite(.serialized) struct FlushTests {
-    private let findings = Request.get("/v1/cluster/problems?code=keys_flushed")
+    private let findings = Request.get("/v1/cluster/findings?code=keys_flushed")
 
     @Test func `the finding names the moment, and its dismissal ends the metric`() async throws {
         try await RunningAPI.run { api in
             let subject = Exchanges.flushKeys(api.cluster)
-            let finding = try await api.send(findings).json()["problems"]?[0]
+            let finding = try await api.send(findings).json()["findings"]?[0]
             let body = #"{"at": "2026-10-02T09:14:05.120Z", "on_conflict": "keep"}"#
             #expect(finding?["requests"]?[0]?["body"]?.string == body)
             let metric = "ember_unresolved_flush_timestamp_seconds"
             #expect(try await api.send(.get("/metrics")).text.contains(metric))
-            let dismissal = Request.delete("/v1/cluster/problems/keys_flushed:\(subject)")
+            let dismissal = Request.delete("/v1/cluster/findings/keys_flushed:\(subject)")
             #expect(try await api.send(dismissal).status == 204)
             #expect(try await api.send(dismissal).status == 404)
             #expect(try await api.send(.get("/metrics")).text.contains(metric) == false)
@@ -29,7 +29,7 @@ import Testing
                 Exchanges.addFlush(to: api.cluster, at: StubCluster.created - minutes * 60_000)
             }
             let found = try await api.send(findings)
-            #expect(try found.json()["problems"]?.array?.count == 9)
+            #expect(try found.json()["findings"]?.array?.count == 9)
             #expect(found.text.contains("2 more FLUSHALL or FLUSHDB commands have removed 20 keys"))
         }
     }
@@ -38,7 +38,7 @@ import Testing
     func `the finding ends after a day`(hours: Int64, count: Int) async throws {
         try await RunningAPI.run { api in
             Exchanges.flushKeys(api.cluster, at: StubCluster.created - hours * 3_600_000)
-            let found = try await api.send(findings).json()["problems"]?.array
+            let found = try await api.send(findings).json()["findings"]?.array
             #expect(found?.count == count)
         }
     }
@@ -47,7 +47,7 @@ import Testing
 extension Exchanges {
     static let dismissals = [(204, 1), (404, 2)].map { status, number in
         Exchange(
-            "dismissProblem", status, .delete("/v1/cluster/problems/keys_flushed:flush:\(number)")
+            "dismissFinding", status, .delete("/v1/cluster/findings/keys_flushed:flush:\(number)")
         ) {
             flushKeys($0)
         }

@@ -6,8 +6,8 @@ import Testing
 
 /// Maintenances in JSON, in findings and in metrics. The stub grants only when a test says so.
 @Suite(.serialized) struct MaintenanceTests {
-    private let path = "/v1/maintenances"
-    private let own = "/v1/maintenances/\(Exchanges.job)"
+    private let path = "/v1/maintenance_windows"
+    private let own = "/v1/maintenance_windows/\(Exchanges.job)"
     private let body = Exchanges.replicaMaintenance
 
     @Test func `a request waits for its grant, and a repeat finds the same maintenance`()
@@ -20,7 +20,7 @@ import Testing
             api.cluster.apply(.obstructJob(Exchanges.job, [obstacle]))
             let early = try await api.send(.post(path + "?wait=20ms", body))
             #expect(early.status == 202 && early.fields["location"] == own)
-            #expect(try early.json()["obstacles"]?[0]?["message"]?.string == "it is needed")
+            #expect(try early.json()["blockers"]?[0]?["message"]?.string == "it is needed")
             let node = Request.get("/v1/nodes/127.0.0.1:7004")
             #expect(try await api.send(node).json()["maintenance_id"] == nil)
 
@@ -30,10 +30,10 @@ import Testing
             let reply = try await posted
             let shown = try await read
             let granted = try reply.json()
-            #expect(reply.status == 201 && granted["status"]?.string == "granted")
+            #expect(reply.status == 201 && granted["state"]?.string == "granted")
             #expect(granted["granted_at"]?.string == "2026-10-02T09:14:06.120Z")
             #expect(granted["expires_at"]?.string == "2026-10-02T09:29:06.120Z")
-            #expect(granted["obstacles"] == .array([]))
+            #expect(granted["blockers"] == .array([]))
             #expect(try shown.json() == granted)
             #expect(try await api.send(node).json()["maintenance_id"] == granted["id"])
             let operation = try await api.send(.get("/v1/operations/\(Exchanges.job)")).json()
@@ -53,16 +53,16 @@ import Testing
             #expect(renewed["expires_at"]?.string == "2026-10-02T09:29:05.120Z")
             for _ in 0..<2 {
                 let ended = try await api.send(.delete(own)).json()
-                #expect(ended["status"]?.string == "ended" && ended["expires_at"] == nil)
+                #expect(ended["state"]?.string == "ended" && ended["expires_at"] == nil)
             }
             for request in [keyed, .post(own + "/renew", "")] {
                 #expect(try await api.send(request).json()["code"]?.string == "operation_ended")
             }
             let next = try await api.send(.post(path, body)).json()
-            #expect(next["status"]?.string == "waiting")
+            #expect(next["state"]?.string == "waiting")
             let open = try await api.send(.get(path + "?open=true")).json()
-            #expect(open["maintenances"] == .array([next]))
-            #expect(try await api.send(.get(path)).json()["maintenances"]?.array?.count == 2)
+            #expect(open["maintenance_windows"] == .array([next]))
+            #expect(try await api.send(.get(path)).json()["maintenance_windows"]?.array?.count == 2)
         }
     }
 
@@ -114,20 +114,20 @@ import Testing
         code: Finding.Code
     ) async throws {
         try await RunningAPI.run { api in
-            let problems = Request.get("/v1/cluster/problems")
+            let findings = Request.get("/v1/cluster/findings")
             let provocation = Provocation(api.cluster)
-            let before = try await api.send(problems).json()["problems"]?.array ?? []
+            let before = try await api.send(findings).json()["findings"]?.array ?? []
             _ = provocation.provoke(code)
-            let after = try await api.send(problems).json()["problems"]?.array ?? []
+            let after = try await api.send(findings).json()["findings"]?.array ?? []
             let new = after.filter { found in !before.contains { $0["id"] == found["id"] } }
             #expect(new.map { $0["code"]?.string } == [code.rawValue])
-            let status = code == .underMaintenance ? "granted" : "expired"
+            let state = code == .underMaintenance ? "granted" : "expired"
             let page = try await api.send(.get("/metrics")).text
-            #expect(page.contains("ember_maintenances{status=\"\(status)\"} 1\n"))
-            #expect(page.contains("health=\"dead\",status=\"\(status)\"} 1\n"))
+            #expect(page.contains("ember_maintenance_windows{state=\"\(state)\"} 1\n"))
+            #expect(page.contains("health=\"dead\",state=\"\(state)\"} 1\n"))
 
             api.cluster.publish { $0.reviving(StubCluster.nodeIDs[3]) }
-            let back = try await api.send(problems).text
+            let back = try await api.send(findings).text
             #expect(!back.contains(code.rawValue))
         }
     }
@@ -150,7 +150,7 @@ import Testing
 
     @Test func `the contract and the documents have the statuses of the log`() throws {
         let names = Maintenance.Status.allCases.map(\.rawValue)
-        #expect(MaintenanceStatus.allCases.map(\.rawValue) == names)
-        #expect(try Contract.load().enumeration("MaintenanceStatus") == Set(names))
+        #expect(MaintenanceState.allCases.map(\.rawValue) == names)
+        #expect(try Contract.load().enumeration("MaintenanceState") == Set(names))
     }
 }

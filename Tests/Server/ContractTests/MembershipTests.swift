@@ -23,7 +23,7 @@ import Testing
         membership: Membership, reason: String
     ) async throws {
         let own = [
-            "/v1/cluster", "/v1/cluster/problems", "/v1/cluster/bootstrap",
+            "/v1/cluster", "/v1/cluster/findings", "/v1/cluster/bootstrap",
             "/v1/cluster/join", "/v1/topology", "/v1/shards", "/v1/whoami",
         ]
         let ownPrefixes = [
@@ -43,7 +43,7 @@ import Testing
                 #expect(reply.status == 503 && reply.text.contains(reason), "\(request.target)")
             }
             #expect(api.cluster.changeCount == 0)
-            for path in ["/v1/cluster", "/v1/topology", "/v1/nodes", "/v1/cluster/problems"] {
+            for path in ["/v1/cluster", "/v1/topology", "/v1/nodes", "/v1/cluster/findings"] {
                 #expect(try await api.send(.get(path)).status == 200, "\(path)")
             }
         }
@@ -52,16 +52,16 @@ import Testing
     @Test func `a removed node says so, and does not advise a bootstrap`() async throws {
         try await RunningAPI.run { api in
             isolate(api.cluster, as: .removed)
-            let problems = try await api.send(.get("/v1/cluster/problems")).text
-            #expect(problems.contains("was removed from its cluster"))
-            #expect(!problems.contains("/v1/cluster/bootstrap"))
+            let findings = try await api.send(.get("/v1/cluster/findings")).text
+            #expect(findings.contains("was removed from its cluster"))
+            #expect(!findings.contains("/v1/cluster/bootstrap"))
         }
     }
 
     @Test func `a node that has not applied its admission lists nothing`() async throws {
         try await RunningAPI.run { api in
             isolate(api.cluster, as: .joining)
-            let reply = try await api.send(.get("/v1/functions"))
+            let reply = try await api.send(.get("/v1/function_libraries"))
             #expect(reply.status == 503 && reply.text.contains("is joining a cluster"))
         }
     }

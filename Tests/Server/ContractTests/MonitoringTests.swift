@@ -3,20 +3,20 @@ import ClusterService
 import EmberCluster
 import Testing
 
-/// `/v1/cluster/problems` and `/v1/discovery/prometheus`.
+/// `/v1/cluster/findings` and `/v1/discovery/prometheus`.
 @Suite(.serialized) struct MonitoringTests {
     private let nodes = StubCluster.nodeIDs
 
-    private func problems(_ api: RunningAPI, _ query: String = "") async throws -> [JSONValue] {
-        let reply = try await api.send(.get("/v1/cluster/problems?\(query)"))
+    private func findings(_ api: RunningAPI, _ query: String = "") async throws -> [JSONValue] {
+        let reply = try await api.send(.get("/v1/cluster/findings?\(query)"))
         let contract = try Contract.load()
-        let operation = try #require(contract.operation("listProblems"))
+        let operation = try #require(contract.operation("listFindings"))
         #expect(contract.issues(reply, to: operation) == [])
-        return try reply.json()["problems"]?.array ?? []
+        return try reply.json()["findings"]?.array ?? []
     }
 
     private func subjects(_ api: RunningAPI, _ code: Finding.Code) async throws -> [String] {
-        try await problems(api, "code=\(code.rawValue)").compactMap { $0["subject"]?.string }
+        try await findings(api, "code=\(code.rawValue)").compactMap { $0["subject"]?.string }
     }
 
     @Test(arguments: Finding.Code.allCases)
@@ -28,7 +28,7 @@ import Testing
             let before = try await subjects(api, code)
             let (subject, isFixed) = provocation.provoke(code)
             #expect(!before.contains(subject) || code == .noCredentials)
-            let found = try await problems(api, "code=\(code.rawValue)")
+            let found = try await findings(api, "code=\(code.rawValue)")
             let finding = try #require(found.first { $0["subject"]?.string == subject }, "\(found)")
             // This cluster has slots, so a node that waits for its role is only a warning.
             let severity = code == .notFormed ? .warning : code.severity
@@ -47,12 +47,12 @@ import Testing
                 == Set(Finding.Severity.allCases.map(\.rawValue)))
     }
 
-    @Test func `the worst come first, and the conditions of the cluster agree`() async throws {
+    @Test func `the worst come first, and the checks of the cluster agree`() async throws {
         try await RunningAPI.run { api in
-            let found = try await problems(api)
+            let found = try await findings(api)
             let severities = found.compactMap { $0["severity"]?.string }
             #expect(severities.first == "critical" && severities.last == "warning")
-            #expect(try await problems(api, "severity=critical") == [found[0]])
+            #expect(try await findings(api, "severity=critical") == [found[0]])
             let evidence = try #require(found[0]["evidence"]?.string)
             #expect(evidence == "384 slots have no owner")
             #expect(try await api.send(.get("/v1/cluster")).text.contains(evidence))
@@ -64,8 +64,8 @@ import Testing
             let provocation = Provocation(api.cluster)
             for code in [Finding.Code.diskNearlyFull, .failoverPaused] {
                 _ = provocation.provoke(code)
-                let found = try await problems(api, "code=\(code.rawValue)")
-                #expect(found.map { $0["began_at"]?.string } == ["2026-10-02T09:13:05.120Z"])
+                let found = try await findings(api, "code=\(code.rawValue)")
+                #expect(found.map { $0["started_at"]?.string } == ["2026-10-02T09:13:05.120Z"])
             }
         }
     }
@@ -112,7 +112,7 @@ import Testing
     @Test func `a spare node is offered to one shard, and becomes its replica`() async throws {
         try await RunningAPI.run { api in
             api.cluster.publish { $0.reviving(StubCluster.nodeIDs[3]) }
-            let found = try await problems(api, "code=no_promotable_replica")
+            let found = try await findings(api, "code=no_promotable_replica")
             let offers = found.filter { $0["commands"]?.strings.count == 1 }
             #expect(found.count == 3 && offers.count == 1)
             try await api.runCommands(of: try #require(offers.first))
@@ -130,7 +130,7 @@ import Testing
             for (node, zone) in zip(nodes, ["a", "b", "b", "a"]) {
                 api.cluster.apply(.labelNode(node, zone: zone))
             }
-            let found = try await problems(api, "code=replica_in_primary_zone")
+            let found = try await findings(api, "code=replica_in_primary_zone")
             #expect(found.count == 2)
             try await api.runCommands(of: try #require(found.first))
             #expect(try await subjects(api, .replicaInPrimaryZone) == [])

@@ -1,3 +1,4 @@
+import TestKit
 import Testing
 
 /// One word for one thing. The rules hold for the whole contract, so also for new operations.
@@ -42,6 +43,7 @@ struct NamingTests {
         let synonyms: Set = [
             "limit", "cursor", "trouble", "last_error", "params", "target_id", "successor_id",
             "self_id", "paused", "holds", "ok",
+            "began_at", "finished_at", "time", "size_bytes",
         ]
         let names = Set((requestFields + replyFields + queryParameters).map { $0.name })
         #expect(names.contains("page_size") && names.contains("lost_bytes"))
@@ -49,6 +51,52 @@ struct NamingTests {
         #expect(names.filter { $0.wholeMatch(of: /[a-z][a-z0-9]*(_[a-z0-9]+)*/) == nil } == [])
         let codes = ["ProblemCode", "BlockerCode", "EventType"].flatMap(contract.enumeration)
         #expect(names.union(codes).filter { $0.split(separator: "_").contains("job") } == [])
+    }
+
+    @Test func `what is wrong is called a finding, a blocker or a check`() throws {
+        // The keys of the contract include all paths, schemas, fields and headers.
+        let text = try Repository.text(of: "openapi/openapi.json")
+        var names = Set(contract.operations.compactMap { $0.definition["operationId"]?.string })
+        let pieces = text.utf8.split(separator: UInt8(ascii: "\""))
+        for (key, next) in zip(pieces, pieces.dropFirst()) where next.first == UInt8(ascii: ":") {
+            names.insert(String(decoding: key, as: UTF8.self))
+        }
+        names.formUnion(queryParameters.map { $0.name })
+        names.formUnion(["ProblemCode", "BlockerCode"].flatMap(contract.enumeration))
+        #expect(names.contains("/v1/cluster/findings") && names.contains("SpecBlocker"))
+
+        // RFC 9457 calls the body of an error a problem. An expiry has a condition, as in Redis.
+        let allowed: Set = [
+            "Problem", "ProblemCode", "application/problem+json", "x-ember-problems", "condition",
+        ]
+        let retired = /problem|obstacle|condition|fault|guard|harm|in.?shape/
+        let found = names.subtracting(allowed).filter { name in
+            name.lowercased().replacing(/default|precondition/, with: "").contains(retired)
+        }
+        #expect(found == [])
+    }
+
+    @Test func `an operationId starts with the verb of its method, or names a special action`() {
+        let verbs: [String: Set<String>] = [
+            "GET": ["get", "list"], "PUT": ["set"], "PATCH": ["update"], "DELETE": ["delete"],
+            "POST": ["create", "start"],
+        ]
+        let actions: Set<String> = [
+            "acknowledgeFailover", "addNode", "applySpecPlan", "assignSlots", "bootstrapCluster",
+            "cancelJoin", "cancelOperation", "cutOverOperation", "dismissFinding",
+            "endMaintenanceWindow", "pauseOperation", "removeNode", "renewMaintenanceWindow",
+            "resetArchive", "restoreFunctions", "restoreUsers", "resumeOperation",
+            "transferLeadership", "unassignSlots", "uploadImportData", "verifyArchive",
+            "verifyBackup", "verifyShard", "watchEvents",
+        ]
+        #expect(actions.subtracting(contract.operations.map(\.id)) == [])
+        for operation in contract.operations where !actions.contains(operation.id) {
+            let verb = String(operation.id.prefix { $0.isLowercase })
+            #expect(verbs[operation.method, default: []].contains(verb), "\(operation.id)")
+            guard operation.method == "POST" else { continue }
+            let expected = contract.statuses(of: operation).contains(202) ? "start" : "create"
+            #expect(verb == expected, "\(operation.id)")
+        }
     }
 
     @Test func `a boolean of a reply reads as a claim, unless it is a setting`() {

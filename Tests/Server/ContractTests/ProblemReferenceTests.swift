@@ -6,7 +6,7 @@ import RESPAdapter
 import TestKit
 import Testing
 
-/// Makes `problems.md` from the codes, their docstrings, and the error tables of HTTP and RESP.
+/// Makes `errors.md` from the codes, their docstrings, and the error tables of HTTP and RESP.
 struct ProblemReferenceTests {
     /// The docstring of each case of the enum, by its raw value.
     private static func docstrings(of type: String) throws -> [String: String] {
@@ -79,7 +79,7 @@ struct ProblemReferenceTests {
 
             <!-- Made from the code by ProblemReferenceTests. Do not edit. -->
 
-            [`GET /v1/cluster/problems`](../monitoring.md#what-is-wrong) reports these. Each comes
+            [`GET /v1/cluster/findings`](../monitoring.md#what-is-wrong) reports these. Each comes
             with its evidence, its remedy and the commands for it.
 
             \(codes)
@@ -89,12 +89,12 @@ struct ProblemReferenceTests {
             """)
     }
 
-    @Test func `the reference of the problems is current, and explains every code`() throws {
+    @Test func `the reference of the errors is current, and explains every code`() throws {
         let problems = try Self.problemTable()
         let blockers = try Self.blockerTable()
-        try ReferencePage(name: "problems.md").expect(
+        try ReferencePage(name: "errors.md").expect(
             """
-            # Problem codes
+            # Error codes
 
             <!-- Made from the code by ProblemReferenceTests. Do not edit. -->
 
@@ -109,7 +109,7 @@ struct ProblemReferenceTests {
 
             ## Blockers
 
-            Problems, dry runs and operations list what is in the way under `blockers`. Each
+            Errors, dry runs and operations list what is in the way under `blockers`. Each
             blocker has one of these codes, and names its object in `subject`.
 
             \(blockers)

@@ -96,7 +96,7 @@ import Testing
         let faults =
             JSONIssue.Code.allCases.map(\.rawValue)
             + ["unknown_parameter", "duplicate_parameter"]
-        #expect(contract.enumeration("FaultCode") == Set(faults))
+        #expect(contract.enumeration("FieldErrorCode") == Set(faults))
     }
 
     @Test func `the contract has status, title and retryability of each code`() throws {
@@ -120,11 +120,11 @@ import Testing
         #expect(contract.enumeration("SlotState") == Set(SlotStateName.allCases.map(\.rawValue)))
         let node = contract.resolved(contract.schema("Node"))["properties"]
         #expect(
-            Set(node?["raft_role"]?["enum"]?.strings ?? [])
+            Set(node?["raft_role"]?.knownValues?.strings ?? [])
                 == Set(RaftMembership.allCases.map(\.rawValue)))
         let parameter = contract.document["components"]?["parameters"]?["Consistency"]
         #expect(
-            Set(parameter?["schema"]?["enum"]?.strings ?? [])
+            Set(parameter?["schema"]?.knownValues?.strings ?? [])
                 == Set(Consistency.allCases.map(\.rawValue)))
     }
 
@@ -181,7 +181,7 @@ import Testing
     @Test(arguments: [
         (ClusterError.noLeader, 503, "no_quorum", "1"), (.notReady("x"), 503, "not_ready", "1"),
         (.outcomeUnknown, 504, "outcome_unknown", ""), (.overloaded, 429, "rate_limited", "1"),
-        (.blocked([]), 422, "blocked_by_guard", ""),
+        (.blocked([]), 422, "blocked", ""),
         (.preconditionFailed(expected: 1, actual: 2), 412, "precondition_failed", ""),
         (.idempotencyKeyReused("k"), 422, "idempotency_key_reused", ""),
         (.slotBusy(HashSlot(7)!, owner: StubCluster.shardIDs[0]), 409, "slot_busy", ""),

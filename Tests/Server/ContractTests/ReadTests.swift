@@ -76,16 +76,11 @@ import Testing
 
     @Test func `what is not there is called by its name`() async throws {
         try await RunningAPI.run { api in
-            for name in ["failover", "node", "shard", "operation"] {
-                let id =
-                    switch name {
-                    case "failover", "operation": "\(Exchanges.job)"
-                    default: Exchanges.unknown
-                    }
+            for name in ["node", "shard", "operation"] {
+                let id = name == "operation" ? "\(Exchanges.job)" : Exchanges.unknown
                 let reply = try await api.send(.get("/v1/\(name)s/\(id)"))
                 #expect(reply.status == 404)
-                let noun = name == "failover" ? "operation" : name
-                #expect(reply.text.contains("There is no \(noun) \(id)"), "\(reply.text)")
+                #expect(reply.text.contains("There is no \(name) \(id)"), "\(reply.text)")
             }
         }
     }

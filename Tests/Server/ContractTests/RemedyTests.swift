@@ -13,8 +13,8 @@ import Testing
         while hasMore {
             try await RunningAPI.run { api in
                 provoke(Provocation(api.cluster))
-                let reply = try await api.send(.get("/v1/cluster/problems"))
-                let untried = try #require(reply.json()["problems"]?.array).filter { finding in
+                let reply = try await api.send(.get("/v1/cluster/findings"))
+                let untried = try #require(reply.json()["findings"]?.array).filter { finding in
                     let methods = (finding["requests"]?.array ?? []).map { $0["method"]?.string }
                     return methods.contains { $0 != "GET" }
                         && !tried.contains(finding["id"]?.string ?? "")
@@ -49,7 +49,7 @@ import Testing
         try await RunningAPI.run { api in
             let provocation = Provocation(api.cluster)
             for code in [Finding.Code.failoverPaused, .noLeader] { _ = provocation.provoke(code) }
-            let text = try await api.send(.get("/v1/cluster/problems")).text
+            let text = try await api.send(.get("/v1/cluster/findings")).text
             #expect(text.contains("failover_paused") && !text.contains("curl -s -X"))
         }
     }

@@ -22,8 +22,8 @@ import WireCodec
     }
 
     private func findingCount(at api: RunningAPI) async throws -> Int? {
-        let reply = try await api.send(.get("/v1/cluster/problems?code=restore_unfinished"))
-        return try reply.json()["problems"]?.array?.count
+        let reply = try await api.send(.get("/v1/cluster/findings?code=restore_unfinished"))
+        return try reply.json()["findings"]?.array?.count
     }
 
     @Test func `a restore of some slots needs only those empty, and works only on those`()

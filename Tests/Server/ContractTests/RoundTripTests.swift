@@ -16,7 +16,7 @@ import Testing
         ("/v1/users/idle", #"{"rules":["-@all"]}"#),
         ("/v1/users/default", #"{"role":"admin","needs_password":false,"rules":["+@read"]}"#),
         (
-            "/v1/functions/queue",
+            "/v1/function_libraries/queue",
             #"{"code":"#
                 + ##""#!lua name=queue\nredis.register_function('pop', function() end)"}"##
         ),
@@ -68,7 +68,7 @@ import Testing
     @Test(arguments: [
         ("/v1/users/copy", #"{"name":"viewer"}"#, "/name"),
         ("/v1/users/copy", #"{"password_count":1}"#, "/password_count"),
-        ("/v1/functions/copy", ##"{"name":"queue","code":"#!lua name=copy"}"##, "/name"),
+        ("/v1/function_libraries/copy", ##"{"name":"queue","code":"#!lua name=copy"}"##, "/name"),
     ])
     func `the reply about another resource is refused`(
         path: String, body: String, pointer: String

@@ -32,7 +32,7 @@ import Testing
     /// The exchanges of these operations find nothing to do.
     private static func giveWork(to id: String, in cluster: StubCluster) {
         switch id {
-        case "resumeAutomation":
+        case "deletePause":
             let pause = AutomationPause(
                 .failover, reason: "r", createdBy: "test", createdAt: StubCluster.created,
                 expiresAt: StubCluster.created + 1)
@@ -180,7 +180,7 @@ import Testing
         ("cancelOperation", "/v1/operations/\(Exchanges.job)"), ("transferLeadership", "/v1/raft"),
         ("assignSlots", "/v1/slots/5"), ("assignSlots", "/v1/slots"), ("addNode", "/v1/cluster"),
         ("removeNode", "/v1/nodes"),
-        ("setFeatureLevel", "/v1/cluster/feature_level"), ("removeSpec", "/v1/cluster/spec"),
+        ("setFeatureLevel", "/v1/cluster/feature_level"), ("deleteSpec", "/v1/cluster/spec"),
         ("applySpecPlan", "/v1/cluster/spec"),
     ])
     func `the ETag of a read guards the change`(id: String, path: String) async throws {

@@ -106,9 +106,9 @@ import Testing
         try await RunningAPI.run { api in
             Exchanges.specify(api.cluster)
             let found = try await api.send(.get(plan)).json()
-            #expect(found["is_in_shape"] == .bool(false))
-            let obstacles = found["obstacles"]?.array ?? []
-            #expect(obstacles.contains { $0["code"]?.string == "needs_nodes" })
+            #expect(found["is_converged"] == .bool(false))
+            let blockers = found["blockers"]?.array ?? []
+            #expect(blockers.contains { $0["code"]?.string == "needs_nodes" })
             let step = try #require(found["steps"]?[0])
             #expect(step["action"]?.string == "add_replica")
             #expect(step["node_id"]?.string == Exchanges.emptyNode)
@@ -120,12 +120,12 @@ import Testing
         }
     }
 
-    @Test func `a wait ends when the cluster is in shape, or the time is over`() async throws {
+    @Test func `a wait ends when the cluster is converged, or the time is over`() async throws {
         try await RunningAPI.run { [plan] api in
             Exchanges.specify(api.cluster)
             let start = ContinuousClock.now
             let late = try await api.send(.get(plan + "?wait=50ms"))
-            #expect(late.status == 200 && late.fields["x-in-shape"] == "false")
+            #expect(late.status == 200 && late.fields["x-converged"] == "false")
             #expect(start.duration(to: .now) >= .milliseconds(50))
             api.cluster.follow { $0.refusal = .noLeader }
             #expect(try await api.send(.get(plan + "?wait=20ms")).status == 503)
@@ -136,7 +136,7 @@ import Testing
             api.cluster.apply(.automate(.specify(spec)))
             api.cluster.follow { $0.refusal = nil }
             let reply = try await waiting
-            #expect(try reply.json()["is_in_shape"] == .bool(true), "\(reply.text)")
+            #expect(try reply.json()["is_converged"] == .bool(true), "\(reply.text)")
         }
     }
 
@@ -184,10 +184,10 @@ import Testing
             let pause = try await api.send(.put("/v1/cluster/pauses/autopilot", body)).json()
             #expect(pause["scope"]?.string == "autopilot")
             #expect(try await api.send(.get("/v1/cluster/pauses/failover")).status == 404)
-            let problems = try await api.send(.get("/v1/cluster/problems")).text
-            #expect(!problems.contains("failover_paused"))
-            let obstacles = try await api.send(.get(plan)).json()["obstacles"]?.array ?? []
-            #expect(obstacles.contains { $0["code"]?.string == "paused" })
+            let findings = try await api.send(.get("/v1/cluster/findings")).text
+            #expect(!findings.contains("failover_paused"))
+            let blockers = try await api.send(.get(plan)).json()["blockers"]?.array ?? []
+            #expect(blockers.contains { $0["code"]?.string == "paused" })
         }
     }
 
@@ -195,7 +195,7 @@ import Testing
         let contract = try Contract.load()
         #expect(contract.enumeration("SpecGoal") == Set(ClusterSpec.Goal.allCases.map(\.name)))
         #expect(contract.enumeration("SpecMode") == Set(ClusterSpec.Mode.allCases.map(\.name)))
-        let code = contract.resolved(contract.schema("SpecObstacle"))["properties"]?["code"]
-        #expect(code?["enum"]?.strings == ClusterPlan.Obstacle.Code.allCases.map(\.rawValue))
+        let code = contract.resolved(contract.schema("SpecBlocker"))["properties"]?["code"]
+        #expect(code?.knownValues?.strings == ClusterPlan.Obstacle.Code.allCases.map(\.rawValue))
     }
 }

@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    @Test func `an operation has its kind and its request, and is read where it was made`()
+    @Test func `an operation has its kind and its request, and is listed where it was made`()
         async throws
     {
         let kinds = [
@@ -65,7 +65,7 @@ import Testing
             "startFailover": "failover", "startMigration": "migration", "startDrain": "drain",
             "startRebalance": "rebalance", "startImport": "import",
             "startKeyOperation": "key_operation", "applySpecPlan": "plan",
-            "startBackup": "backup", "verifyBackup": "verification", "startRestore": "key_restore",
+            "startBackup": "backup", "verifyBackup": "verification", "startRestore": "restore",
         ]
         // Only the autopilot changes a membership; see `SpecTests`. A maintenance has a document of
         // its own; see `MaintenanceTests`.
@@ -89,16 +89,13 @@ import Testing
                     default: #expect(kept == value, "\(name) \(field)")
                     }
                 }
-                let own = "\(exchange.request.target)/\(made["id"]?.string ?? "")"
-                // `/v1/backups` lists the results of operations.
-                let collection = kind == "key_restore" ? "/v1/restores" : "/v1/\(kind)s"
-                guard exchange.request.target == collection, kind != "backup" else { return }
+                let own = "/v1/operations/\(made["id"]?.string ?? "")"
                 #expect(reply.fields["location"] == own)
-                for path in [own, "/v1/operations/\(made["id"]?.string ?? "")"] {
-                    let read = try await api.send(.get(path)).json()
-                    for field in ["id", "kind", "phase", "subject", "request"] {
-                        #expect(read[field] == made[field], "\(path) \(field)")
-                    }
+                // `/v1/backups` lists the results of operations.
+                guard exchange.request.target == "/v1/\(kind)s", kind != "backup" else { return }
+                let read = try await api.send(.get(own)).json()
+                for field in ["id", "kind", "phase", "subject", "request"] {
+                    #expect(read[field] == made[field], "\(own) \(field)")
                 }
                 for list in [exchange.request.target, "/v1/operations?kind=\(kind)"] {
                     #expect(try await api.send(.get(list)).json()["operations"] == .array([made]))

@@ -84,7 +84,7 @@ private func answer(_ router: Router, _ method: HTTPMethod, _ path: String) -> (
 
 @Suite struct ProblemTests {
     @Test func `a problem says everything once`() {
-        var problem = Problem(.blockedByGuard, "Not now.")
+        var problem = Problem(.blocked, "Not now.")
         problem.retryAfter = .milliseconds(1500)
         problem.revision = 88
         problem.leader = "http://l"
@@ -95,9 +95,9 @@ private func answer(_ router: Router, _ method: HTTPMethod, _ path: String) -> (
         #expect(response.headers.map { "\($0.name): \($0.value)" } == ["Retry-After: 2"])
         #expect(
             String(decoding: response.body?.array ?? [], as: UTF8.self)
-                == #"{"type":"urn:ember-cluster:problem:blocked_by_guard","#
-                + #""title":"Safety guards block the request","status":422,"detail":"Not now.","#
-                + #""instance":"urn:ember-cluster:request:r1","code":"blocked_by_guard","#
+                == #"{"type":"urn:ember-cluster:problem:blocked","#
+                + #""title":"The request is blocked","status":422,"detail":"Not now.","#
+                + #""instance":"urn:ember-cluster:request:r1","code":"blocked","#
                 + #""retryable":false,"retry_after_ms":1500,"revision":88,"leader_url":"http://l","#
                 + #""blockers":[{"code":"c","subject":"shard:1","message":"m","override":null}]}"#)
     }

@@ -65,7 +65,7 @@ import Testing
         | the file that `--config` or `EMBER_CONFIG` names | `port = 7001` |
 
         In the file, `#` begins a comment, and a value with a space or a `#` needs quotes.
-        A node with wrong settings prints all problems and ends with status 64.
+        A node with wrong settings prints all errors and ends with status 64.
         An unknown variable is only a warning.
         `ember-node --help` also lists the options that are not settings, such as `--repair-keys`.
         """
@@ -101,7 +101,7 @@ import Testing
         let defaults = ClusterConfigDocument(ClusterSettings(), at: .highest).values
         let rows = try names.map { name -> [String] in
             let schema = try #require(properties[name])
-            var limits = (schema["enum"] as? [String] ?? []).joined(separator: " or ")
+            var limits = (schema["x-extensible-enum"] as? [String] ?? []).joined(separator: " or ")
             if let minimum = schema["minimum"], let maximum = schema["maximum"] {
                 limits = "\(minimum) to \(maximum)"
             }

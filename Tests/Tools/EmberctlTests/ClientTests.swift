@@ -109,7 +109,7 @@ import Testing
             lines.map(Remedy.command(for:)) == [
                 "emberctl node drain abababab", "emberctl node remove abababab", lines[2], lines[3],
                 "emberctl node set ab --promotion-rule neutral", "emberctl spec apply",
-                "emberctl set-aside remove abababab damaged-01",
+                "emberctl set-aside delete abababab damaged-01",
             ])
     }
 

@@ -38,7 +38,7 @@ struct StatusTests {
             """
         }
         let json = """
-            {"cluster": {"id": "\(ids[0])", "health": "degraded", "conditions": [], "node_id": "",
+            {"cluster": {"id": "\(ids[0])", "health": "degraded", "checks": [], "node_id": "",
               "leader_id": "\(ids[0])", "term": 1, "revision": 1, "is_stale": false,
               "feature_level": 7, "durability": "async", "node_count": 1000,
               "nodes": {"alive": 999, "suspect": 0, "dead": 1, "left": 0}, "shard_count": 2,
@@ -52,8 +52,8 @@ struct StatusTests {
               {"id": "b", "epoch": 1, "config_epoch": 1, "primary_id": "\(ids[2])",
                "health": "alive", "replica_ids": [], "in_sync_replica_ids": [], "slot_count": 0,
                "slots": [], "revision": 1}],
-             "nodes": [\(nodes.joined(separator: ","))], "operations": [], "maintenances": [],
-             "statistics": [\(statistics.joined(separator: ","))]}
+             "nodes": [\(nodes.joined(separator: ","))], "operations": [],
+             "maintenance_windows": [], "statistics": [\(statistics.joined(separator: ","))]}
             """
         var status = try JSONReader.read(ClusterStatus.self, from: Array(json.utf8))
         status.requests_per_second = [ids[0]: 250_000, ids[1]: 1_500]
@@ -106,7 +106,7 @@ struct StatusTests {
 
     @Test func `too few hosts qualify the shape, and explain no other difference`() throws {
         var status = try status(host: "h", zone: "")
-        let crowded = SpecObstacleDocument(
+        let crowded = SpecBlockerDocument(
             code: "too_few_domains", goal: "failure_domains", subject: "shard:a", message: "hosts")
         func line() -> String? {
             status.lines(width: 200).map { $0.rendered(inColor: false) }.first {
@@ -114,11 +114,11 @@ struct StatusTests {
             }
         }
         status.plan = SpecPlanDocument(
-            is_in_shape: true, differences: [], steps: [], obstacles: [crowded])
-        #expect(line()?.hasPrefix("Spec: in shape, but there are too few zones or hosts") == true)
-        status.plan?.is_in_shape = false
+            is_converged: true, differences: [], steps: [], blockers: [crowded])
+        #expect(line()?.hasPrefix("Spec: converged, but there are too few zones or hosts") == true)
+        status.plan?.is_converged = false
         status.plan?.differences = [.init(goal: "copies", subject: "shard:b", message: "1 copy")]
-        #expect(line() == "Spec: not in shape: 1 copy.")
+        #expect(line() == "Spec: not converged: 1 copy.")
     }
 
     @Test func `long lines break between words, and large numbers are short`() {

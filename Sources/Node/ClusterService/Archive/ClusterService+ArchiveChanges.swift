@@ -67,7 +67,7 @@ extension ClusterService {
             guard try await catalog(satisfying: \.isWindowGrowing) != nil else {
                 throw .archiveUnavailable(
                     "the present moment is in no restorable window; repeat when the next backup "
-                        + "has ended, or see GET /v1/cluster/problems")
+                        + "has ended, or see GET /v1/cluster/findings")
             }
             let point = RestorePoint(name, createdBy: author, cuts: try await cutAllStreams())
             try await commit(.archive(.request(.addPoint(point))))

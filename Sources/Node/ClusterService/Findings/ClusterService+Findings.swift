@@ -4,7 +4,7 @@ import GossipProtocol
 import RaftConsensus
 
 extension ClusterService {
-    /// The problems of the whole cluster. Each has its ``Finding/since``.
+    /// The findings of the whole cluster. Each has its ``Finding/since``.
     ///
     /// The members that are alive are asked for their reports. That takes at most a second, and
     /// needs no leader. A member that does not answer is a finding itself.

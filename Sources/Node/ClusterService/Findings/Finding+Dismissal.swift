@@ -9,7 +9,7 @@ extension FindingRules {
     func undismissed(_ findings: [Finding]) -> [Finding] {
         findings.filter { !state.archive.dismissed.contains($0.subject) }.map { finding in
             var finding = finding
-            let path = "/v1/cluster/problems/\(finding.id)"
+            let path = "/v1/cluster/findings/\(finding.id)"
             finding.commands.append(.request(method: "DELETE", path: path))
             return finding
         }

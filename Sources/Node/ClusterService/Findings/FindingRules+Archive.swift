@@ -198,10 +198,10 @@ extension ClusterState {
         guard archivesStreams else { return nil }
         guard let end = summary.window?.upperBound else {
             return awaitsFirstBackup(at: now)
-                ? nil : "there is no restorable window; see GET /v1/cluster/problems"
+                ? nil : "there is no restorable window; see GET /v1/cluster/findings"
         }
         guard end < now - windowGrace || TimeMark.isSetback(from: end, to: now) else { return nil }
-        return "the restorable window does not end at the present; see GET /v1/cluster/problems"
+        return "the restorable window does not end at the present; see GET /v1/cluster/findings"
     }
 
     /// A clause about a backup that is over 30 s old, and whose last attempt has failed.

@@ -15,7 +15,7 @@ extension FindingRules {
         var evidence = "\(name(node)) \(impairment.evidence)"
         var offer = isReplica ? replacementOffer(for: node) : handoverOffer(for: node)
         if impairment.isWidespread {
-            evidence += "; other nodes have the same problem, so moving its work would not help"
+            evidence += "; other nodes are impaired as well, so moving its work would not help"
             offer = nil
         } else if hasPersistentFault(node) {
             offer = ("see in the plan why another node would not help", [Self.showPlan])

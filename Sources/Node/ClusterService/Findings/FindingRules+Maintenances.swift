@@ -19,7 +19,7 @@ extension FindingRules {
                 since: maintenance.record.grant?.time,
                 "\(maintenance.owner) has a maintenance of \(names(absent))",
                 remedy: "wait until the work is done, and the nodes are back in sync",
-                [.request(method: "GET", path: "/v1/maintenances/\(maintenance.id)")])
+                [.request(method: "GET", path: "/v1/maintenance_windows/\(maintenance.id)")])
         }
     }
 
@@ -31,7 +31,7 @@ extension FindingRules {
                 "the maintenance of \(maintenance.owner) has expired, and "
                     + "\(names(nodes.map(\.id))) did not come back",
                 remedy: "ask its owner, and start the nodes; they count as failed now",
-                [.request(method: "GET", path: "/v1/maintenances/\(maintenance.id)")])
+                [.request(method: "GET", path: "/v1/maintenance_windows/\(maintenance.id)")])
         }
     }
 

@@ -36,7 +36,7 @@ extension FindingRules {
     ) -> (String, [Finding.Command]) {
         if let maintenance {
             let show = Finding.Command.request(
-                method: "GET", path: "/v1/maintenances/\(maintenance)")
+                method: "GET", path: "/v1/maintenance_windows/\(maintenance)")
             return ("it counts as failed only when its maintenance is over", [show])
         }
         guard let shard = state.shards[node.shard] else { return ("it has no shard", []) }

@@ -1,4 +1,4 @@
-// The rules that find problems. They are pure functions of what this node knows. The conditions of
+// The rules that make findings. They are pure functions of what this node knows. The checks of
 // `/v1/cluster` are made from the same findings.
 
 package import ClusterEngine
@@ -289,11 +289,11 @@ package struct FindingRules: Sendable {
         guard !free.isEmpty else { return [] }
         let evidence = "\(free.count) slots have no owner"
         if !foundersAwaited.isEmpty {
-            let problems = Finding.Command.request(
-                method: "GET", path: "/v1/cluster/problems?code=not_formed", to: view.selfID)
+            let listing = Finding.Command.request(
+                method: "GET", path: "/v1/cluster/findings?code=not_formed", to: view.selfID)
             let remedy = "the founders assign them when all are there"
             return [
-                Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [problems])
+                Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [listing])
                     .part(of: foundersAwaited, adding: "no slot is served until then")
             ]
         }

@@ -121,7 +121,7 @@ extension ClusterService {
         return plan.needsMemory(in: state) ? blockedSurveyInterval : surveyAgeLimit
     }
 
-    /// An operator's job ends when the cluster is in shape, or when only blockers are left.
+    /// An operator's job ends when the cluster is converged, or when only blockers are left.
     private func endPlanJob(
         after plan: ClusterPlan, in view: ClusterView
     ) async throws(ClusterError) -> Bool {

@@ -37,7 +37,7 @@ extension ControlHandlers {
         return try reply(document(of: backup, in: catalog), from: localReading)
     }
 
-    func removeBackup(_ request: HTTPRequest) async throws -> Change {
+    func deleteBackup(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let id = try jobID(in: request)
         return try await service.removeBackup(id).replying {
@@ -71,7 +71,7 @@ extension ControlHandlers {
         var document = BackupDocument(
             id: "\(backup.id)", cluster_id: "\(catalog.cluster)", origin: backup.origin.name,
             started_at: RFC3339.string(milliseconds: backup.startedAt),
-            finished_at: RFC3339.string(milliseconds: backup.finishedAt),
+            ended_at: RFC3339.string(milliseconds: backup.finishedAt),
             age_ms: max(0, age.partialValue), key_count: backup.keyCount,
             byte_count: backup.byteCount, is_base: backup.base != nil,
             path: catalog.folder(of: backup).path)
@@ -103,7 +103,7 @@ extension ControlHandlers {
         return try schedule(named: request.parameter("name"), in: reading)
     }
 
-    func putBackupSchedule(_ request: HTTPRequest) async throws -> Change {
+    func setBackupSchedule(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let body = try request.json(BackupScheduleRequestDocument.self)
         var schedule = BackupSchedule(
@@ -116,7 +116,7 @@ extension ControlHandlers {
         }
     }
 
-    func removeBackupSchedule(_ request: HTTPRequest) async throws -> Change {
+    func deleteBackupSchedule(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         return try await service.removeSchedule(named: request.parameter("name")).replying {
             if $0 { return noContent() }

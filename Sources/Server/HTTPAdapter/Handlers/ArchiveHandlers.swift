@@ -93,14 +93,14 @@ extension ControlHandlers {
         return try reply(document, from: localReading)
     }
 
-    func addRestorePoint(_ request: HTTPRequest) async throws -> Change {
+    func createRestorePoint(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let name = try request.json(RestorePointRequestDocument.self).name
         return try await service.addRestorePoint(named: name, createdBy: origin(of: request))
             .replying { try reply(RestorePointDocument($0), status: 201, from: localReading) }
     }
 
-    func removeRestorePoint(_ request: HTTPRequest) async throws -> Change {
+    func deleteRestorePoint(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         return try await service.removeRestorePoint(named: request.parameter("name")).replying {
             if $0 { return noContent() }

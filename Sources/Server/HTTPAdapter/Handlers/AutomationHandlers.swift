@@ -29,7 +29,7 @@ extension ControlHandlers {
         return try self.pause(pause, reading)
     }
 
-    func pauseAutomation(_ request: HTTPRequest) throws -> Change {
+    func setPause(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
         let pause = try request.json(PauseRequestDocument.self).pause(
             of: try scope(request), by: origin(of: request), at: service.wallMilliseconds())
@@ -38,7 +38,7 @@ extension ControlHandlers {
         }
     }
 
-    func resumeAutomation(_ request: HTTPRequest) throws -> Change {
+    func deletePause(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
         return try service.change(.automate(.resume(scope(request)))).replying { noContent() }
     }

@@ -17,7 +17,7 @@ extension ControlHandlers {
     }
 
     func bootstrapCluster(_ request: HTTPRequest) async throws -> Change {
-        let manifest = try request.json(ClusterManifestDocument.self).manifest(service)
+        let manifest = try request.json(BootstrapRequestDocument.self).manifest(service)
         return try await submit(.bootstrap(manifest), by: request)
     }
 
@@ -51,7 +51,7 @@ extension FeatureLevelDocument {
     }
 }
 
-extension ClusterManifestDocument {
+extension BootstrapRequestDocument {
     fileprivate func manifest(_ service: ClusterService) throws(Problem) -> BootstrapManifest {
         let targets = try nodes.targets(service)
         guard let kind = KeyspaceKind.allCases.first(where: { "\($0)" == keyspace ?? "slots" })
@@ -81,7 +81,7 @@ extension ClusterDocument {
         let summary = ClusterSummary(view)
         self.init(
             id: view.state.id.description, health: summary.health.rawValue,
-            conditions: ClusterCondition.all(view, summary, at: now).map(\.document),
+            checks: ClusterCheck.all(view, summary, at: now).map(\.document),
             node_id: view.selfID.description, leader_id: view.leader?.id.description,
             term: view.raft.term.rawValue, revision: view.state.revision, is_stale: view.isStale,
             feature_level: view.state.featureLevel.number,
@@ -118,7 +118,7 @@ extension BootstrapManifest: DocumentedJob {
     func kindName(of job: Job) -> OperationKind { .bootstrap }
 
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
-        document.request?.bootstrap = ClusterManifestDocument(
+        document.request?.bootstrap = BootstrapRequestDocument(
             nodes: nodes.map(NodeTargetDocument.init),
             replicas_per_shard: replicasPerShard > 0 || keyspace == .databases
                 ? replicasPerShard : nil,

@@ -34,8 +34,8 @@ extension CollectionVersion {
 
     /// Endings of the names of fields that change with the clock, or with the node that is asked.
     private static let volatileFields = [
-        "_age_ms", "remaining_ms", "eta_ms", "round_trip_us", "observed_at", "began_at", "is_self",
-        "keys_per_second", "\"age_ms", "window_end_at",
+        "_age_ms", "remaining_ms", "eta_ms", "round_trip_us", "observed_at", "started_at",
+        "is_self", "keys_per_second", "\"age_ms", "window_end_at",
     ].map { Array($0.utf8) }
 
     /// FNV-1a of compact JSON, without the values of ``volatileFields``. These are scalars without

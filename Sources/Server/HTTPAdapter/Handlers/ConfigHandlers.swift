@@ -20,7 +20,7 @@ extension ControlHandlers {
         return try service.change(.configure(settings)).replying { try config(localReading) }
     }
 
-    func replaceConfig(_ request: HTTPRequest) async throws -> Change {
+    func setConfig(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let settings = try request.json(ClusterConfigChangeDocument.self).change
         return try await service.replaceSettings(with: settings).replying {

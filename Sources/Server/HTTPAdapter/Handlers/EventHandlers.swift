@@ -143,7 +143,7 @@ private struct EventReader: Sendable {
             local: (view.boot.nonce, cursor.number))
         return EventDocument(
             id: id.description, type: type.rawValue,
-            time: RFC3339.string(milliseconds: service.wallMilliseconds()),
+            occurred_at: RFC3339.string(milliseconds: service.wallMilliseconds()),
             revision: view.lastKnown.state.revision, subject: nil, old: nil, new: nil, slots: [])
     }
 
@@ -154,7 +154,7 @@ private struct EventReader: Sendable {
             local: event.isOfLog ? nil : (service.view.boot.nonce, number))
         return EventDocument(
             id: id.description, type: detail.type.rawValue,
-            time: RFC3339.string(milliseconds: event.time), revision: event.revision,
+            occurred_at: RFC3339.string(milliseconds: event.time), revision: event.revision,
             subject: detail.subject, old: detail.old, new: detail.new,
             slots: detail.slots.ranges.map(SlotRangeDocument.init))
     }

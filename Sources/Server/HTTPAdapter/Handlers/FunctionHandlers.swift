@@ -1,4 +1,4 @@
-// `/v1/functions`: the libraries that `FUNCTION LOAD` also manages.
+// `/v1/function_libraries`: the libraries that `FUNCTION LOAD` also manages.
 
 import APIDocuments
 import ClusterEngine

@@ -169,7 +169,7 @@ extension UploadDocument {
 extension UploadOriginDocument {
     fileprivate init(_ origin: ImportUpload.Origin) {
         self.init(
-            cluster_id: "\(origin.cluster)", finished_at: RFC3339.string(milliseconds: origin.time),
+            cluster_id: "\(origin.cluster)", ended_at: RFC3339.string(milliseconds: origin.time),
             complete_slots: origin.completeSlots.ranges.map { SlotRangeInput($0) })
     }
 
@@ -178,10 +178,10 @@ extension UploadOriginDocument {
             guard let cluster = ClusterID(hex: cluster_id) else {
                 throw Problem(fault: "must be the id of a cluster", at: "/upload/origin/cluster_id")
             }
-            guard let time = RFC3339.milliseconds(finished_at) else {
+            guard let time = RFC3339.milliseconds(ended_at) else {
                 throw Problem(
                     fault: "must be a time as in 2026-10-02T09:14:05Z",
-                    at: "/upload/origin/finished_at")
+                    at: "/upload/origin/ended_at")
             }
             return ImportUpload.Origin(
                 cluster: cluster, time: time, completeSlots: SlotSet(complete_slots.map(\.range)))

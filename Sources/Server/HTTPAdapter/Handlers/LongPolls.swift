@@ -95,7 +95,7 @@ final class LongPolls: Sendable {
             do throws(Problem) {
                 let response = try await read().response
                 // A node that has just lost the lead answers 503.
-                let isPending = response.isOutOfShape || response.status == 503
+                let isPending = response.isUnconverged || response.status == 503
                 guard isPending, await waitForChange(after: generation, until: end) else {
                     return response
                 }

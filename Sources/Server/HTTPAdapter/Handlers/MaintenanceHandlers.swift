@@ -1,5 +1,5 @@
-// `/v1/maintenances`: the permission to stop nodes (DESIGN D27). A maintenance is an operation, and
-// has a document of its own, because clients wait for its grant and not for its end.
+// `/v1/maintenance_windows`: the permission to stop nodes (DESIGN D27). A maintenance is an
+// operation, and has a document of its own, because clients wait for its grant and not for its end.
 
 import APIDocuments
 import ClusterEngine
@@ -9,7 +9,7 @@ import HTTPServer
 import HostSystem
 
 extension ControlHandlers {
-    func startMaintenance(_ request: HTTPRequest) async throws -> Change {
+    func startMaintenanceWindow(_ request: HTTPRequest) async throws -> Change {
         let wait = try wait(request.query("wait"))
         let change = try await service.submit(
             .maintenance(order(in: request)), createdBy: origin(of: request), waiting: .zero)
@@ -27,20 +27,21 @@ extension ControlHandlers {
         }
     }
 
-    func listMaintenances(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+    func listMaintenanceWindows(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
         -> HTTPResponse
     {
         let isOpenOnly = try request.listQuery("consistency", "open").flag("open")
         let state = reading.view.state
         let found = isOpenOnly ? state.openMaintenances : state.maintenances
         let page = try request.page(of: found, descending: true) { PageKey($0.id.high, $0.id.low) }
-        let document = MaintenanceListDocument(
-            maintenances: page.items.map { MaintenanceDocument($0, in: state) },
+        let document = MaintenanceWindowListDocument(
+            maintenance_windows: page.items.map { MaintenanceWindowDocument($0, in: state) },
             next_page_token: page.nextToken)
         return try reply(document, from: reading)
     }
 
-    func getMaintenance(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer
+    func getMaintenanceWindow(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+        -> Route.Answer
     {
         let wait = try wait(request.query("consistency", "wait"))
         let id = try jobID(in: request)
@@ -55,13 +56,13 @@ extension ControlHandlers {
         }
     }
 
-    func renewMaintenance(_ request: HTTPRequest) async throws -> Change {
+    func renewMaintenanceWindow(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         return try await service.renewMaintenance(jobID(in: request).description)
             .replying { try reply($0, from: localReading) }
     }
 
-    func endMaintenance(_ request: HTTPRequest) async throws -> Change {
+    func endMaintenanceWindow(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         return try await service.endMaintenance(jobID(in: request).description)
             .replying { try reply($0, from: localReading) }
@@ -71,13 +72,14 @@ extension ControlHandlers {
         _ maintenance: Maintenance, status: Int = 200, from reading: Reading
     ) throws(Problem) -> HTTPResponse {
         try reply(
-            MaintenanceDocument(maintenance, in: reading.view.state), status: status, from: reading,
-            taggedBy: maintenance.job.revision, headers: [("Location", maintenance.job.location)])
+            MaintenanceWindowDocument(maintenance, in: reading.view.state), status: status,
+            from: reading, taggedBy: maintenance.job.revision,
+            headers: [("Location", maintenance.job.location)])
     }
 
     /// The service checks the limits of the fields.
     private func order(in request: HTTPRequest) throws(Problem) -> MaintenanceOrder {
-        let body = try request.json(MaintenanceRequestDocument.self)
+        let body = try request.json(MaintenanceWindowRequestDocument.self)
         var order: MaintenanceOrder
         switch (body.nodes, body.host, body.zone) {
         case (let names?, nil, nil):
@@ -100,13 +102,13 @@ extension ControlHandlers {
     }
 }
 
-extension MaintenanceDocument {
+extension MaintenanceWindowDocument {
     fileprivate init(_ maintenance: Maintenance, in state: ClusterState) {
         let job = maintenance.job
         let order = maintenance.order
         let accepted = MaintenanceOrder.Tolerance.allCases.filter { $0 <= order.tolerance }
         self.init(
-            id: job.id.description, status: maintenance.status.rawValue, owner: maintenance.owner,
+            id: job.id.description, state: maintenance.status.rawValue, owner: maintenance.owner,
             scope: MaintenanceScopeDocument(order.scope),
             nodes: maintenance.nodes.filter { state.nodes[$0] != nil }.map(\.description),
             ttl_ms: order.timeToLive.wholeMilliseconds, end_on_restart: order.endsOnRestart,
@@ -115,8 +117,8 @@ extension MaintenanceDocument {
         granted_at = maintenance.record.grant.map { RFC3339.string(milliseconds: $0.time) }
         expires_at = maintenance.isOpen ? RFC3339.string(milliseconds: maintenance.expiresAt) : nil
         ended_at = job.endedAt.map(RFC3339.string(milliseconds:))
-        obstacles = maintenance.obstacles.map {
-            MaintenanceObstacleDocument(address: $0.address, message: $0.message)
+        blockers = maintenance.obstacles.map {
+            MaintenanceBlockerDocument(address: $0.address, message: $0.message)
         }
     }
 }
@@ -148,12 +150,12 @@ extension MaintenanceOrder: DocumentedJob {
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
         let named = MaintenanceScopeDocument(scope)
         if let nodes = named.nodes, nodes.count == 1 { document.subject = "node:\(nodes[0])" }
-        document.request?.maintenance = MaintenanceRequestDocument(
+        document.request?.maintenance = MaintenanceWindowRequestDocument(
             nodes: named.nodes, host: named.host, zone: named.zone,
             owner: owner.isEmpty ? nil : owner, ttl_ms: timeToLive.wholeMilliseconds,
             end_on_restart: endsOnRestart)
         guard let maintenance = reader.view.state.maintenance(job.id) else { return }
-        document.maintenance = MaintenanceDocument(maintenance, in: reader.view.state)
+        document.maintenance = MaintenanceWindowDocument(maintenance, in: reader.view.state)
         document.blockers = maintenance.obstacles.map {
             BlockerDocument(
                 code: BlockerCode.notReady.rawValue, subject: "address:\($0.address)",

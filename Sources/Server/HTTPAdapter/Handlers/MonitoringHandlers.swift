@@ -1,4 +1,4 @@
-// What monitoring asks any one node about the whole cluster: its problems, and its scrape targets.
+// What monitoring asks any one node about the whole cluster: its findings, and its scrape targets.
 
 import APIDocuments
 import ClusterEngine
@@ -8,7 +8,7 @@ import HTTPServer
 import HostSystem
 
 extension ControlHandlers {
-    func listProblems(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+    func listFindings(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let query = try request.listQuery("severity", "code")
         let severity = try query.choice("severity", of: Finding.Severity.self)
         let code = try query.choice("code", of: Finding.Code.self)
@@ -21,11 +21,11 @@ extension ControlHandlers {
         let page = try request.page(of: findings) { PageKey("\($0.severity.rank)\($0.id)") }
         return try reply(
             FindingListDocument(
-                problems: page.items.map { FindingDocument($0, reading.view) },
+                findings: page.items.map { FindingDocument($0, reading.view) },
                 next_page_token: page.nextToken), from: reading)
     }
 
-    func dismissProblem(_ request: HTTPRequest) async throws -> Change {
+    func dismissFinding(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         return try await service.dismissFinding(request.parameter("id")).replying {
             if $0 { return noContent() }
@@ -65,7 +65,7 @@ extension FindingDocument {
     fileprivate init(_ finding: Finding, _ view: ClusterView) {
         self.init(
             id: finding.id, code: finding.code.rawValue, severity: finding.severity.rawValue,
-            subject: finding.subject, began_at: RFC3339.string(milliseconds: finding.since ?? 0),
+            subject: finding.subject, started_at: RFC3339.string(milliseconds: finding.since ?? 0),
             evidence: finding.evidence, remedy: finding.remedy,
             commands: finding.commands.map { $0.line(in: view) })
         requests = finding.commands.compactMap { command in

@@ -64,7 +64,7 @@ extension ControlHandlers {
     func updateNode(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
         let id = try nodeID(in: request)
-        let document = try request.json(NodeDescriptionDocument.self)
+        let document = try request.json(NodeChangeDocument.self)
         let rule = try document.promotion_rule?.choice(\PromotionRule.name, at: "/promotion_rule")
         var description = NodeDescription(promotion: rule, zone: document.zone)
         description.isLeaving = document.is_leaving
@@ -80,7 +80,7 @@ extension ControlHandlers {
         return try reply(document, from: reading, taggedBy: node.revision)
     }
 
-    func withdrawJoin(_ request: HTTPRequest) throws -> Change {
+    func cancelJoin(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
         return try service.withdrawJoin().replying { noContent() }
     }

@@ -41,18 +41,10 @@ extension ControlHandlers {
                 next_page_token: page.nextToken), from: reading)
     }
 
-    func getOperation(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
-        try read(nil, request, reading)
-    }
-
     /// Waits for the end of the job if asked to, and for the nodes that know its progress.
-    ///
-    /// - Parameter kind: That of the collection in the path; nil for any.
-    func read(
-        _ kind: OperationKind?, _ request: HTTPRequest, _ reading: Reading
-    ) throws(Problem) -> Route.Answer {
+    func getOperation(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
         let wait = try wait(request.query("consistency", "wait"))
-        let job = try job(kind, in: request, reading)
+        let job = try job(nil, in: request, reading)
         @Sendable func answer(
             _ job: Job, _ document: OperationDocument, _ reading: Reading
         ) throws(Problem) -> HTTPResponse {

@@ -104,15 +104,9 @@ extension Job {
         if case .drain = purpose { .drain } else { kind.documented.kindName(of: self) }
     }
 
-    /// Its path in the collection of its kind, if there is one.
+    /// Where a client reads it. A maintenance window has a document of its own.
     var location: String {
-        switch kindName {
-        case .bootstrap, .join, .membership, .plan, .backup, .verification:
-            "/v1/operations/\(id)"
-        case .keyRestore: "/v1/restores/\(id)"
-        case .failover, .migration, .rebalance, .drain, .keyImport, .keyOperation, .maintenance:
-            "/v1/\(kindName.rawValue)s/\(id)"
-        }
+        kindName == .maintenance ? "/v1/maintenance_windows/\(id)" : "/v1/operations/\(id)"
     }
 
     /// A phase of the log as the API writes it: `cutting over` is `cutting_over`.

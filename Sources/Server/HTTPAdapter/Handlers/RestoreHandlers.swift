@@ -11,18 +11,18 @@ import KeyArchive
 
 extension ControlHandlers {
     func startRestore(_ request: HTTPRequest) async throws -> Change {
-        let restore = try request.json(KeyRestoreRequestDocument.self).checked()
+        let restore = try request.json(RestoreRequestDocument.self).checked()
         return try await namingNearestTimes(to: restore) {
             try await submit(.keyRestore(restore), by: request)
         }
     }
 
-    func verifyMoment(_ request: HTTPRequest) async throws -> Change {
+    func verifyArchive(_ request: HTTPRequest) async throws -> Change {
         let body = try request.json(VerificationRequestDocument.self)
         guard (body.at == nil) != (body.point == nil) else {
             throw Problem(fault: "needs exactly one of at and point", at: "")
         }
-        let keys = try KeyRestoreRequestDocument(
+        let keys = try RestoreRequestDocument(
             at: body.at, point: body.point, cluster_id: body.cluster_id
         ).checked()
         return try await namingNearestTimes(to: keys) {
@@ -52,7 +52,7 @@ extension ControlHandlers {
     }
 }
 
-extension KeyRestoreRequestDocument {
+extension RestoreRequestDocument {
     fileprivate func checked() throws(Problem) -> KeyRestoreRequest {
         var request = KeyRestoreRequest(
             of: try moment(), in: try ClusterID(ifGiven: cluster_id, at: "/cluster_id"))
@@ -122,7 +122,7 @@ extension KeyRestoreRequestDocument {
 
 extension RestoreOrder.Conflict {
     fileprivate var name: String {
-        let conflict: KeyRestoreRequestDocument.Conflict =
+        let conflict: RestoreRequestDocument.Conflict =
             switch self {
             case .refuse: .refuse
             case .keep: .keep
@@ -147,7 +147,7 @@ extension RestorePreviewDocument {
             }
         }
         let counts = preview.counts
-        keys = counts.keyCount
+        key_count = counts.keyCount
         byte_count = counts.byteCount
         keys_created = counts.createdCount
         keys_replaced = counts.replacedCount
@@ -162,7 +162,7 @@ extension ArchiveOperationDocument {
         let left = state.archiveJob(job.id)?.remaining ?? record.pending
         self.init(backup_id: "\(backup)", slots_left: job.status == .succeeded ? 0 : left.count)
         let counts = record.counts
-        keys = counts.keyCount
+        key_count = counts.keyCount
         byte_count = counts.byteCount
         keys_created = counts.createdCount
         keys_replaced = counts.replacedCount
@@ -176,7 +176,7 @@ extension ArchiveOrder: DocumentedJob {
         switch action {
         case .backup: .backup
         case .verify: .verification
-        case .restore: .keyRestore
+        case .restore: .restore
         }
     }
 
@@ -196,8 +196,8 @@ extension ArchiveOrder: DocumentedJob {
             document.subject = "backup:\(reading.backup)"
             if verifiedBackup == nil { details.at = RFC3339.string(milliseconds: reading.time) }
         case .restore(let order):
-            let request = KeyRestoreRequestDocument(order, for: reader)
-            document.request?.key_restore = request
+            let request = RestoreRequestDocument(order, for: reader)
+            document.request?.restore = request
             details.at = RFC3339.string(milliseconds: order.reading.time)
             if slots != .all { details.slot_count = slots.count }
             details.pattern = request.pattern

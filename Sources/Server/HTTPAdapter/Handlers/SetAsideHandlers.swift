@@ -17,7 +17,7 @@ extension ControlHandlers {
         }
         let items = page.items.map {
             SetAsideDocument(
-                id: $0.id, reason: $0.reason, files: $0.files, size_bytes: $0.byteCount)
+                id: $0.id, reason: $0.reason, files: $0.files, byte_count: $0.byteCount)
         }
         return try reply(
             SetAsideListDocument(
@@ -26,7 +26,7 @@ extension ControlHandlers {
             from: reading)
     }
 
-    func removeSetAside(_ request: HTTPRequest) async throws -> Change {
+    func deleteSetAside(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         return try await service.removeSetAside(request.parameter("id")).replying { isRemoved in
             if isRemoved { return noContent() }

@@ -14,7 +14,7 @@ extension ControlHandlers {
         return try spec(reading)
     }
 
-    func putSpec(_ request: HTTPRequest) async throws -> Change {
+    func setSpec(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let wanted = try request.json(SpecChangeDocument.self).edit()(nil)
         return try await service.changeSpec { _ in wanted }.replying { try spec(localReading) }
@@ -26,7 +26,7 @@ extension ControlHandlers {
         return try await service.changeSpec(edit).replying { try spec(localReading) }
     }
 
-    func removeSpec(_ request: HTTPRequest) async throws -> Change {
+    func deleteSpec(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         return try await service.removeSpec().replying { hadSpec in
             guard hadSpec else { throw noSpec }
@@ -41,7 +41,7 @@ extension ControlHandlers {
         return try reply(
             SpecPlanDocument(found.plan, OperatorHold.all(in: found.view)),
             from: Reading(view: found.view, consistency: .linearizable),
-            headers: [(HTTPResponse.shapeHeader, "\(found.plan.isInShape)")])
+            headers: [(HTTPResponse.convergedHeader, "\(found.plan.isInShape)")])
     }
 
     func applySpecPlan(_ request: HTTPRequest) async throws -> Change {
@@ -61,10 +61,10 @@ extension ControlHandlers {
 }
 
 extension HTTPResponse {
-    fileprivate static let shapeHeader = "X-In-Shape"
+    fileprivate static let convergedHeader = "X-Converged"
 
     /// Whether this is a plan with a difference. It need not be parsed for that.
-    var isOutOfShape: Bool { headers.contains { $0 == (Self.shapeHeader, "false") } }
+    var isUnconverged: Bool { headers.contains { $0 == (Self.convergedHeader, "false") } }
 }
 
 extension SpecChangeDocument {
@@ -118,13 +118,13 @@ extension Int64 {
 extension SpecPlanDocument {
     fileprivate init(_ plan: ClusterPlan, _ holds: [OperatorHold]) {
         self.init(
-            is_in_shape: plan.isInShape,
+            is_converged: plan.isInShape,
             differences: plan.differences.map {
                 SpecDifferenceDocument(goal: $0.goal.name, subject: $0.subject, message: $0.message)
             },
             steps: plan.steps.map(SpecStepDocument.init),
-            obstacles: plan.obstacles.map {
-                SpecObstacleDocument(
+            blockers: plan.obstacles.map {
+                SpecBlockerDocument(
                     code: $0.code.rawValue, goal: $0.goal.name, subject: $0.subject,
                     message: $0.message)
             }, operator_holds: holds.map(SpecHoldDocument.init))
@@ -201,6 +201,6 @@ extension PlanOrder: DocumentedJob {
     func kindName(of job: Job) -> OperationKind { .plan }
 
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
-        document.request?.plan = PlanOrderDocument(self)
+        document.request?.plan = PlanRequestDocument(self)
     }
 }

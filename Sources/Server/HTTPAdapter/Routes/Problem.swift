@@ -19,7 +19,7 @@ package struct Problem: HTTPFailure, Equatable {
     package var revision: UInt64?
     /// Base URL of the leader's API.
     package var leader: String?
-    package var faults: [FaultDocument] = []
+    package var faults: [FieldErrorDocument] = []
     package var blockers: [BlockerDocument] = []
     /// The operation that has not succeeded, for 424.
     @Indirect package var operation: OperationDocument?
@@ -35,7 +35,7 @@ package struct Problem: HTTPFailure, Equatable {
     /// A fault of a query parameter, a path parameter or a header field.
     package init(parameter: String, _ message: String) {
         self.init(.invalidArgument, "\(parameter): \(message)")
-        faults = [FaultDocument(parameter: parameter, code: "invalid_value", message: message)]
+        faults = [FieldErrorDocument(parameter: parameter, code: "invalid_value", message: message)]
     }
 
     /// The body could not be read.
@@ -50,7 +50,7 @@ package struct Problem: HTTPFailure, Equatable {
             }
         self.init(code, "\(error)")
         faults = error.issues.map {
-            FaultDocument(pointer: $0.pointer, code: $0.code.rawValue, message: $0.message)
+            FieldErrorDocument(pointer: $0.pointer, code: $0.code.rawValue, message: $0.message)
         }
     }
 }

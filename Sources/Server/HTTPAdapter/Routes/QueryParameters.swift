@@ -75,18 +75,18 @@ extension HTTPRequest {
 
     func query(allowing allowed: [String]) throws(Problem) -> QueryParameters {
         let allowed = method.isRead ? allowed : allowed + ["dry_run", "override"]
-        var faults: [FaultDocument] = []
+        var faults: [FieldErrorDocument] = []
         var seen: Set<String> = []
         for item in queryItems {
             if !allowed.contains(item.name) {
                 let known = allowed.isEmpty ? "none" : allowed.joined(separator: ", ")
                 faults.append(
-                    FaultDocument(
+                    FieldErrorDocument(
                         parameter: item.name, code: "unknown_parameter",
                         message: "is not known here; known: \(known)"))
             } else if !seen.insert(item.name).inserted {
                 faults.append(
-                    FaultDocument(
+                    FieldErrorDocument(
                         parameter: item.name, code: "duplicate_parameter",
                         message: "may be given once"))
             }

@@ -15,7 +15,7 @@ struct RouteRow: Sendable {
         /// into a cluster. Such a node refuses all others, so that a client never takes an empty
         /// list, or a change of a lone node, for that of its cluster.
         static let standalone = Traits(rawValue: 1 << 2)
-        /// With `wait`, the read is repeated until it shows a cluster in shape.
+        /// With `wait`, the read is repeated until it shows a converged cluster.
         static let waitsForShape = Traits(rawValue: 1 << 3)
     }
 
@@ -62,8 +62,6 @@ struct RouteRow: Sendable {
         case prepared(ControlHandlers.Read)
         /// Lists the operations of one kind.
         case operations(OperationKind)
-        /// Shows the operation in `{id}`, which must be of this kind.
-        case operation(OperationKind)
         /// Runs under the client's terms; see `Changes.swift`.
         case change(ControlHandlers.ChangeHandler, of: Subject, body: HTTPEndpoint.Body = .none)
     }

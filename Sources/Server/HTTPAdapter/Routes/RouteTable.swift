@@ -23,14 +23,14 @@ extension ControlHandlers {
                 .get, "/v1/cluster", "getCluster", .viewer, .prepared(getCluster),
                 [.polls, .standalone], at: .inQuery),
             Row(
-                .get, "/v1/cluster/problems", "listProblems", .viewer, .later(listProblems),
+                .get, "/v1/cluster/findings", "listFindings", .viewer, .later(listFindings),
                 [.polls, .standalone]),
             Row(
-                .delete, "/v1/cluster/problems/{id}", "dismissProblem", .admin,
-                .change(Self.dismissProblem, of: .topology)),
+                .delete, "/v1/cluster/findings/{id}", "dismissFinding", .admin,
+                .change(Self.dismissFinding, of: .topology)),
             Row(
-                .delete, "/v1/cluster/join", "withdrawJoin", .operator,
-                .change(Self.withdrawJoin, of: .topology), .standalone),
+                .delete, "/v1/cluster/join", "cancelJoin", .operator,
+                .change(Self.cancelJoin, of: .topology), .standalone),
             Row(
                 .get, "/v1/cluster/feature_level", "getFeatureLevel", .viewer,
                 .later(getFeatureLevel)),
@@ -39,19 +39,19 @@ extension ControlHandlers {
                 .change(Self.setFeatureLevel, of: .topology, body: .small)),
             Row(.get, "/v1/cluster/config", "getConfig", .viewer, .read(getConfig)),
             Row(
-                .put, "/v1/cluster/config", "replaceConfig", .operator,
-                .change(Self.replaceConfig, of: .topology, body: .small)),
+                .put, "/v1/cluster/config", "setConfig", .operator,
+                .change(Self.setConfig, of: .topology, body: .small)),
             Row(
                 .patch, "/v1/cluster/config", "updateConfig", .operator,
                 .change(Self.updateConfig, of: .topology, body: .small)),
             Row(.get, "/v1/cluster/pauses", "listPauses", .viewer, .read(listPauses), .polls),
             Row(.get, "/v1/cluster/pauses/{scope}", "getPause", .viewer, .read(getPause)),
             Row(
-                .put, "/v1/cluster/pauses/{scope}", "pauseAutomation", .operator,
-                .change(Self.pauseAutomation, of: .topology, body: .small)),
+                .put, "/v1/cluster/pauses/{scope}", "setPause", .operator,
+                .change(Self.setPause, of: .topology, body: .small)),
             Row(
-                .delete, "/v1/cluster/pauses/{scope}", "resumeAutomation", .operator,
-                .change(Self.resumeAutomation, of: .topology)),
+                .delete, "/v1/cluster/pauses/{scope}", "deletePause", .operator,
+                .change(Self.deletePause, of: .topology)),
             Row(
                 .post, "/v1/cluster/bootstrap", "bootstrapCluster", .operator,
                 .change(Self.bootstrapCluster, of: .topology, body: .json()),
@@ -70,14 +70,14 @@ extension ControlHandlers {
         [
             Row(.get, "/v1/cluster/spec", "getSpec", .viewer, .read(getSpec)),
             Row(
-                .put, "/v1/cluster/spec", "putSpec", .operator,
-                .change(Self.putSpec, of: .spec, body: .spec)),
+                .put, "/v1/cluster/spec", "setSpec", .operator,
+                .change(Self.setSpec, of: .spec, body: .spec)),
             Row(
                 .patch, "/v1/cluster/spec", "updateSpec", .operator,
                 .change(Self.updateSpec, of: .spec, body: .spec)),
             Row(
-                .delete, "/v1/cluster/spec", "removeSpec", .operator,
-                .change(Self.removeSpec, of: .spec)),
+                .delete, "/v1/cluster/spec", "deleteSpec", .operator,
+                .change(Self.deleteSpec, of: .spec)),
             Row(
                 .get, "/v1/cluster/plan", "getSpecPlan", .viewer, .later(getSpecPlan),
                 .waitsForShape, at: .leader),
@@ -206,14 +206,13 @@ extension ControlHandlers {
         ]
     }
 
-    /// An operation is made and read in the collection of its kind.
+    /// An operation is started and listed in the collection of its kind.
     private var operationKindRoutes: [Row] {
         [
             Row(
                 .post, "/v1/imports", "startImport", .admin,
                 .change(Self.startImport, of: .topology, body: .slotRanges), .waits),
             Row(.get, "/v1/imports", "listImports", .viewer, .operations(.keyImport), .polls),
-            Row(.get, "/v1/imports/{id}", "getImport", .viewer, .operation(.keyImport), .waits),
             Row(
                 .put, "/v1/imports/{id}/data", "uploadImportData", .admin,
                 .change(Self.uploadImportData, of: .job, body: .uploadPiece)),
@@ -221,12 +220,10 @@ extension ControlHandlers {
                 .post, "/v1/drains", "startDrain", .operator,
                 .change(Self.startDrain, of: .inBody(nodeToDrain), body: .small), .waits),
             Row(.get, "/v1/drains", "listDrains", .viewer, .operations(.drain), .polls),
-            Row(.get, "/v1/drains/{id}", "getDrain", .viewer, .operation(.drain), .waits),
             Row(
                 .post, "/v1/failovers", "startFailover", .operator,
                 .change(Self.startFailover, of: .inBody(shardToFailOver), body: .small), .waits),
             Row(.get, "/v1/failovers", "listFailovers", .viewer, .operations(.failover), .polls),
-            Row(.get, "/v1/failovers/{id}", "getFailover", .viewer, .operation(.failover), .waits),
             Row(
                 .post, "/v1/failovers/{id}/acknowledge", "acknowledgeFailover", .operator,
                 .change(Self.acknowledgeFailover, of: .job)),
@@ -235,17 +232,11 @@ extension ControlHandlers {
                 .change(Self.startMigration, of: .topology, body: .slotRanges), .waits),
             Row(.get, "/v1/migrations", "listMigrations", .viewer, .operations(.migration), .polls),
             Row(
-                .get, "/v1/migrations/{id}", "getMigration", .viewer, .operation(.migration),
-                .waits),
-            Row(
                 .post, "/v1/key_operations", "startKeyOperation", .admin,
                 .change(Self.startKeyOperation, of: .topology, body: .keyPattern), .waits),
             Row(
                 .get, "/v1/key_operations", "listKeyOperations", .viewer,
                 .operations(.keyOperation), .polls),
-            Row(
-                .get, "/v1/key_operations/{id}", "getKeyOperation", .viewer,
-                .operation(.keyOperation), .waits),
             Row(
                 .patch, "/v1/key_operations/{id}", "updateKeyOperation", .admin,
                 .change(Self.updateKeyOperation, of: .job, body: .keyPattern)),
@@ -256,29 +247,26 @@ extension ControlHandlers {
                 .post, "/v1/rebalances", "startRebalance", .operator,
                 .change(Self.startRebalance, of: .topology, body: .slotRanges), .waits),
             Row(.get, "/v1/rebalances", "listRebalances", .viewer, .operations(.rebalance), .polls),
-            Row(
-                .get, "/v1/rebalances/{id}", "getRebalance", .viewer, .operation(.rebalance),
-                .waits),
         ]
     }
 
     private var maintenanceRoutes: [Row] {
         [
             Row(
-                .post, "/v1/maintenances", "startMaintenance", .operator,
-                .change(Self.startMaintenance, of: .topology, body: .json()), .waits),
+                .post, "/v1/maintenance_windows", "startMaintenanceWindow", .operator,
+                .change(Self.startMaintenanceWindow, of: .topology, body: .json()), .waits),
             Row(
-                .get, "/v1/maintenances", "listMaintenances", .viewer, .read(listMaintenances),
-                .polls),
+                .get, "/v1/maintenance_windows", "listMaintenanceWindows", .viewer,
+                .read(listMaintenanceWindows), .polls),
             Row(
-                .get, "/v1/maintenances/{id}", "getMaintenance", .viewer,
-                .waitingRead(getMaintenance), .waits),
+                .get, "/v1/maintenance_windows/{id}", "getMaintenanceWindow", .viewer,
+                .waitingRead(getMaintenanceWindow), .waits),
             Row(
-                .delete, "/v1/maintenances/{id}", "endMaintenance", .operator,
-                .change(Self.endMaintenance, of: .job)),
+                .delete, "/v1/maintenance_windows/{id}", "endMaintenanceWindow", .operator,
+                .change(Self.endMaintenanceWindow, of: .job)),
             Row(
-                .post, "/v1/maintenances/{id}/renew", "renewMaintenance", .operator,
-                .change(Self.renewMaintenance, of: .job)),
+                .post, "/v1/maintenance_windows/{id}/renew", "renewMaintenanceWindow", .operator,
+                .change(Self.renewMaintenanceWindow, of: .job)),
         ]
     }
 
@@ -290,16 +278,16 @@ extension ControlHandlers {
                 .post, "/v1/archive/reset", "resetArchive", .admin,
                 .change(Self.resetArchive, of: .topology), .waits),
             Row(
-                .post, "/v1/archive/verify", "verifyMoment", .admin,
-                .change(Self.verifyMoment, of: .topology, body: .keyPattern), .waits),
+                .post, "/v1/archive/verify", "verifyArchive", .admin,
+                .change(Self.verifyArchive, of: .topology, body: .keyPattern), .waits),
             Row(
                 .post, "/v1/backups", "startBackup", .admin,
                 .change(Self.startBackup, of: .topology, body: .small), .waits),
             Row(.get, "/v1/backups", "listBackups", .admin, .later(listBackups), .polls),
             Row(.get, "/v1/backups/{id}", "getBackup", .admin, .later(getBackup), .waits),
             Row(
-                .delete, "/v1/backups/{id}", "removeBackup", .admin,
-                .change(Self.removeBackup, of: .topology), .waits),
+                .delete, "/v1/backups/{id}", "deleteBackup", .admin,
+                .change(Self.deleteBackup, of: .topology), .waits),
             Row(
                 .post, "/v1/backups/{id}/verify", "verifyBackup", .admin,
                 .change(Self.verifyBackup, of: .topology), .waits),
@@ -310,25 +298,24 @@ extension ControlHandlers {
                 .get, "/v1/backup_schedules/{name}", "getBackupSchedule", .admin,
                 .read(getBackupSchedule)),
             Row(
-                .put, "/v1/backup_schedules/{name}", "putBackupSchedule", .admin,
-                .change(Self.putBackupSchedule, of: .topology, body: .small)),
+                .put, "/v1/backup_schedules/{name}", "setBackupSchedule", .admin,
+                .change(Self.setBackupSchedule, of: .topology, body: .small)),
             Row(
-                .delete, "/v1/backup_schedules/{name}", "removeBackupSchedule", .admin,
-                .change(Self.removeBackupSchedule, of: .topology)),
+                .delete, "/v1/backup_schedules/{name}", "deleteBackupSchedule", .admin,
+                .change(Self.deleteBackupSchedule, of: .topology)),
             Row(
-                .post, "/v1/restore_points", "addRestorePoint", .admin,
-                .change(Self.addRestorePoint, of: .topology, body: .small), .waits),
+                .post, "/v1/restore_points", "createRestorePoint", .admin,
+                .change(Self.createRestorePoint, of: .topology, body: .small), .waits),
             Row(
                 .get, "/v1/restore_points", "listRestorePoints", .admin, .later(listRestorePoints),
                 .polls),
             Row(
-                .delete, "/v1/restore_points/{name}", "removeRestorePoint", .admin,
-                .change(Self.removeRestorePoint, of: .topology), .waits),
+                .delete, "/v1/restore_points/{name}", "deleteRestorePoint", .admin,
+                .change(Self.deleteRestorePoint, of: .topology), .waits),
             Row(
                 .post, "/v1/restores", "startRestore", .admin,
                 .change(Self.startRestore, of: .topology, body: .keyPattern), .waits),
-            Row(.get, "/v1/restores", "listRestores", .admin, .operations(.keyRestore), .polls),
-            Row(.get, "/v1/restores/{id}", "getRestore", .admin, .operation(.keyRestore), .waits),
+            Row(.get, "/v1/restores", "listRestores", .admin, .operations(.restore), .polls),
         ]
     }
 
@@ -343,15 +330,17 @@ extension ControlHandlers {
                 .get, "/v1/set_aside", "listSetAside", .viewer, .later(listSetAside),
                 [.polls, .standalone], at: .inQuery),
             Row(
-                .delete, "/v1/set_aside/{id}", "removeSetAside", .admin,
-                .change(Self.removeSetAside, of: .topology), .standalone, at: .inQuery),
-            Row(.get, "/v1/functions", "listLibraries", .viewer, .read(listLibraries), .polls),
-            Row(.get, "/v1/functions/{name}", "getLibrary", .admin, .read(getLibrary)),
+                .delete, "/v1/set_aside/{id}", "deleteSetAside", .admin,
+                .change(Self.deleteSetAside, of: .topology), .standalone, at: .inQuery),
             Row(
-                .put, "/v1/functions/{name}", "setLibrary", .admin,
+                .get, "/v1/function_libraries", "listLibraries", .viewer, .read(listLibraries),
+                .polls),
+            Row(.get, "/v1/function_libraries/{name}", "getLibrary", .admin, .read(getLibrary)),
+            Row(
+                .put, "/v1/function_libraries/{name}", "setLibrary", .admin,
                 .change(Self.setLibrary, of: .library, body: .library)),
             Row(
-                .delete, "/v1/functions/{name}", "deleteLibrary", .admin,
+                .delete, "/v1/function_libraries/{name}", "deleteLibrary", .admin,
                 .change(Self.deleteLibrary, of: .library)),
             Row(
                 .post, "/v1/cluster/restore_functions", "restoreFunctions", .admin,

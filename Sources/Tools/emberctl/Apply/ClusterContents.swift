@@ -67,7 +67,8 @@ extension APIClient {
             contents.caller = try get("/v1/whoami", as: IdentityDocument.self)
         }
         if isWanted("functions") {
-            for library in try list("/v1/functions", \LibraryListDocument.libraries, query: latest)
+            for library in try list(
+                "/v1/function_libraries", \LibraryListDocument.libraries, query: latest)
             {
                 let reply = try find(FunctionCommand.path(of: library.name), query: latest)
                 if let reply { contents.add(try reply.decode(LibraryDocument.self)) }

@@ -18,7 +18,7 @@ struct FilePlan {
     private let overrides: [String]
     private let topology: TopologyDocument
 
-    /// - Parameter overrides: The harm that is accepted.
+    /// - Parameter overrides: The risk that is accepted.
     init(for file: ClusterFile, prunes: Bool, overrides: [String] = [], with client: APIClient)
         throws
     {

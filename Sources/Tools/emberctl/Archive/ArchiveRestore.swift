@@ -71,7 +71,7 @@ struct ArchiveRestore: ParsableArguments {
         _ policy: RestorePolicy, _ change: ChangeOptions, _ options: GlobalOptions
     ) throws {
         let client = try options.client()
-        var request = KeyRestoreRequestDocument(
+        var request = RestoreRequestDocument(
             backup_id: try backup.map { try source.backup(named: $0, with: client).id },
             at: at?.text, point: point, cluster_id: try source.id(with: client))
         request.add(policy)
@@ -118,7 +118,7 @@ extension PlanDocument {
     }
 }
 
-extension KeyRestoreRequestDocument {
+extension RestoreRequestDocument {
     fileprivate mutating func add(_ policy: RestorePolicy) {
         pattern = policy.pattern.map { String(decoding: $0, as: UTF8.self) }
         if policy.slots != .all { slots = policy.slots.ranges.map { SlotRangeInput($0) } }
@@ -184,7 +184,7 @@ extension ArchiveOperationDocument: OperationText {
 
     func result(of operation: OperationDocument, in topology: TopologyDocument?) -> String? {
         guard on_conflict != nil else {
-            return "\(Format.count(keys, "key")) (\(Format.bytes(byte_count)))"
+            return "\(Format.count(key_count, "key")) (\(Format.bytes(byte_count)))"
         }
         return "created \(Format.count(keys_created, "key")), replaced "
             + "\(Format.count(keys_replaced)), kept \(Format.count(keys_kept))"
@@ -193,7 +193,7 @@ extension ArchiveOperationDocument: OperationText {
 
     func describe(_ operation: OperationDocument, in progress: inout OperationProgress) {
         progress.fraction = percent / 100
-        if keys > 0 { progress.details = [Format.count(keys, "key")] }
+        if key_count > 0 { progress.details = [Format.count(key_count, "key")] }
     }
 
     func fields(of operation: OperationDocument, in topology: TopologyDocument) -> [Field] {

@@ -42,13 +42,13 @@ extension Backup {
         func run() throws {
             let backup = try source.backup(named: id, with: options.client())
             let age = Format.duration(.milliseconds(backup.age_ms))
-            let time = Format.duration(from: backup.started_at, to: backup.finished_at)
+            let time = Format.duration(from: backup.started_at, to: backup.ended_at)
             try options.output.print(backup) {
                 Table.fields([
                     ("Id", "\(backup.id)"), ("Cluster", "\(backup.cluster_id)"),
                     ("Origin", "\(backup.shownOrigin)"),
                     ("Started", "\(backup.started_at), \(age) ago"),
-                    ("Ended", "\(backup.finished_at) after \(time)"),
+                    ("Ended", "\(backup.ended_at) after \(time)"),
                     ("Keys", "\(Format.count(backup.key_count))"),
                     ("Size", "\(Format.bytes(backup.byte_count))"),
                     (

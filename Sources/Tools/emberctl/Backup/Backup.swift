@@ -228,7 +228,7 @@ struct BackupSummary: Encodable {
     let keyspace: String?
     let revision: UInt64
     let started_at: String
-    let finished_at: String
+    let ended_at: String
     let key_count: Int
     let byte_count: Int
     let shards: [Shard]
@@ -241,7 +241,7 @@ struct BackupSummary: Encodable {
         cluster_id = manifest.cluster_id
         revision = manifest.revision
         started_at = manifest.started_at
-        finished_at = manifest.finished_at
+        ended_at = manifest.finished_at
         key_count = manifest.key_count
         byte_count = manifest.byte_count
         users = manifest.users

@@ -15,12 +15,12 @@ struct ChangeOptions: ParsableArguments {
     @Option(
         name: .customLong("override"),
         help: ArgumentHelp(
-            "Accepts the harm that blocks the plan: stops_writes, stops_serving, loses_keys or "
-                + "no_memory. May be repeated.", valueName: "harm"),
+            "Accepts the risk that blocks the plan: stops_writes, stops_serving, loses_keys or "
+                + "no_memory. May be repeated.", valueName: "risk"),
         completion: .list(["stops_writes", "stops_serving", "loses_keys", "no_memory"]))
     var overrides: [String] = []
 
-    /// The request with the harm that is accepted.
+    /// The request with the risk that is accepted.
     func overriding(_ request: APIRequest) -> APIRequest {
         var request = request
         if !overrides.isEmpty { request.query["override"] = overrides.joined(separator: ",") }

@@ -25,7 +25,6 @@ extension OperationDocument {
     var noun: String {
         switch OperationKind(rawValue: kind) {
         case .membership?: "change of members"
-        case .keyRestore?: "restore"
         default: Format.words(kind)
         }
     }

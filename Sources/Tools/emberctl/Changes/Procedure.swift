@@ -104,7 +104,7 @@ struct Procedure {
     }
 
     func markAsLeaving(_ node: NodeDocument) throws {
-        let body = NodeDescriptionDocument(is_leaving: true)
+        let body = NodeChangeDocument(is_leaving: true)
         try send(APIRequest("PATCH", "/v1/nodes/\(node.id)", json: body))
     }
 

@@ -53,13 +53,13 @@ extension FieldChangeDocument {
 }
 
 extension SpecPlanDocument {
-    static let inShape: StyledText = "The cluster is \("in shape", .green)."
+    static let converged: StyledText = "The cluster is \("converged", .green)."
 
-    /// Why the cluster is not in shape: first what needs an operator. An obstacle to a goal
+    /// Why the cluster is not converged: first what needs an operator. A blocker to a goal
     /// that is met, as far as the nodes allow, is no such reason.
     var reasons: [String] {
         let goals = Set(differences.map(\.goal))
-        return obstacles.filter { $0.code != "waiting" && goals.contains($0.goal) }.map(\.message)
+        return blockers.filter { $0.code != "waiting" && goals.contains($0.goal) }.map(\.message)
             + differences.map(\.message)
     }
 
@@ -67,7 +67,7 @@ extension SpecPlanDocument {
     ///   - node: Names a node by its id.
     ///   - shard: Names a shard by its id.
     func lines(node: (String) -> String, shard: (String) -> String) -> [StyledText] {
-        var lines = [is_in_shape ? Self.inShape : "The cluster is \("not in shape", .yellow)."]
+        var lines = [is_converged ? Self.converged : "The cluster is \("not converged", .yellow)."]
         func add(_ title: String, _ rows: [(name: String, value: StyledText)]) {
             guard !rows.isEmpty else { return }
             lines.append(StyledText(title, .bold))
@@ -82,7 +82,7 @@ extension SpecPlanDocument {
                     slotCount: step.slot_count)
                 return (step.is_ready ? "ready" : "later", StyledText("\(text): \(step.reason)"))
             })
-        add("Obstacles:", obstacles.map { ($0.code, StyledText($0.message.inOurTerms)) })
+        add("Blockers:", blockers.map { ($0.code, StyledText($0.message.inOurTerms)) })
         add(
             "Held where an operator has put them:",
             operator_holds.map { hold in

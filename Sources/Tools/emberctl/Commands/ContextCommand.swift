@@ -6,7 +6,7 @@ struct ContextCommand: ParsableCommand {
         discussion: """
             The current context applies when no option or variable names endpoints. Contexts are \
             in ~/.config/emberctl/contexts.json, or in the file that EMBER_CONTEXTS_FILE names.
-            """, subcommands: [Save.self, Use.self, List.self, Remove.self])
+            """, subcommands: [Save.self, Use.self, List.self, Delete.self])
 
     /// A context without its token.
     private struct Entry: Encodable {
@@ -123,7 +123,7 @@ struct ContextCommand: ParsableCommand {
         }
     }
 
-    struct Remove: ParsableCommand {
+    struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Forgets a context.")
 
         @Argument(help: "The context's name.", completion: ContextCommand.names) var name: String
@@ -135,7 +135,7 @@ struct ContextCommand: ParsableCommand {
                 file.contexts[name] = nil
                 if file.current == name { file.current = nil }
             }
-            try options.output.print(["removed": name]) { ["Context '\(name)' is removed."] }
+            try options.output.print(["deleted": name]) { ["Context '\(name)' is deleted."] }
         }
     }
 }

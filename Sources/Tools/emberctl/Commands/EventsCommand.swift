@@ -74,7 +74,7 @@ struct EventsCommand: ParsableCommand {
         let operation = operations.subject(of: event)
         let text = event.summary(kind: operation?.title) { stream.addresses[$0] ?? Format.id($0) }
         let reason = (event.old == nil ? operation?.reason : nil).map { " (\($0))" } ?? ""
-        Terminal.print("\(event.time, .dim)  \(type)\(padding)  \(text)\(reason)")
+        Terminal.print("\(event.occurred_at, .dim)  \(type)\(padding)  \(text)\(reason)")
     }
 }
 

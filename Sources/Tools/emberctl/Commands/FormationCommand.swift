@@ -37,7 +37,7 @@ struct FormationCommand: ParsableCommand {
 
         func run() throws {
             let client = try options.client(fallback: addresses[0].api)
-            let manifest = ClusterManifestDocument(
+            let manifest = BootstrapRequestDocument(
                 nodes: addresses.map { NodeTargetDocument(address: $0.text, bus_port: $0.busPort) },
                 replicas_per_shard: replicasPerShard,
                 write_spec: noSpec ? false : nil, keyspace: keyspace.member)

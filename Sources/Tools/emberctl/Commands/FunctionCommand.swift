@@ -6,10 +6,10 @@ struct FunctionCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "functions", abstract: "Loads, shows and deletes function libraries.",
         subcommands: [List.self, Show.self, Load.self, Delete.self],
-        defaultSubcommand: List.self, aliases: ["function"])
+        defaultSubcommand: List.self)
 
     static func path(of name: String) -> String {
-        "/v1/functions/" + APIRequest.escape(name)
+        "/v1/function_libraries/" + APIRequest.escape(name)
     }
 
     private static let pendingNote = "A node has the former libraries until it hears of this."
@@ -22,7 +22,7 @@ struct FunctionCommand: ParsableCommand {
 
         func run() throws {
             let libraries = try options.client().list(
-                "/v1/functions", \LibraryListDocument.libraries)
+                "/v1/function_libraries", \LibraryListDocument.libraries)
             try options.output.print(libraries) {
                 var table = Table(["LIBRARY", "FUNCTION", "FLAGS", "DESCRIPTION"])
                 for library in libraries {

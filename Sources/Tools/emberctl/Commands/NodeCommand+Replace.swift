@@ -75,7 +75,7 @@ extension NodeCommand {
             if old.health != "alive", old.role == "primary" {
                 throw CommandError(
                     "\(old.shownAddress) is a primary and is down, so nothing can be copied",
-                    hint: "its shard needs another primary first; see 'emberctl problems'")
+                    hint: "its shard needs another primary first; see 'emberctl findings'")
             }
             guard let successor, successor.shard_id != shard.id,
                 topology.shard(withID: successor.shard_id)?.isSpare == false

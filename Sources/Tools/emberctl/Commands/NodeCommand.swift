@@ -151,7 +151,7 @@ struct NodeCommand: ParsableCommand {
             abstract: "Changes a node's zone or promotion rule, or marks it as leaving.",
             discussion: """
                 A cluster with a spec gives the role of a leaving node to a spare, and gives that \
-                node nothing. 'emberctl wait --in-shape' returns when it can be removed.
+                node nothing. 'emberctl wait --converged' returns when it can be removed.
                 """)
 
         enum Mark: EnumerableFlag {
@@ -190,7 +190,7 @@ struct NodeCommand: ParsableCommand {
         func run() throws {
             let client = try options.client()
             let member = try client.node(named: node)
-            let body = NodeDescriptionDocument(
+            let body = NodeChangeDocument(
                 zone: zone, promotion_rule: promotionRule?.rawValue,
                 is_leaving: mark.map { $0 == .leaving })
             var update = Change(try APIRequest("PATCH", "/v1/nodes/\(member.id)", json: body))
@@ -274,7 +274,7 @@ struct NodeCommand: ParsableCommand {
         /// The full id, if the argument names one node that the autopilot has removed.
         private func missingNode(_ client: APIClient) throws -> String? {
             let subjects = try client.list(
-                "/v1/cluster/problems", \FindingListDocument.problems,
+                "/v1/cluster/findings", \FindingListDocument.findings,
                 query: ["code": "node_missing"]
             ).map(\.subject).filter { $0.hasPrefix("node:\(node)") }
             guard node.count >= 4, subjects.count == 1 else { return nil }

@@ -6,7 +6,7 @@ struct SetAsideCommand: ParsableCommand {
         commandName: "set-aside", abstract: "Lists and removes the data that a node has set aside.",
         discussion: "A node deletes no keys or writes that no other node is known to hold. "
             + "To restore an entry, run 'ember-node --export-set-aside ID' on the node's machine.",
-        subcommands: [List.self, Remove.self])
+        subcommands: [List.self, Delete.self])
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
@@ -23,7 +23,7 @@ struct SetAsideCommand: ParsableCommand {
             var table = Table(["ID", "REASON", "SIZE", "FILES"], rightAligned: ["SIZE"])
             for item in items {
                 table.add(plain: [
-                    item.id, item.reason, Format.bytes(item.size_bytes),
+                    item.id, item.reason, Format.bytes(item.byte_count),
                     item.files.joined(separator: " "),
                 ])
             }
@@ -33,7 +33,7 @@ struct SetAsideCommand: ParsableCommand {
         }
     }
 
-    struct Remove: ParsableCommand {
+    struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Deletes the files of an entry for good.")
 

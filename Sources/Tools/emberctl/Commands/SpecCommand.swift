@@ -5,7 +5,7 @@ struct SpecCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "spec", abstract: "Shows and changes the shape that the cluster keeps.",
         discussion: "With a spec, the cluster replaces dead nodes, grows and shrinks by itself.",
-        subcommands: [Show.self, Set.self, Remove.self, Plan.self, Apply.self],
+        subcommands: [Show.self, Set.self, Delete.self, Plan.self, Apply.self],
         defaultSubcommand: Show.self)
 
     static let path = "/v1/cluster/spec"
@@ -50,9 +50,9 @@ struct SpecCommand: ParsableCommand {
         }
     }
 
-    struct Remove: ParsableCommand {
+    struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Removes the spec. The cluster stays as it is, and takes no further step.")
+            abstract: "Deletes the spec. The cluster stays as it is, and takes no further step.")
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
@@ -61,20 +61,20 @@ struct SpecCommand: ParsableCommand {
             let client = try options.client()
             guard let spec = try client.spec()?.document else { throw CommandError.noSpec }
             var removal = Change(APIRequest("DELETE", SpecCommand.path))
-            removal.describe = { _, _ in ["remove the spec; dead nodes are no longer replaced"] }
+            removal.describe = { _, _ in ["delete the spec; dead nodes are no longer replaced"] }
             do {
                 guard try removal.apply(with: client, change, output: options.output) != nil
                 else { return }
             } catch let error as CommandError where error.code == .notFound {
                 // An attempt whose reply was lost has removed it.
             }
-            try options.output.print(spec) { ["The spec is removed."] }
+            try options.output.print(spec) { ["The spec is deleted."] }
         }
     }
 
     struct Plan: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows what differs from the spec, the next steps, and their obstacles.")
+            abstract: "Shows what differs from the spec, the next steps, and their blockers.")
 
         @OptionGroup var options: GlobalOptions
 
@@ -90,7 +90,7 @@ struct SpecCommand: ParsableCommand {
 
     struct Apply: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Takes the steps that the spec only advises, until the cluster is in shape.")
+            abstract: "Takes the steps that the spec only advises, until the cluster is converged.")
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var follow: FollowOptions
@@ -100,8 +100,8 @@ struct SpecCommand: ParsableCommand {
             let client = try options.client()
             let plan = try client.specPlan()
             var order = Change(APIRequest("POST", SpecCommand.planPath))
-            order.whenEmpty = "Nothing to do: the cluster is in shape."
-            // The operation waits for what passes by itself, and fails with any other obstacle.
+            order.whenEmpty = "Nothing to do: the cluster is converged."
+            // The operation waits for what passes by itself, and fails with any other blocker.
             if !plan.differences.isEmpty {
                 order.unplannedSteps = ["take the steps that become possible"]
             }

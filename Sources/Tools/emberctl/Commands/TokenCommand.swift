@@ -105,8 +105,7 @@ struct TokenCommand: ParsableCommand {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Revokes a token, and closes the connections that use it.",
-            aliases: ["revoke"])
+            abstract: "Revokes a token, and closes the connections that use it.")
 
         @Argument(help: "The token's name.") var name: String
         @OptionGroup var change: ChangeOptions

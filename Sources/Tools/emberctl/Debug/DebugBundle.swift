@@ -29,7 +29,7 @@ final class DebugBundle: Sendable {
 
     private static let clusterFiles = [
         ("topology", "/v1/topology"), ("nodes", "/v1/nodes?\(page)"),
-        ("problems", "/v1/cluster/problems?\(page)"), ("config", "/v1/cluster/config"),
+        ("findings", "/v1/cluster/findings?\(page)"), ("config", "/v1/cluster/config"),
         ("feature-level", "/v1/cluster/feature_level"),
         ("raft-members", "/v1/raft/members?\(page)"),
         ("operations", "/v1/operations?\(page)"), ("audit", "/v1/audit?\(page)"),

@@ -126,7 +126,7 @@ struct DevCommand: ParsableCommand {
             guard !isLocal else { return }
             throw CommandError(
                 "the context '\(name)' is that of another cluster",
-                hint: "add --no-context, or run 'emberctl context remove \(name)'", status: .usage)
+                hint: "add --no-context, or run 'emberctl context delete \(name)'", status: .usage)
         }
 
         private func select(_ cluster: DevCluster) throws {

@@ -60,13 +60,13 @@ struct DevLauncher {
         let check = ConvergenceCheck(
             client: try client(entry), deadline: ContinuousClock.now + Self.stepTimeout,
             requiresHealth: true, allowsOperations: true)
-        try wait("the cluster has not settled") { try check.obstacles().first }
+        try wait("the cluster has not settled") { try check.blockers().first }
     }
 
     /// The same manifest gets the same operation, so the request is simply repeated.
     private func bootstrap(at node: DevNode) throws {
         Terminal.note("Forming the cluster.")
-        let manifest = ClusterManifestDocument(
+        let manifest = BootstrapRequestDocument(
             nodes: cluster.nodes.map { NodeTargetDocument(address: $0.address) },
             replicas_per_shard: cluster.shape.replicas, keyspace: cluster.shape.keyspace.member)
         let request = try APIRequest(

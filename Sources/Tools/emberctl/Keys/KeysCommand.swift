@@ -8,7 +8,7 @@ struct KeysCommand: ParsableCommand {
         subcommands: [
             KeysList.self, KeysWhere.self, KeysHot.self, KeysAnalyze.self, KeysCount.self,
             KeysDelete.self, KeysExpire.self, KeysResult.self, KeysDatabases.self,
-        ], aliases: ["key"])
+        ])
 }
 
 /// The option of every command that names or lists keys.

@@ -25,9 +25,9 @@ struct MaintenanceCommand: ParsableCommand {
             }
         }
 
-        func document(_ client: APIClient) throws -> MaintenanceRequestDocument {
+        func document(_ client: APIClient) throws -> MaintenanceWindowRequestDocument {
             let ids = try nodes.map(Context.split)?.map { try client.node(named: $0).id }
-            return MaintenanceRequestDocument(
+            return MaintenanceWindowRequestDocument(
                 nodes: ids, host: host, zone: zone)
         }
     }
@@ -45,10 +45,10 @@ struct MaintenanceCommand: ParsableCommand {
             try options.output.print(maintenances) {
                 guard !maintenances.isEmpty else { return ["No maintenances."] }
                 let topology = try client.topology()
-                var table = Table(["ID", "STATUS", "AGE", "SCOPE", "OWNER"], rightAligned: ["AGE"])
+                var table = Table(["ID", "STATE", "AGE", "SCOPE", "OWNER"], rightAligned: ["AGE"])
                 for item in maintenances {
                     table.add([
-                        "\(item.shortID)", item.styledStatus,
+                        "\(item.shortID)", item.styledState,
                         "\(Format.duration(from: item.created_at))",
                         "\(item.scope.text(in: topology))", "\(item.owner)",
                     ])
@@ -175,7 +175,7 @@ struct MaintenanceCommand: ParsableCommand {
             let request = MaintenanceRequest(body: body, options: change)
             guard try request.review(with: client, output: options.output) else { return }
             let session = MaintenanceSession(client: client, options: holding)
-            var used: MaintenanceDocument?
+            var used: MaintenanceWindowDocument?
             var code: Int32 = 0
             do {
                 try Interrupt.catching {
@@ -234,10 +234,10 @@ struct MaintenanceCommand: ParsableCommand {
             let maintenance = try client.maintenance(named: id)
             guard maintenance.isOpen else {
                 throw CommandError(
-                    "maintenance \(maintenance.shortID) is over (\(maintenance.status))",
+                    "maintenance \(maintenance.shortID) is over (\(maintenance.state))",
                     hint: "'emberctl maintenance start' asks for a new one")
             }
-            let renewed: MaintenanceDocument = try client.send(maintenance.renewal).decode()
+            let renewed: MaintenanceWindowDocument = try client.send(maintenance.renewal).decode()
             try options.output.print(renewed) { renewed.outcome }
         }
     }
@@ -261,16 +261,16 @@ struct MaintenanceCommand: ParsableCommand {
             end.bind = { _, _ in }
             guard let reply = try end.apply(with: client, change, output: options.output)
             else { return }
-            try options.output.print(reply.decode(MaintenanceDocument.self)) {
+            try options.output.print(reply.decode(MaintenanceWindowDocument.self)) {
                 ["The maintenance has ended."]
             }
         }
     }
 }
 
-extension MaintenanceDocument {
+extension MaintenanceWindowDocument {
     fileprivate var outcome: [StyledText] {
-        let state: StyledText = "Maintenance \(shortID) is \(styledStatus)"
+        let state: StyledText = "Maintenance \(shortID) is \(styledState)"
         guard isGranted else {
             return ["\(state). Do not stop its nodes."] + reasons.map { "  \($0.inOurTerms)" }
         }

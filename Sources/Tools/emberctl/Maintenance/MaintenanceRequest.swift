@@ -4,9 +4,9 @@ import APIDocuments
 
 /// A request for a maintenance, with the options of the command that makes it.
 struct MaintenanceRequest {
-    static let path = "/v1/maintenances"
+    static let path = "/v1/maintenance_windows"
 
-    let body: MaintenanceRequestDocument
+    let body: MaintenanceWindowRequestDocument
     let options: ChangeOptions
 
     private func request() throws -> APIRequest {
@@ -35,21 +35,21 @@ struct MaintenanceRequest {
     }
 
     /// Returns the maintenance, which may still wait.
-    func send(with client: APIClient) throws -> MaintenanceDocument {
+    func send(with client: APIClient) throws -> MaintenanceWindowDocument {
         try client.send(request()).decode()
     }
 }
 
 extension APIClient {
     /// The newest first.
-    func maintenances(openOnly: Bool) throws -> [MaintenanceDocument] {
+    func maintenances(openOnly: Bool) throws -> [MaintenanceWindowDocument] {
         try list(
-            MaintenanceRequest.path, \MaintenanceListDocument.maintenances,
+            MaintenanceRequest.path, \MaintenanceWindowListDocument.maintenance_windows,
             query: openOnly ? ["open": "true"] : [:])
     }
 
     /// - Parameter name: An id, or a unique beginning or end of one.
-    func maintenance(named name: String) throws -> MaintenanceDocument {
+    func maintenance(named name: String) throws -> MaintenanceWindowDocument {
         let found = try maintenances(openOnly: false).filter {
             name.count >= 4 && ($0.id.hasPrefix(name) || $0.id.hasSuffix(name))
         }
@@ -67,7 +67,7 @@ extension APIClient {
 extension MaintenanceScopeDocument {
     private static let shownNodeLimit = 3
 
-    init(_ request: MaintenanceRequestDocument) {
+    init(_ request: MaintenanceWindowRequestDocument) {
         self.init(nodes: request.nodes, host: request.host, zone: request.zone)
     }
 
@@ -83,7 +83,7 @@ extension MaintenanceScopeDocument {
     }
 }
 
-extension MaintenanceDocument {
+extension MaintenanceWindowDocument {
     var path: String { "\(MaintenanceRequest.path)/\(id)" }
     var shortID: String { Format.operationID(id) }
 
@@ -93,17 +93,17 @@ extension MaintenanceDocument {
         return request
     }
 
-    var styledStatus: StyledText {
+    var styledState: StyledText {
         let styles: [String: Style] = ["waiting": .yellow, "granted": .cyan, "expired": .red]
-        return StyledText(status, styles[status] ?? .plain)
+        return StyledText(state, styles[state] ?? .plain)
     }
 
     /// Why it waits, each reason once.
-    var reasons: [String] { obstacles.map(\.message).withoutRepeats }
+    var reasons: [String] { blockers.map(\.message).withoutRepeats }
 
     func lines(in topology: TopologyDocument) -> [StyledText] {
         var fields: [OperationText.Field] = [
-            ("Id", "\(id)"), ("Status", styledStatus), ("Owner", "\(owner)"),
+            ("Id", "\(id)"), ("State", styledState), ("Owner", "\(owner)"),
             ("Scope", "\(scope.text(in: topology))"),
             ("Nodes", "\(nodes.map(topology.name(ofNode:)).sorted().joined(separator: " "))"),
         ]
@@ -117,12 +117,12 @@ extension MaintenanceDocument {
     }
 }
 
-extension MaintenanceDocument: OperationText {
+extension MaintenanceWindowDocument: OperationText {
     func result(of operation: OperationDocument, in topology: TopologyDocument?) -> String? {
         topology.map { "\(scope.text(in: $0)), for \(owner)" }
     }
 
     func fields(of operation: OperationDocument, in topology: TopologyDocument) -> [Field] {
-        [("Status", styledStatus), ("Owner", "\(owner)")]
+        [("Window", styledState), ("Owner", "\(owner)")]
     }
 }

@@ -27,7 +27,7 @@ final class MaintenanceSession {
     private static let pollInterval = Duration.milliseconds(100)
 
     /// In the order of their requests, as they were read last.
-    private(set) var held: [MaintenanceDocument] = []
+    private(set) var held: [MaintenanceWindowDocument] = []
 
     private let client: APIClient
     private let options: SessionOptions
@@ -39,10 +39,10 @@ final class MaintenanceSession {
         self.options = options
     }
 
-    func hold(_ maintenance: MaintenanceDocument) { held.append(maintenance) }
+    func hold(_ maintenance: MaintenanceWindowDocument) { held.append(maintenance) }
 
     /// Returns the first maintenance that is granted, and says why none is yet.
-    func waitForGrant() throws -> MaintenanceDocument {
+    func waitForGrant() throws -> MaintenanceWindowDocument {
         try wait(failure: "the maintenance is not granted") {
             try refresh { APIRequest("GET", $0.path) }
             // The node that has answered may lag. A renewal goes through the log.
@@ -65,7 +65,7 @@ final class MaintenanceSession {
     /// - Returns: The exit codes by the index of the command. One that has not started has none.
     /// - Throws: After a signal, which the commands get as SIGTERM, when they have ended.
     func run(
-        _ count: Int, limit: Int, under maintenance: MaintenanceDocument,
+        _ count: Int, limit: Int, under maintenance: MaintenanceWindowDocument,
         start: (Int) throws -> ChildProcess
     ) throws -> [Int: Int32] {
         var running: [Int: ChildProcess] = [:]
@@ -98,7 +98,9 @@ final class MaintenanceSession {
     /// Waits until the nodes of the maintenance run, are ready, and are in sync.
     ///
     /// - Parameter boots: The boot epochs of the nodes that must also have restarted.
-    func waitForNodes(of maintenance: MaintenanceDocument, after boots: [String: UInt64]) throws {
+    func waitForNodes(
+        of maintenance: MaintenanceWindowDocument, after boots: [String: UInt64]
+    ) throws {
         try wait(failure: "the nodes are not back") {
             try checkHeld(maintenance)
             let nodes = try client.nodesThroughLeader().filter { maintenance.nodes.contains($0.id) }
@@ -112,7 +114,7 @@ final class MaintenanceSession {
     }
 
     /// Throws if the maintenance has expired, or somebody has ended it.
-    func checkHeld(_ maintenance: MaintenanceDocument) throws {
+    func checkHeld(_ maintenance: MaintenanceWindowDocument) throws {
         if let known = held.first(where: { $0.id == maintenance.id }), !known.isOpen {
             throw Self.loss(of: known)
         }
@@ -120,7 +122,7 @@ final class MaintenanceSession {
 
     /// Ends a maintenance whose work is done. Throws if it was lost before.
     @discardableResult
-    func end(_ maintenance: MaintenanceDocument) throws -> MaintenanceDocument {
+    func end(_ maintenance: MaintenanceWindowDocument) throws -> MaintenanceWindowDocument {
         try refresh(by: \.renewal)
         try checkHeld(maintenance)
         let reply = try client.send(APIRequest("DELETE", maintenance.path))
@@ -129,7 +131,7 @@ final class MaintenanceSession {
     }
 
     /// Cancels the maintenances, so that none counts as done. One that it cannot cancel expires.
-    func cancel(except kept: MaintenanceDocument? = nil) {
+    func cancel(except kept: MaintenanceWindowDocument? = nil) {
         // The last goes first, or it would be granted when an earlier one goes.
         for maintenance in held.reversed() where maintenance.id != kept?.id && maintenance.isOpen {
             var request = APIRequest("POST", "/v1/operations/\(maintenance.id)/cancel")
@@ -144,7 +146,7 @@ final class MaintenanceSession {
     }
 
     /// Cleans up after an error. The maintenance in use stays, because its nodes may be down.
-    func abandon(keeping used: MaintenanceDocument?) {
+    func abandon(keeping used: MaintenanceWindowDocument?) {
         Interrupt.reset()
         cancel(except: used)
         guard let used, isHeld(used) else { return }
@@ -158,7 +160,7 @@ final class MaintenanceSession {
         min(.milliseconds(held.map(\.ttl_ms).min() ?? 0) / 4, .seconds(30))
     }
 
-    private func isHeld(_ maintenance: MaintenanceDocument) -> Bool {
+    private func isHeld(_ maintenance: MaintenanceWindowDocument) -> Bool {
         held.contains { $0.id == maintenance.id && $0.isGranted }
     }
 
@@ -205,7 +207,7 @@ final class MaintenanceSession {
     }
 
     /// Replaces each open maintenance with the reply to its request.
-    private func refresh(by request: (MaintenanceDocument) -> APIRequest) throws {
+    private func refresh(by request: (MaintenanceWindowDocument) -> APIRequest) throws {
         for (index, maintenance) in held.enumerated() where maintenance.isOpen {
             var request = request(maintenance)
             // A node that hangs must leave time to ask another one.
@@ -222,8 +224,8 @@ final class MaintenanceSession {
 
     private func warn(_ text: String) { Terminal.note("\("warning:", .yellow) \(text)") }
 
-    private static func loss(of maintenance: MaintenanceDocument) -> CommandError {
-        guard maintenance.status == MaintenanceStatus.expired.rawValue else {
+    private static func loss(of maintenance: MaintenanceWindowDocument) -> CommandError {
+        guard maintenance.state == MaintenanceState.expired.rawValue else {
             let id = maintenance.shortID
             return CommandError(
                 maintenance.nodes.isEmpty
@@ -281,7 +283,7 @@ extension NodeDocument {
 
 extension [NodeDocument] {
     /// The boot epochs of the nodes of a maintenance, by their ids.
-    func boots(of maintenance: MaintenanceDocument) -> [String: UInt64] {
+    func boots(of maintenance: MaintenanceWindowDocument) -> [String: UInt64] {
         let covered = filter { maintenance.nodes.contains($0.id) }
         return Dictionary(covered.map { ($0.id, $0.boot_epoch ?? 0) }) { first, _ in first }
     }

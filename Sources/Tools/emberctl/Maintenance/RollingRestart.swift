@@ -26,12 +26,12 @@ final class RollingRestart {
     /// The ids of the nodes that are left. One that joins meanwhile is new, and needs no restart.
     private var pending: Set<String>
     /// The maintenances that an earlier run has left open, the oldest first.
-    private let inherited: [MaintenanceDocument]
+    private let inherited: [MaintenanceWindowDocument]
 
     private var output: OutputFormat { command.options.output }
 
     /// The inherited maintenances that go on as they are, whatever the options of this run.
-    private var adopted: [MaintenanceDocument] {
+    private var adopted: [MaintenanceWindowDocument] {
         inherited.filter { $0.isGranted && !$0.nodes.isEmpty }
     }
 
@@ -50,15 +50,16 @@ final class RollingRestart {
         }
         let own = all.filter { $0.owner == owner }
         let done = own.filter {
-            $0.status == MaintenanceStatus.ended.rawValue && $0.granted_at != nil
+            $0.state == MaintenanceState.ended.rawValue && $0.granted_at != nil
         }
         pending = Set(nodes.map(\.id)).subtracting(done.flatMap(\.nodes))
         inherited = own.filter(\.isOpen).reversed()
         report = Report(owner: owner, waves: [], skipped_node_count: nodes.count - pending.count)
     }
 
-    private static func checkStart(_ nodes: [NodeDocument], _ earlier: [MaintenanceDocument]) throws
-    {
+    private static func checkStart(
+        _ nodes: [NodeDocument], _ earlier: [MaintenanceWindowDocument]
+    ) throws {
         if let open = earlier.first(where: \.isOpen) {
             throw CommandError(
                 "\(open.owner) is not finished",
@@ -150,7 +151,7 @@ final class RollingRestart {
     }
 
     private func request(for wave: [String]) -> MaintenanceRequest {
-        let body = MaintenanceRequestDocument(
+        let body = MaintenanceWindowRequestDocument(
             nodes: wave, owner: report.owner,
             ttl_ms: Int64(command.holding.ttl.duration.milliseconds), end_on_restart: false)
         return MaintenanceRequest(body: body, options: command.change)
@@ -162,7 +163,7 @@ final class RollingRestart {
         let start = ContinuousClock.now
         let planned = report.waves
         report.waves = []
-        var used: MaintenanceDocument?
+        var used: MaintenanceWindowDocument?
         do {
             try Interrupt.catching {
                 for maintenance in inherited where !maintenance.isGranted {
@@ -201,7 +202,7 @@ final class RollingRestart {
         for wave in waves { session.hold(try request(for: wave).send(with: client)) }
     }
 
-    private func restart(_ wave: MaintenanceDocument) throws {
+    private func restart(_ wave: MaintenanceWindowDocument) throws {
         nodes = try client.nodesThroughLeader()
         let members = nodes.filter { wave.nodes.contains($0.id) }
         let number = "\(report.waves.count + 1) of \(report.waves.count + session.held.count)"
@@ -222,7 +223,7 @@ final class RollingRestart {
     }
 
     /// Voters and the members of shards may have changed, so that a wave would never be granted.
-    private func replanIfNeeded(after wave: MaintenanceDocument) throws {
+    private func replanIfNeeded(after wave: MaintenanceWindowDocument) throws {
         nodes = try client.nodesThroughLeader()
         let planner = try planner()
         let later = session.held.filter { $0.id != wave.id }

@@ -183,7 +183,7 @@ extension BackupManifest {
 
     fileprivate func origin(completeIn slots: SlotSet) -> UploadOriginDocument {
         UploadOriginDocument(
-            cluster_id: cluster_id, finished_at: finished_at,
+            cluster_id: cluster_id, ended_at: finished_at,
             complete_slots: slots.ranges.map { SlotRangeInput($0) })
     }
 }

@@ -82,9 +82,9 @@ struct UploadSender {
     /// A node that has just taken the place of another one may not know the operation yet.
     private func read(_ id: String) throws -> OperationDocument {
         do {
-            return try client.get("/v1/imports/\(id)")
+            return try client.get("/v1/operations/\(id)")
         } catch let error as CommandError where error.code == .notFound {
-            return try client.get("/v1/imports/\(id)", query: ["consistency": "linearizable"])
+            return try client.get("/v1/operations/\(id)", query: ["consistency": "linearizable"])
         }
     }
 }

@@ -4,14 +4,14 @@ import APIDocuments
 struct ClusterStatus: Codable {
     var cluster: ClusterDocument
     /// Nil if the node could not say.
-    var problems: [FindingDocument]?
+    var findings: [FindingDocument]?
     var shards: [ShardDocument]
     var nodes: [NodeDocument]
     var statistics: [NodeStatisticsDocument]
     /// Those that run.
     var operations: [OperationDocument]
     /// Those that wait or are granted.
-    var maintenances: [MaintenanceDocument] = []
+    var maintenance_windows: [MaintenanceWindowDocument] = []
     /// Nil without a spec, or if the leader could not say.
     var plan: SpecPlanDocument?
     /// By node id. Nil unless an earlier reading was there to compare with.
@@ -42,7 +42,7 @@ struct CommandCounts {
 }
 
 extension ClusterStatus {
-    /// More problems or operations would push the table off the screen.
+    /// More findings or operations would push the table off the screen.
     private static let listLimit = 8
     /// The least time between the two readings that a rate is taken from.
     private static let rateInterval = Duration.milliseconds(250)
@@ -65,13 +65,13 @@ extension ClusterStatus {
             return (all, CommandCounts(all, at: time))
         }
         let earlier = counts ?? (needsRates ? read().counts : nil)
-        problems = try? hasty.list("/v1/cluster/problems", \FindingListDocument.problems)
+        findings = try? hasty.list("/v1/cluster/findings", \FindingListDocument.findings)
         let active = summary.active_operations.filter { !$0.isMaintenance }
         operations = active.prefix(Self.listLimit).compactMap { operation in
             try? hasty.get("/v1/operations/\(operation.id)", as: OperationDocument.self)
         }
         if active.count < summary.active_operations.count {
-            maintenances = (try? hasty.maintenances(openOnly: true)) ?? []
+            maintenance_windows = (try? hasty.maintenances(openOnly: true)) ?? []
         }
         if summary.leader_id != nil, (try? hasty.spec()) != nil {
             var request = APIRequest("GET", SpecCommand.planPath)
@@ -106,9 +106,9 @@ extension ClusterStatus {
     }
 
     private var reasons: [StyledText] {
-        guard let problems else { return cluster.failedConditions.map { "  \($0)" } }
+        guard let findings else { return cluster.failedChecks.map { "  \($0)" } }
         // Reports are missing for a moment after every start.
-        let relevant = problems.filter { $0.code != "reports_missing" }
+        let relevant = findings.filter { $0.code != "reports_missing" }
         let width = relevant.map(\.severity.count).max() ?? 0
         var lines: [StyledText] = relevant.prefix(Self.listLimit).map { finding in
             let gap = String(repeating: " ", count: width - finding.severity.count)
@@ -121,7 +121,7 @@ extension ClusterStatus {
             lines.append(
                 "  This is the view of \(own.address). If it is cut off, ask another node.")
         }
-        if cluster.health != "healthy" { lines.append("  'emberctl problems' says what to do.") }
+        if cluster.health != "healthy" { lines.append("  'emberctl findings' says what to do.") }
         return lines
     }
 
@@ -151,15 +151,15 @@ extension ClusterStatus {
 
     private var autopilot: [StyledText] {
         guard let plan else { return [] }
-        if plan.is_in_shape {
-            let isCrowded = plan.obstacles.contains { $0.code == "too_few_domains" }
+        if plan.is_converged {
+            let isCrowded = plan.blockers.contains { $0.code == "too_few_domains" }
             let limit =
                 isCrowded ? ", but there are too few zones or hosts to separate all copies" : ""
-            return ["Spec: \("in shape", .green)\(limit)."]
+            return ["Spec: \("converged", .green)\(limit)."]
         }
         let steps = plan.steps.isEmpty ? "" : ", \(Format.count(plan.steps.count, "step")) to go"
         let reason = plan.reasons.first.map { ": \($0.inOurTerms)" } ?? ""
-        return ["Spec: \("not in shape", .yellow)\(steps)\(reason)."]
+        return ["Spec: \("not converged", .yellow)\(steps)\(reason)."]
     }
 
     private var activity: [StyledText] {
@@ -168,14 +168,14 @@ extension ClusterStatus {
             let id = Format.operationID(operation.id)
             return "\(operation.title, .cyan) \(id): \(operation.progress.summary)\(reason)"
         }
-        for maintenance in maintenances.reversed().prefix(Self.listLimit) {
+        for maintenance in maintenance_windows.reversed().prefix(Self.listLimit) {
             let scope = maintenance.scope.text { id in
                 nodes.first { $0.id == id }?.shownAddress ?? Format.id(id)
             }
             let reason = maintenance.reasons.first.map { ": \($0)" } ?? ""
             // The owner of a rolling restart still fits.
             let owner = Format.cut(maintenance.owner, to: 40)
-            let state: StyledText = "\(maintenance.styledStatus) for \(owner)\(reason)"
+            let state: StyledText = "\(maintenance.styledState) for \(owner)\(reason)"
             lines.append("\("maintenance", .cyan) \(maintenance.shortID): \(scope), \(state)")
         }
         let hidden = cluster.active_operations.count - lines.count
@@ -206,10 +206,10 @@ extension ClusterDocument {
         return "Cluster \(Format.id(id)) is \(health, style): \(facts.joined(separator: ", "))"
     }
 
-    /// The reasons for the verdict, each once. Two conditions do not count for it.
-    var failedConditions: [String] {
-        conditions.filter {
-            !$0.is_ok && !["tolerates_failure", "automation_enabled"].contains($0.type)
+    /// The reasons for the verdict, each once. Two checks do not count for it.
+    var failedChecks: [String] {
+        checks.filter {
+            !$0.is_ok && !["tolerates_failure", "automation_enabled"].contains($0.name)
         }
         .map(\.message).withoutRepeats
     }

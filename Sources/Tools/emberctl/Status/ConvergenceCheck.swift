@@ -32,9 +32,9 @@ struct ConvergenceCheck {
     /// What is still missing, as clauses. The list is empty if the cluster has settled.
     ///
     /// - Throws: A ``CommandError`` with the status `unavailable` if a member does not answer.
-    func obstacles() throws -> [String] {
+    func blockers() throws -> [String] {
         do {
-            return try firstObstacles()
+            return try firstBlockers()
         } catch let error as CommandError where error.code == .notFound {
             return ["the members have just changed: \(error.message)"]
         }
@@ -49,25 +49,25 @@ struct ConvergenceCheck {
         return request
     }
 
-    /// Returns at the first step that finds an obstacle, because the later steps depend on it.
-    private func firstObstacles() throws -> [String] {
+    /// Returns at the first step that finds a blocker, because the later steps depend on it.
+    private func firstBlockers() throws -> [String] {
         // 1) Members and slots, with everything that was committed before this check began.
         let topology: TopologyDocument = try get("/v1/topology", ["consistency": "linearizable"])
         guard let leader = topology.leader_id else { return ["no leader is known"] }
         let absences = topology.nodes.compactMap { absence(of: $0, in: topology) }
         guard absences.isEmpty else { return absences }
-        if let obstacle = try quarantineObstacle(in: topology) { return [obstacle] }
+        if let blocker = try quarantineBlocker(in: topology) { return [blocker] }
 
         // 2) The voters. The next step then shows that every member knows them.
         let raft: RaftDocument = try get("/v1/raft", ["node_id": leader])
-        if let obstacle = try votingObstacle(in: raft, of: topology) { return [obstacle] }
+        if let blocker = try votingBlocker(in: raft, of: topology) { return [blocker] }
 
         // 3) Each member's own view, and each primary's links to its replicas.
         for node in topology.nodes where node.health == "alive" {
-            let found = try obstacles(at: node, in: topology)
+            let found = try blockers(at: node, in: topology)
             guard found.isEmpty else { return found }
         }
-        return try topology.shards.flatMap { try replicationObstacles(of: $0, in: topology) }
+        return try topology.shards.flatMap { try replicationBlockers(of: $0, in: topology) }
     }
 
     private func absence(of node: TopologyNodeDocument, in topology: TopologyDocument) -> String? {
@@ -83,7 +83,7 @@ struct ConvergenceCheck {
     }
 
     /// A slot that was taken from a shard cannot be assigned until that shard has let go of it.
-    private func quarantineObstacle(in topology: TopologyDocument) throws -> String? {
+    private func quarantineBlocker(in topology: TopologyDocument) throws -> String? {
         guard !topology.unassigned_slots.isEmpty else { return nil }
         let ranges = try client.list(
             request("/v1/slots", query: ["state": "unassigned"]), \SlotListDocument.ranges)
@@ -91,7 +91,7 @@ struct ConvergenceCheck {
         return shards.first.map { "\(topology.name(ofShard: $0)) may still serve its former slots" }
     }
 
-    private func votingObstacle(
+    private func votingBlocker(
         in raft: RaftDocument, of topology: TopologyDocument
     ) throws -> String? {
         guard raft.role == "leader" else { return "the leader is changing" }
@@ -117,7 +117,7 @@ struct ConvergenceCheck {
         return nil
     }
 
-    private func obstacles(
+    private func blockers(
         at node: TopologyNodeDocument, in topology: TopologyDocument
     ) throws -> [String] {
         // A member answers a linearizable read only after it has applied all committed entries.
@@ -137,7 +137,7 @@ struct ConvergenceCheck {
             found.append("it sees \(view.nodes.alive) nodes alive instead of \(aliveCount)")
         }
         if requiresHealth, view.health != "healthy" {
-            found.append(view.failedConditions.first ?? "it reports the cluster as \(view.health)")
+            found.append(view.failedChecks.first ?? "it reports the cluster as \(view.health)")
         }
         return found.map { "\(node.address): \($0)" }
     }
@@ -150,7 +150,7 @@ struct ConvergenceCheck {
     }
 
     /// The log lists a replica as in sync even while it reconnects, or lacks the last writes.
-    private func replicationObstacles(
+    private func replicationBlockers(
         of shard: ShardDocument, in topology: TopologyDocument
     ) throws -> [String] {
         let replicas = shard.replica_ids.filter { topology.node(withID: $0)?.health == "alive" }

@@ -13,7 +13,7 @@ struct StatusTable {
     init(_ status: ClusterStatus) {
         self.status = status
         usage = status.usage
-        covered = Set(status.maintenances.filter(\.isGranted).flatMap(\.nodes))
+        covered = Set(status.maintenance_windows.filter(\.isGranted).flatMap(\.nodes))
         let sorted = status.nodes.sorted {
             ($0.role, $0.host, $0.resp_port) < ($1.role, $1.host, $1.resp_port)
         }

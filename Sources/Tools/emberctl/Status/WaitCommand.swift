@@ -15,7 +15,7 @@ struct WaitCommand: ParsableCommand {
     var healthy = false
 
     @Flag(help: "Also waits until the cluster matches its spec.")
-    var inShape = false
+    var converged = false
 
     @Option(help: ArgumentHelp("Also waits until so many nodes are alive.", valueName: "count"))
     var nodes: Int?
@@ -33,14 +33,14 @@ struct WaitCommand: ParsableCommand {
 
     private enum Goal {
         case health
-        case shape
         case convergence
+        case settling
 
         var failure: String {
             switch self {
             case .health: "the cluster is not healthy"
-            case .shape: "the cluster is not in shape"
-            case .convergence: "the cluster has not settled"
+            case .convergence: "the cluster is not converged"
+            case .settling: "the cluster has not settled"
             }
         }
     }
@@ -70,7 +70,7 @@ struct WaitCommand: ParsableCommand {
                 return try report(cluster, plan)
             case .missed(let goal, let reasons):
                 guard ContinuousClock.now < check.deadline else {
-                    let command = goal == .shape ? "spec plan" : "status"
+                    let command = goal == .convergence ? "spec plan" : "status"
                     throw CommandError(
                         "\(goal.failure) after \(Format.duration(timeout.duration))",
                         details: reasons, hint: "'emberctl \(command)' shows more",
@@ -85,25 +85,25 @@ struct WaitCommand: ParsableCommand {
     }
 
     private func poll(_ check: ConvergenceCheck) throws -> Outcome {
-        let firstGoal: Goal = healthy ? .health : inShape ? .shape : .convergence
+        let firstGoal: Goal = healthy ? .health : converged ? .convergence : .settling
         do {
             try identifyCluster(for: check)
             let cluster = try summary(for: check)
             let isUnhealthy = healthy && cluster.health != "healthy"
-            var reasons = isUnhealthy ? cluster.failedConditions : []
+            var reasons = isUnhealthy ? cluster.failedChecks : []
             if let nodes, cluster.nodes.alive < nodes {
                 reasons.insert("\(cluster.nodes.alive) of \(nodes) nodes are alive", at: 0)
             }
             if isUnhealthy || !reasons.isEmpty { return .missed(firstGoal, reasons: reasons) }
             var plan: SpecPlanDocument?
-            if inShape { plan = try check.client.specPlan(check.request(SpecCommand.planPath)) }
-            if let plan, !plan.is_in_shape { return .missed(.shape, reasons: plan.reasons) }
-            let obstacles = try check.obstacles()
-            guard obstacles.isEmpty else { return .missed(.convergence, reasons: obstacles) }
+            if converged { plan = try check.client.specPlan(check.request(SpecCommand.planPath)) }
+            if let plan, !plan.is_converged { return .missed(.convergence, reasons: plan.reasons) }
+            let blockers = try check.blockers()
+            guard blockers.isEmpty else { return .missed(.settling, reasons: blockers) }
             // The first summary may be from before this node had applied the last changes.
             let latest = try summary(for: check)
             guard latest.revision == cluster.revision, latest.health == cluster.health else {
-                return .missed(.convergence, reasons: ["the cluster is still changing"])
+                return .missed(.settling, reasons: ["the cluster is still changing"])
             }
             return .reached(latest, plan)
         } catch let error as CommandError where error.status == .unavailable {
@@ -135,7 +135,7 @@ struct WaitCommand: ParsableCommand {
     }
 
     private func report(_ cluster: ClusterDocument, _ plan: SpecPlanDocument?) throws {
-        if let plan { return try options.output.print(plan) { [SpecPlanDocument.inShape] } }
+        if let plan { return try options.output.print(plan) { [SpecPlanDocument.converged] } }
         let verdict = cluster.verdict(shardCount: cluster.serving_shard_count)
         let line: StyledText = healthy ? verdict : "The cluster has settled."
         try options.output.print(cluster) { [line] }

@@ -92,6 +92,7 @@ struct Baseline: Equatable {
             + (isInput
                 ? Self.lowerLimits + Self.upperLimits + ["pattern", "default"] : [])
         var own = facts.filter { kept.contains($0.key) }
+        if let known = facts["x-extensible-enum"] { own["enum"] = known }
         if own["nullable"] == .bool(false) { own["nullable"] = nil }
         if isRequired { own["required"] = .bool(true) }
         if isInput, facts["additionalProperties"] == .bool(false) { own["closed"] = .bool(true) }

@@ -59,7 +59,7 @@ struct Contract: Sendable {
     }
 
     func enumeration(_ name: String) -> Set<String> {
-        Set(resolved(schema(name))["enum"]?.strings ?? [])
+        Set(resolved(schema(name)).knownValues?.strings ?? [])
     }
 
     /// The parameters of the query and the header, with references resolved.
@@ -116,4 +116,9 @@ struct Contract: Sendable {
         return sent.subtracting(documented).sorted().map { "header \($0) is not documented" }
             + promised.subtracting(sent).sorted().map { "header \($0) is missing" }
     }
+}
+
+extension JSONValue {
+    /// The values that a schema lists, whether its enum is closed or open.
+    var knownValues: JSONValue? { self["enum"] ?? self["x-extensible-enum"] }
 }

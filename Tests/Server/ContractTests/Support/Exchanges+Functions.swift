@@ -5,20 +5,21 @@ import EmberCluster
 
 extension Exchanges {
     static let functions: [Exchange] = {
-        let path = "/v1/functions/queue"
+        let path = "/v1/function_libraries/queue"
         let stale = ["If-Match": "\"1\""]
         let rows: [(String, Int, Request)] = [
-            ("listLibraries", 200, .get("/v1/functions")),
-            ("listLibraries", 304, .get("/v1/functions", ["If-None-Match": "*"])),
-            ("getLibrary", 200, .get(path)), ("getLibrary", 404, .get("/v1/functions/none")),
+            ("listLibraries", 200, .get("/v1/function_libraries")),
+            ("listLibraries", 304, .get("/v1/function_libraries", ["If-None-Match": "*"])),
+            ("getLibrary", 200, .get(path)),
+            ("getLibrary", 404, .get("/v1/function_libraries/none")),
             ("getLibrary", 304, .get(path, ["If-None-Match": "*"])),
             ("setLibrary", 200, .put(path, library("queue", with: "pop"))),
-            ("setLibrary", 201, .put("/v1/functions/new", library("new", with: "pop"))),
-            ("setLibrary", 400, .put("/v1/functions/other", library("new", with: "pop"))),
+            ("setLibrary", 201, .put("/v1/function_libraries/new", library("new", with: "pop"))),
+            ("setLibrary", 400, .put("/v1/function_libraries/other", library("new", with: "pop"))),
             ("setLibrary", 412, .put(path, library("queue", with: "pop"), stale)),
-            ("setLibrary", 422, .put("/v1/functions/new", library("new", with: "PUSH"))),
+            ("setLibrary", 422, .put("/v1/function_libraries/new", library("new", with: "PUSH"))),
             ("deleteLibrary", 200, .delete(path)),
-            ("deleteLibrary", 404, .delete("/v1/functions/none")),
+            ("deleteLibrary", 404, .delete("/v1/function_libraries/none")),
             ("deleteLibrary", 412, .delete(path, stale)),
             ("restoreFunctions", 200, restoreFunctions),
         ]

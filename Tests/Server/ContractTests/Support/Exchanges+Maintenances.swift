@@ -6,32 +6,34 @@ extension Exchanges {
     static let replicaMaintenance = #"{"nodes":["127.0.0.1:7004"],"owner":"ann"}"#
 
     static let maintenances: [Exchange] = {
-        let path = "/v1/maintenances"
+        let path = "/v1/maintenance_windows"
         let body = "{\"nodes\":[\"\(node)\"]}"
         let own = "\(path)/\(job)"
         let cached = ["If-None-Match": "*"]
         let without: [(String, Int, Request)] = [
-            ("startMaintenance", 202, .post(path, body)),
-            ("startMaintenance", 200, .post(path + "?dry_run", body)),
-            ("startMaintenance", 404, .post(path, "{\"nodes\":[\"\(unknown)\"]}")),
-            ("startMaintenance", 422, .post(path, "{\"nodes\":[\"\(servingNode)\"]}")),
-            ("getMaintenance", 404, .get(own)), ("endMaintenance", 404, .delete(own)),
-            ("renewMaintenance", 404, .post(own + "/renew", "")),
+            ("startMaintenanceWindow", 202, .post(path, body)),
+            ("startMaintenanceWindow", 200, .post(path + "?dry_run", body)),
+            ("startMaintenanceWindow", 404, .post(path, "{\"nodes\":[\"\(unknown)\"]}")),
+            ("startMaintenanceWindow", 422, .post(path, "{\"nodes\":[\"\(servingNode)\"]}")),
+            ("getMaintenanceWindow", 404, .get(own)), ("endMaintenanceWindow", 404, .delete(own)),
+            ("renewMaintenanceWindow", 404, .post(own + "/renew", "")),
         ]
         let longer = replicaMaintenance.replacing("}", with: #","ttl_ms":5000}"#)
         let granted: [(String, Int, Request)] = [
-            ("startMaintenance", 201, .post(path, replicaMaintenance)),
-            ("startMaintenance", 409, .post(path, longer)),
-            ("listMaintenances", 200, .get(path)), ("listMaintenances", 304, .get(path, cached)),
-            ("getMaintenance", 200, .get(own)), ("getMaintenance", 304, .get(own, cached)),
-            ("renewMaintenance", 200, .post(own + "/renew", "")),
-            ("endMaintenance", 200, .delete(own)),
+            ("startMaintenanceWindow", 201, .post(path, replicaMaintenance)),
+            ("startMaintenanceWindow", 409, .post(path, longer)),
+            ("listMaintenanceWindows", 200, .get(path)),
+            ("listMaintenanceWindows", 304, .get(path, cached)),
+            ("getMaintenanceWindow", 200, .get(own)),
+            ("getMaintenanceWindow", 304, .get(own, cached)),
+            ("renewMaintenanceWindow", 200, .post(own + "/renew", "")),
+            ("endMaintenanceWindow", 200, .delete(own)),
             ("getOperation", 200, .get("/v1/operations/\(job)")),
             ("getNode", 200, .get("/v1/nodes/\(emptyNode)")),
         ]
         let raced: [(String, Int, Request)] = [
-            ("renewMaintenance", 409, .post(own + "/renew", "")),
-            ("endMaintenance", 409, .delete(own)),
+            ("renewMaintenanceWindow", 409, .post(own + "/renew", "")),
+            ("endMaintenanceWindow", 409, .delete(own)),
         ]
         let grant: @Sendable (StubCluster) -> Void = { cluster in
             _ = Provocation(cluster)

@@ -118,8 +118,8 @@ extension Exchanges {
     static func readsOfJob(
         _ name: String, _ path: String, _ setUp: @escaping @Sendable (StubCluster) -> Void
     ) -> [Exchange] {
-        let get = "get" + name
-        let one = "\(path)/\(job)"
+        let get = "getOperation"
+        let one = "/v1/operations/\(job)"
         return [
             Exchange("list\(name)s", 200, .get(path + "?state=running"), setUp: setUp),
             Exchange(get, 200, .get(one), setUp: setUp),

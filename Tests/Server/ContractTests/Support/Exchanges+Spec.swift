@@ -7,18 +7,18 @@ extension Exchanges {
         let plan = "/v1/cluster/plan"
         let body = #"{"shards":3,"replicas_per_shard":1,"modes":{"load":"off"}}"#
         let without: [(String, Int, Request)] = [
-            ("putSpec", 200, .put(path, body)), ("putSpec", 200, .put(path + "?dry_run", body)),
-            ("getSpec", 404, .get(path)), ("removeSpec", 404, .delete(path)),
+            ("setSpec", 200, .put(path, body)), ("setSpec", 200, .put(path + "?dry_run", body)),
+            ("getSpec", 404, .get(path)), ("deleteSpec", 404, .delete(path)),
             ("getSpecPlan", 404, .get(plan)), ("applySpecPlan", 422, .post(plan, "")),
             ("updateNode", 200, .patch("/v1/nodes/\(node)", #"{"is_leaving":true}"#)),
             ("addNode", 404, .post("/v1/nodes", #"{"address":"h:1","replica_of":"h:2"}"#)),
-            ("resumeAutomation", 204, .delete("/v1/cluster/pauses/autopilot")),
+            ("deletePause", 204, .delete("/v1/cluster/pauses/autopilot")),
         ]
         let with: [(String, Int, Request)] = [
             ("getSpec", 200, .get(path)), ("getSpec", 304, .get(path, ["If-None-Match": "*"])),
             ("updateSpec", 200, .patch(path, #"{"shards":null,"hold_ms":0}"#)),
             ("updateSpec", 200, .patch(path + "?dry_run", body)),
-            ("removeSpec", 204, .delete(path)), ("getSpecPlan", 200, .get(plan)),
+            ("deleteSpec", 204, .delete(path)), ("getSpecPlan", 200, .get(plan)),
             ("getSpecPlan", 200, .get(plan + "?wait=20ms")),
             ("applySpecPlan", 200, .post(plan + "?dry_run", "")),
         ]

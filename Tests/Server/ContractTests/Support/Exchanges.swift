@@ -130,9 +130,9 @@ enum Exchanges {
                 cluster.publish { $0.losing(StubCluster.nodeIDs[3]) }
             },
             Exchange("listFailovers", 200, .get("/v1/failovers")) { failOver($0) },
-            Exchange("getFailover", 200, .get("/v1/failovers/\(failover)")) { failOver($0) },
-            Exchange("getFailover", 404, .get("/v1/failovers/\(job)")) { failOver($0) },
-            Exchange("getFailover", 200, .get("/v1/failovers/\(failover)")) { skip($0) },
+            Exchange("getOperation", 200, .get("/v1/operations/\(failover)")) { failOver($0) },
+            Exchange("getOperation", 404, .get("/v1/operations/\(job)")) { failOver($0) },
+            Exchange("getOperation", 200, .get("/v1/operations/\(failover)")) { skip($0) },
             Exchange("acknowledgeFailover", 200, .post("/v1/failovers/\(failover)/acknowledge", ""))
             {
                 failOver($0)
@@ -193,15 +193,15 @@ enum Exchanges {
             Exchange("getPause", 304, .get(path, ["If-None-Match": "*"]), setUp: paused),
             Exchange("getPause", 404, .get(path)),
             Exchange(
-                "pauseAutomation", 412, .put(path, pause, ["If-Match": "\"3\""])),
+                "setPause", 412, .put(path, pause, ["If-Match": "\"3\""])),
             Exchange(
-                "resumeAutomation", 412, .delete(path, ["If-Match": "\"3\""])),
-            Exchange("pauseAutomation", 200, .put(path, pause)),
-            Exchange("pauseAutomation", 200, .put(path + "?dry_run", pause)),
-            Exchange("pauseAutomation", 404, .put("/v1/cluster/pauses/sleep", pause)),
-            Exchange("resumeAutomation", 204, .delete(path)),
-            Exchange("resumeAutomation", 200, .delete(path + "?dry_run")),
-            Exchange("resumeAutomation", 404, .delete("/v1/cluster/pauses/sleep")),
+                "deletePause", 412, .delete(path, ["If-Match": "\"3\""])),
+            Exchange("setPause", 200, .put(path, pause)),
+            Exchange("setPause", 200, .put(path + "?dry_run", pause)),
+            Exchange("setPause", 404, .put("/v1/cluster/pauses/sleep", pause)),
+            Exchange("deletePause", 204, .delete(path)),
+            Exchange("deletePause", 200, .delete(path + "?dry_run")),
+            Exchange("deletePause", 404, .delete("/v1/cluster/pauses/sleep")),
             Exchange("updateNode", 200, .patch("/v1/nodes/\(node)", rule)),
             Exchange("updateNode", 200, .patch("/v1/nodes/\(node)?dry_run", rule)),
             Exchange("updateNode", 404, .patch("/v1/nodes/\(unknown)", rule)),
@@ -370,9 +370,9 @@ enum Exchanges {
         },
         Exchange("getConfig", 200, .get("/v1/cluster/config")),
         Exchange("getConfig", 304, .get("/v1/cluster/config", ["If-None-Match": "*"])),
-        Exchange("replaceConfig", 200, .put("/v1/cluster/config", sync)),
-        Exchange("replaceConfig", 412, .put("/v1/cluster/config", sync, ["If-Match": "\"3\""])),
-        Exchange("replaceConfig", 422, .put("/v1/cluster/config", sync)) {
+        Exchange("setConfig", 200, .put("/v1/cluster/config", sync)),
+        Exchange("setConfig", 412, .put("/v1/cluster/config", sync, ["If-Match": "\"3\""])),
+        Exchange("setConfig", 422, .put("/v1/cluster/config", sync)) {
             $0.follow { $0.refusal = .needs(.highest) }
         },
         Exchange("updateConfig", 200, .patch("/v1/cluster/config", sync)),
@@ -384,7 +384,7 @@ enum Exchanges {
             "updateConfig", 412,
             .patch("/v1/cluster/config", sync, ["If-Match": "\"3\""])
         ),
-        Exchange("withdrawJoin", 204, .delete("/v1/cluster/join")) { cluster in
+        Exchange("cancelJoin", 204, .delete("/v1/cluster/join")) { cluster in
             var state = ClusterState(id: StubCluster.initialState.id)
             let address = StubCluster.address(0)
             _ = state.apply(
@@ -393,7 +393,7 @@ enum Exchanges {
             _ = state.apply(.seal(ClusterSeal(target: target, contact: address, nonce: 1)), at: 2)
             cluster.publish { [state] _ in StubCluster.view(state) }
         },
-        Exchange("withdrawJoin", 404, .delete("/v1/cluster/join")) {
+        Exchange("cancelJoin", 404, .delete("/v1/cluster/join")) {
             $0.follow { $0.refusal = .notJoining }
         },
         Exchange("removeNode", 204, .delete("/v1/nodes/\(emptyNode)")),
@@ -437,7 +437,7 @@ enum Exchanges {
         Exchange("getReadiness", 503, .get("/readyz")) { cluster in
             cluster.publish { $0.with { $0.leader = nil } }
         },
-        Exchange("listProblems", 200, .get("/v1/cluster/problems")),
+        Exchange("listFindings", 200, .get("/v1/cluster/findings")),
         Exchange("getScrapeTargets", 200, .get("/v1/discovery/prometheus")),
         Exchange("getIndex", 200, .get("/")),
         Exchange("getIndex", 200, .get("/", ["Accept": "text/html,*/*;q=0.8"])),

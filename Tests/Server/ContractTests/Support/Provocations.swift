@@ -3,7 +3,7 @@ import ClusterService
 import EmberCluster
 import GossipProtocol
 
-/// Brings a stub cluster into each state that `/v1/cluster/problems` reports.
+/// Brings a stub cluster into each state that `/v1/cluster/findings` reports.
 struct Provocation {
     let cluster: StubCluster
 

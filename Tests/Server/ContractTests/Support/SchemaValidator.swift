@@ -2,14 +2,16 @@
 /// outside of it is an issue, so that none is ignored in silence.
 ///
 /// Objects are closed: a member that the schema does not name is an issue, although clients are
-/// asked to ignore such members. What the server sends, the contract must describe.
+/// asked to ignore such members. What the server sends, the contract must describe. For the same
+/// reason, an open enum allows only its known values.
 struct SchemaValidator {
     let contract: Contract
 
     private static let known: Set<String> = [
         "type", "description", "enum", "pattern", "format", "minimum", "maximum", "minLength",
         "maxLength", "minItems", "maxItems", "items", "required", "properties", "nullable", "allOf",
-        "oneOf", "additionalProperties", "default", "x-ember-problems",
+        "oneOf", "additionalProperties", "default", "x-ember-problems", "x-extensible-enum",
+        "x-swift-type", "x-swift-default", "x-swift-writes-null",
     ]
 
     /// What does not fit, each with its location; empty if the document fits.
@@ -30,7 +32,7 @@ struct SchemaValidator {
             let fitting = results.count(where: \.isEmpty)
             return fitting == 1 ? [] : ["\(location): fits \(fitting) of oneOf: \(results)"]
         }
-        if let allowed = schema["enum"]?.array, !allowed.contains(value) {
+        if let allowed = schema.knownValues?.array, !allowed.contains(value) {
             return ["\(location): \(value) is not in \(allowed.compactMap(\.string))"]
         }
         switch (schema["type"]?.string, value) {

@@ -12,7 +12,7 @@ owner=pod/$POD_NAME
 withdraw() { # owner
     emberctl maintenance list --output json |
         jq --raw-output --arg owner "$1" \
-            '.[] | select(.status == "waiting" and .owner == $owner).id' |
+            '.[] | select(.state == "waiting" and .owner == $owner).id' |
         xargs --no-run-if-empty --max-args 1 emberctl maintenance end --yes
 }
 export -f withdraw

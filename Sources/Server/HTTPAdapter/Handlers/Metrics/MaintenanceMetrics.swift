@@ -9,9 +9,9 @@ enum MaintenanceMetrics {
     /// - Parameter now: Wall-clock milliseconds since 1970.
     static func write(_ view: ClusterView, at now: Int64, to page: inout MetricsText) {
         let all = view.state.maintenances
-        page.family("ember_maintenances", .gauge, "Maintenances on record by status.")
+        page.family("ember_maintenance_windows", .gauge, "Maintenance windows on record by state.")
         for status in Maintenance.Status.allCases {
-            page.sample(["status": status.rawValue], all.count { $0.status == status })
+            page.sample(["state": status.rawValue], all.count { $0.status == status })
         }
         let start = all.filter { $0.status == .waiting }.map(\.job.createdAt).min() ?? now
         page.gauge(
@@ -27,7 +27,7 @@ enum MaintenanceMetrics {
                     [
                         "node_id": "\(node.id)", "shard_id": "\(node.shard)",
                         "health": view.health(of: node.id).name,
-                        "status": maintenance.status.rawValue,
+                        "state": maintenance.status.rawValue,
                     ], 1)
             }
         }

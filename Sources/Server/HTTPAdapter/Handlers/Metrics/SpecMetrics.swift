@@ -26,7 +26,7 @@ enum SpecMetrics {
         }
         page.family(
             "ember_spec_blockers", .gauge,
-            "Obstacles of the plan that need an operator. Only the leader knows all.")
+            "Blockers of the plan that need an operator. Only the leader knows all.")
         for code in ClusterPlan.Obstacle.Code.allCases where code != .waiting {
             page.sample(["code": code.rawValue], plan?.obstacles.count { $0.code == code } ?? 0)
         }

@@ -3,22 +3,22 @@ import ArgumentParser
 import EmberCluster
 import JSONCoding
 
-struct ProblemsCommand: ParsableCommand {
+struct FindingsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "problems", abstract: "Lists what is wrong, and what to do about it.",
-        subcommands: [ListProblems.self, DismissProblem.self], defaultSubcommand: ListProblems.self)
+        commandName: "findings", abstract: "Lists what is wrong, and what to do about it.",
+        subcommands: [ListFindings.self, DismissFinding.self], defaultSubcommand: ListFindings.self)
 }
 
-struct DismissProblem: ParsableCommand {
+struct DismissFinding: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dismiss", abstract: "Ends a finding about a loss of keys that you accept.")
 
-    @Argument(help: "Its id, as 'emberctl problems' shows it.") var id: String
+    @Argument(help: "Its id, as 'emberctl findings' shows it.") var id: String
     @OptionGroup var change: ChangeOptions
     @OptionGroup var options: GlobalOptions
 
     func run() throws {
-        let path = "/v1/cluster/problems/\(APIRequest.escape(id))"
+        let path = "/v1/cluster/findings/\(APIRequest.escape(id))"
         try Change(inArchive: APIRequest("DELETE", path), "dismiss the finding \(id)")
             .remove(
                 ["id": id], saying: "Dismissed the finding.", with: options.client(), change,
@@ -26,7 +26,7 @@ struct DismissProblem: ParsableCommand {
     }
 }
 
-struct ListProblems: ParsableCommand {
+struct ListFindings: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list", abstract: "Lists the findings, the worst first.")
 
@@ -38,16 +38,16 @@ struct ListProblems: ParsableCommand {
     @OptionGroup var options: GlobalOptions
 
     func run() throws {
-        let problems = try options.client().list(
-            "/v1/cluster/problems", \FindingListDocument.problems,
+        let findings = try options.client().list(
+            "/v1/cluster/findings", \FindingListDocument.findings,
             query: ["severity": severity].compactMapValues { $0 })
-        try options.output.print(problems) {
-            problems.isEmpty ? ["No problems."] : Array(problems.map(lines).joined(separator: [""]))
+        try options.output.print(findings) {
+            findings.isEmpty ? ["No findings."] : Array(findings.map(lines).joined(separator: [""]))
         }
     }
 
     private func lines(of finding: FindingDocument) -> [StyledText] {
-        let age = Format.duration(from: finding.began_at)
+        let age = Format.duration(from: finding.started_at)
         let commands: [StyledText] = finding.commands.map {
             "    \(Remedy.command(for: $0), .cyan)"
         }
@@ -78,7 +78,7 @@ enum Remedy {
         if method == "DELETE", path.first == "set_aside", let entry = path.last,
             let node = parts[1].split(separator: "=").last
         {
-            return "emberctl set-aside remove \(Format.id(String(node))) \(entry)"
+            return "emberctl set-aside delete \(Format.id(String(node))) \(entry)"
         }
         let body = parts.count > 3 ? Array(parts[3].utf8) : []
         return arguments(String(method), path.map(String.init), body).map { "emberctl " + $0 }
@@ -101,7 +101,7 @@ enum Remedy {
         case ("POST", "drains", ""):
             return read(DrainRequestDocument.self).map { "node drain \(short($0.node_id))" }
         case ("POST", "cluster", "") where id == "bootstrap":
-            return read(ClusterManifestDocument.self).map {
+            return read(BootstrapRequestDocument.self).map {
                 "cluster create " + $0.nodes.map(\.address).joined(separator: " ")
             }
         case ("POST", "failovers", ""):
@@ -123,10 +123,10 @@ enum Remedy {
             }
         case ("GET", "operations", ""):
             return "operation show \(id)"
-        case ("DELETE", "cluster", let finding) where id == "problems":
-            return "problems dismiss \(finding)"
+        case ("DELETE", "cluster", let finding) where id == "findings":
+            return "findings dismiss \(finding)"
         case ("POST", "restores", ""):
-            guard let restore = read(KeyRestoreRequestDocument.self), let time = restore.at else {
+            guard let restore = read(RestoreRequestDocument.self), let time = restore.at else {
                 return nil
             }
             let conflicts = restore.on_conflict.map { " --on-conflict \($0)" } ?? ""
@@ -137,7 +137,7 @@ enum Remedy {
         case ("GET", "shards", "replication"):
             return "shard show \(id)"
         case ("PATCH", "nodes", ""):
-            return read(NodeDescriptionDocument.self)?.promotion_rule.map {
+            return read(NodeChangeDocument.self)?.promotion_rule.map {
                 "node set \(id) --promotion-rule \($0)"
             }
         case ("PUT", "slots", ""):

@@ -12,33 +12,34 @@ import { card, commandBlock, muted, notice, subjectLink, time, toneOf } from "./
 /** The API has the worst first. The loss of a zone can cause hundreds. */
 const SHOWN_AT_FIRST = 4;
 
-/** The card of the problems of the objects with these ids, or of all. Nothing if there is none. */
-export function problemsCard(ids) {
-  const { value = [], error } = cluster.problems;
-  if (error && !live.lostAt) return notice("warn", `The problems are not known. ${error.message}`);
-  const problems = value.filter(({ subject }) => ids?.some((id) => subject.endsWith(id)) ?? true);
-  const showsAll = route().query.problems === "all";
+/** The card of the findings of the objects with these ids, or of all. Nothing if there is none. */
+export function findingsCard(ids) {
+  const { value = [], error } = cluster.findings;
+  if (error && !live.lostAt) return notice("warn", `The findings are not known. ${error.message}`);
+  const findings = value.filter(({ subject }) => ids?.some((id) => subject.endsWith(id)) ?? true);
+  const showsAll = route().query.findings === "all";
   const tools =
-    problems.length > SHOWN_AT_FIRST &&
+    findings.length > SHOWN_AT_FIRST &&
     el(
       "button",
-      { onclick: () => setQuery({ problems: showsAll ? null : "all" }) },
-      showsAll ? "Show fewer" : `Show all ${count(problems.length)}`,
+      { onclick: () => setQuery({ findings: showsAll ? null : "all" }) },
+      showsAll ? "Show fewer" : `Show all ${count(findings.length)}`,
     );
   return (
-    problems.length > 0 &&
+    findings.length > 0 &&
     card(
-      "Problems",
+      "Findings",
       { tools },
-      (showsAll ? problems : problems.slice(0, SHOWN_AT_FIRST)).map(problem),
+      (showsAll ? findings : findings.slice(0, SHOWN_AT_FIRST)).map(finding),
     )
   );
 }
 
-function problem({ id, code, severity, subject, began_at, evidence, remedy, commands, requests }) {
+function finding(found) {
+  const { id, code, severity, subject, started_at, evidence, remedy, commands, requests } = found;
   const advice = `${capitalized(remedy)}.`;
   return el(
-    `div.problem.${toneOf(severity)}`,
+    `div.finding.${toneOf(severity)}`,
     { key: id },
     el("span", { title: severity }, icon(toneOf(severity))),
     el(
@@ -47,7 +48,7 @@ function problem({ id, code, severity, subject, began_at, evidence, remedy, comm
         "div.title",
         el("strong", capitalized(words(code))),
         !subject.startsWith("cluster:") && subjectLink(subject),
-        muted("since ", time(began_at)),
+        muted("since ", time(started_at)),
       ),
       el("p", `${capitalized(evidence)}.`),
       el("p.muted", advice),

@@ -1,5 +1,5 @@
-// The reasons behind the health in `/v1/cluster`. A condition holds while `FindingRules` has no
-// finding against it, so it cannot disagree with `/v1/cluster/problems`.
+// The reasons behind the health in `/v1/cluster`. A check passes while `FindingRules` has no
+// finding against it, so it cannot disagree with `/v1/cluster/findings`.
 
 import APIDocuments
 import ClusterEngine
@@ -7,8 +7,8 @@ import ClusterService
 import EmberCluster
 import RaftConsensus
 
-/// One claim about the cluster that should hold, and whether it does.
-struct ClusterCondition {
+/// A check of the whole cluster, and its result.
+struct ClusterCheck {
     enum Name: String, CaseIterable {
         case leaderKnown = "leader_known"
         case singleLeader = "single_leader"
@@ -27,29 +27,29 @@ struct ClusterCondition {
     }
 
     let name: Name
-    let holds: Bool
+    let passes: Bool
     let message: String
 
-    var document: ClusterConditionDocument {
-        ClusterConditionDocument(type: name.rawValue, is_ok: holds, message: message)
+    var document: ClusterCheckDocument {
+        ClusterCheckDocument(name: name.rawValue, is_ok: passes, message: message)
     }
 
     static func all(
         _ view: ClusterView, _ summary: ClusterSummary, at now: Int64
-    ) -> [ClusterCondition] {
+    ) -> [ClusterCheck] {
         let rules = FindingRules(view, summary, wallTime: now)
         return Name.allCases.map { name in
             let (codes, claim) = definition(of: name, view, summary)
             let findings = codes.flatMap(rules.findings)
             guard let first = findings.first(where: { $0.severity == .critical }) ?? findings.first
-            else { return ClusterCondition(name: name, holds: true, message: claim) }
+            else { return ClusterCheck(name: name, passes: true, message: claim) }
             let others = findings.count > 1 ? " (and \(findings.count - 1) more)" : ""
-            return ClusterCondition(
-                name: name, holds: false, message: "\(first.evidence)\(others); \(first.remedy)")
+            return ClusterCheck(
+                name: name, passes: false, message: "\(first.evidence)\(others); \(first.remedy)")
         }
     }
 
-    /// The findings that speak against the condition, and its message while there is none.
+    /// The findings that speak against the check, and its message while there is none.
     private static func definition(
         of name: Name, _ view: ClusterView, _ summary: ClusterSummary
     ) -> ([Finding.Code], String) {
