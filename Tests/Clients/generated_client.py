@@ -65,7 +65,7 @@ assert get_shard.sync(source.id, client=client).primary_id == source.replica_ids
 assert start_failover.sync(client=client, body=request).status == 412
 
 assert get_spec.sync(client=client).replicas_per_shard == 1
-request = models.NodeAddition(address=newcomer, replica_of=addresses[0])
+request = models.NodeAdditionRequest(address=newcomer, replica_of=addresses[0])
 assert add_node.sync(client=client, body=request).blockers[0].code == "contradicts_spec"
 delete_spec.sync(client=client)
 run(add_node, client, request)
@@ -79,7 +79,8 @@ assert plan.plan[0].action == "fail_over" and not plan.blockers, plan
 held = start_maintenance_window.sync(client=client, body=request, wait="60s")
 assert held.state == "granted", held
 node = get_node.sync(shard.primary_id, client=client)
-assert (node.role, node.is_leader, node.maintenance_id) == ("replica", False, held.id), node
+assert (node.role, node.is_leader) == ("replica", False), node
+assert node.maintenance_window_id == held.id, node
 renewed = renew_maintenance_window.sync(held.id, client=client)
 assert renewed.expires_at > held.granted_at
 assert list_maintenance_windows.sync(client=client, open_=True).maintenance_windows == [renewed]

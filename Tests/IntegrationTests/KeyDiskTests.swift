@@ -48,7 +48,7 @@ extension RealProcesses {
                 try await node.start(with: ["--repair-keys"])
                 try await Cluster.wait([client], "--healthy")
                 #expect((30...60).contains(Int(try await client.redis("DBSIZE")) ?? 0))
-                let items = try await client.get("/v1/set_aside").json["items"].list
+                let items = try await client.get("/v1/set_aside").json["set_aside"].list
                 #expect(items.map(\.["reason"].string) == ["damaged"])
                 let id = try #require(items.first?["id"].string)
                 _ = try await shell(

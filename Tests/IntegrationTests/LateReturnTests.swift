@@ -91,7 +91,8 @@ extension RealProcesses {
                 let search = ["grep", "-rq", "kept", nodes[1].data + "/keys"]
                 try await eventually(
                     "no file has the key", holds: { try await !run(search).succeeded })
-                #expect(try await nodes[1].client.get("/v1/set_aside").json["items"].list.isEmpty)
+                #expect(
+                    try await nodes[1].client.get("/v1/set_aside").json["set_aside"].list.isEmpty)
             }
         }
     }

@@ -221,10 +221,10 @@ extension RealProcesses {
                 try await eventually(
                     "the side that is back has set its keys aside",
                     holds: {
-                        try await nodes[gone].client.get("/v1/set_aside").json["items"].list
+                        try await nodes[gone].client.get("/v1/set_aside").json["set_aside"].list
                             .map { $0["reason"].string } == ["orphaned"]
                     })
-                #expect(try await client.get("/v1/set_aside").json["items"].list.isEmpty)
+                #expect(try await client.get("/v1/set_aside").json["set_aside"].list.isEmpty)
             }
         }
 

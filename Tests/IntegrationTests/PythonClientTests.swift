@@ -204,7 +204,7 @@ extension RealProcesses {
             from ember_client.api.nodes import add_node, get_node, list_nodes
             from ember_client.api.slots import assign_slots, list_slots, start_rebalance
             from ember_client.models import (
-                NodeAddition, RebalanceRequest, SlotAssignment, SlotAssignments, SlotRange)
+                NodeAdditionRequest, RebalanceRequest, SlotAssignment, SlotAssignments, SlotRange)
 
             with Client(base_url=f"http://127.0.0.1:{sys.argv[1]}") as client:
                 nodes = list_nodes.sync(client=client).nodes
@@ -218,7 +218,7 @@ extension RealProcesses {
                 slots = list_slots.sync(client=client)
                 assert [(r.start, r.end) for r in slots.ranges] == [(0, 16383)], slots
 
-                body = NodeAddition(address=sys.argv[2])
+                body = NodeAdditionRequest(address=sys.argv[2])
                 assert add_node.sync(client=client, body=body, wait="30s").state == "succeeded"
                 plan = start_rebalance.sync(client=client, body=RebalanceRequest(), dry_run=True)
                 body = RebalanceRequest(plan=plan.plan, based_on_revision=plan.based_on_revision)

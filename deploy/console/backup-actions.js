@@ -44,7 +44,8 @@ export const clusterOptions = ({ cluster_ids }) =>
 /** `{at, shards}`, newest first. Flushes of several shards in a row count as one, at the first. */
 export function flushMoments({ flushes }) {
   const moments = [];
-  for (const { at, shard_id } of flushes.toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at))) {
+  const byTime = (a, b) => Date.parse(a.occurred_at) - Date.parse(b.occurred_at);
+  for (const { occurred_at: at, shard_id } of flushes.toSorted(byTime)) {
     const [last] = moments;
     const isNear = last && Date.parse(at) - Date.parse(last.at) <= FLUSH_SPREAD;
     if (isNear && !last.shards.includes(shard_id)) last.shards.push(shard_id);

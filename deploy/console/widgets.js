@@ -200,7 +200,7 @@ export const nodeMarks = (node) =>
   [
     node.is_leader && badge("Raft leader", "info"),
     node.impairment && badge(node.impairment.cause, "warn"),
-    node.maintenance_id && badge("maintenance", "info"),
+    node.maintenance_window_id && badge("maintenance", "info"),
     node.is_leaving && badge("leaving", "warn"),
   ].map((mark) => mark && [mark, " "]);
 

@@ -75,7 +75,10 @@ extension RunningAPI {
             #expect(archive["state"]?.string == "ok" && archive["backup_count"]?.integer == 2)
             #expect(archive["windows"]?[0]?["start_at"] == time(StubArchive.windowStart))
             #expect(archive["windows"]?[0]?["end_at"] == time(StubCluster.created))
-            #expect(archive["flushes"]?.array?.map { $0["at"] } == [time(StubArchive.flushTime)])
+            #expect(
+                archive["flushes"]?.array?.map { $0["occurred_at"] } == [
+                    time(StubArchive.flushTime)
+                ])
             #expect(archive["cluster_ids"]?.strings == ["\(api.state.id)"])
             api.cluster.archive.memory.fail { _ in .refusal }
             let known = try await api.json("/v1/archive")

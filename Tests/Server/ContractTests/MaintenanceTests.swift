@@ -22,7 +22,7 @@ import Testing
             #expect(early.status == 202 && early.fields["location"] == own)
             #expect(try early.json()["blockers"]?[0]?["message"]?.string == "it is needed")
             let node = Request.get("/v1/nodes/127.0.0.1:7004")
-            #expect(try await api.send(node).json()["maintenance_id"] == nil)
+            #expect(try await api.send(node).json()["maintenance_window_id"] == nil)
 
             async let posted = api.send(.post(path + "?wait=60s", body))
             async let read = api.send(.get(own + "?wait=60s"))
@@ -35,7 +35,7 @@ import Testing
             #expect(granted["expires_at"]?.string == "2026-10-02T09:29:06.120Z")
             #expect(granted["blockers"] == .array([]))
             #expect(try shown.json() == granted)
-            #expect(try await api.send(node).json()["maintenance_id"] == granted["id"])
+            #expect(try await api.send(node).json()["maintenance_window_id"] == granted["id"])
             let operation = try await api.send(.get("/v1/operations/\(Exchanges.job)")).json()
             #expect(operation["kind"]?.string == "maintenance")
             #expect(operation["maintenance"] == granted)

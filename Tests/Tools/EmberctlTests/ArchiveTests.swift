@@ -14,7 +14,7 @@ struct ArchiveTests {
         archive.windows = [0, 2].map { TimeSpanDocument(start_at: ends[$0], end_at: ends[$0 + 1]) }
         archive.gaps = [TimeSpanDocument(start_at: ends[1], end_at: ends[2])]
         archive.flushes = [("20:10:00", "a"), ("20:10:01", "a"), ("20:10:02", "b")].map {
-            FlushDocument(at: time($0), shard_id: $1)
+            FlushDocument(occurred_at: time($0), shard_id: $1)
         }
         var status = ArchiveStatus(archive: archive)
         status.points = [
@@ -42,7 +42,7 @@ struct ArchiveTests {
     @Test func `the advice covers what one restore undoes, and ends with that restore`() {
         var status = status
         var last: String? { status.lines(width: 80).last?.rendered(inColor: false) }
-        status.archive.flushes.append(FlushDocument(at: time("20:10:07"), shard_id: "c"))
+        status.archive.flushes.append(FlushDocument(occurred_at: time("20:10:07"), shard_id: "c"))
         #expect(last?.contains("restore --at \(time("20:10:07"))") == true)
         status.archive.flushes[3].is_undone = true
         #expect(last?.contains("restore") == false)

@@ -230,14 +230,14 @@ public struct BackupScheduleRequestDocument: Codable, Hashable, Sendable {
 /// The last moment before a shard removed all its keys.
 public struct FlushDocument: Codable, Hashable, Sendable {
     /// A restore to this time has the shard's keys.
-    public var at: String
+    public var occurred_at: String
     /// The shard that was flushed.
     public var shard_id: String
     /// Whether a restore has undone it. A cluster knows that only of its own latest flushes.
     public var is_undone: Bool
 
-    package init(at: String, shard_id: String, is_undone: Bool = false) {
-        self.at = at
+    package init(occurred_at: String, shard_id: String, is_undone: Bool = false) {
+        self.occurred_at = occurred_at
         self.shard_id = shard_id
         self.is_undone = is_undone
     }

@@ -1128,7 +1128,7 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
     /// The body of `POST /v1/cluster/bootstrap`.
     public var bootstrap: BootstrapRequestDocument?
     /// The body of `POST /v1/nodes`.
-    public var join: NodeAdditionDocument?
+    public var join: NodeAdditionRequestDocument?
     /// The body of `POST /v1/failovers`.
     public var failover: FailoverRequestDocument?
     /// The body of `POST /v1/migrations`.
@@ -1154,7 +1154,7 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
 
     package init(
         bootstrap: BootstrapRequestDocument? = nil,
-        join: NodeAdditionDocument? = nil,
+        join: NodeAdditionRequestDocument? = nil,
         failover: FailoverRequestDocument? = nil,
         migration: MigrationRequestDocument? = nil,
         `import`: ImportRequestDocument? = nil,

@@ -55,7 +55,7 @@ public struct GossipMemberDocument: Codable, Hashable, Sendable {
 }
 
 /// The gossip table of the answering node. The node itself is not listed.
-public struct GossipTableDocument: Codable, Hashable, Sendable {
+public struct GossipMemberListDocument: Codable, Hashable, Sendable {
     /// The node whose table this is; it is not in the table.
     public var node_id: String
     /// Rises with each start of the answering node's process.

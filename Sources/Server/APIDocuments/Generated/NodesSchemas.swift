@@ -153,7 +153,7 @@ public struct NodeDocument: Codable, Hashable, Sendable {
     /// Whether the autopilot empties the node, and gives it nothing.
     public var is_leaving: Bool?
     /// The granted maintenance that covers it. Missing if there is none.
-    public var maintenance_id: String?
+    public var maintenance_window_id: String?
     /// Why it cannot do its job although it is alive. Missing if it can, or if it is down.
     public var impairment: ImpairmentDocument?
 
@@ -180,7 +180,7 @@ public struct NodeDocument: Codable, Hashable, Sendable {
         voting: String,
         host_label: String? = nil,
         is_leaving: Bool? = nil,
-        maintenance_id: String? = nil,
+        maintenance_window_id: String? = nil,
         impairment: ImpairmentDocument? = nil
     ) {
         self.id = id
@@ -205,13 +205,13 @@ public struct NodeDocument: Codable, Hashable, Sendable {
         self.voting = voting
         self.host_label = host_label
         self.is_leaving = is_leaving
-        self.maintenance_id = maintenance_id
+        self.maintenance_window_id = maintenance_window_id
         self.impairment = impairment
     }
 }
 
 /// A node to add.
-public struct NodeAdditionDocument: Codable, Hashable, Sendable {
+public struct NodeAdditionRequestDocument: Codable, Hashable, Sendable {
     /// `host:port` for Redis clients; an IPv6 address in brackets.
     public var address: String
     /// Needed only if it is not the port in `address` plus 10,000.
@@ -344,7 +344,7 @@ public struct NodeUsageDocument: Codable, Hashable, Sendable {
 }
 
 /// Whom a node replicates.
-public struct ReplicationDocument: Codable, Hashable, Sendable {
+public struct ReplicationRequestDocument: Codable, Hashable, Sendable {
     /// The primary whose shard the node joins.
     public var primary_id: String
 
@@ -381,13 +381,13 @@ public struct SetAsideListDocument: Codable, Hashable, Sendable {
     /// The node that answers.
     public var node_id: String
     /// By id.
-    public var items: [SetAsideDocument]
+    public var set_aside: [SetAsideDocument]
     /// The `page_token` of the next page; null on the last one.
     @Nullable public var next_page_token: String?
 
-    package init(node_id: String, items: [SetAsideDocument], next_page_token: String? = nil) {
+    package init(node_id: String, set_aside: [SetAsideDocument], next_page_token: String? = nil) {
         self.node_id = node_id
-        self.items = items
+        self.set_aside = set_aside
         self.next_page_token = next_page_token
     }
 }

@@ -54,7 +54,7 @@ public struct LeaderDocument: Codable, Hashable, Sendable {
 }
 
 /// Who should lead. Without a target the leader chooses.
-public struct LeaderTransferDocument: Codable, Hashable, Sendable {
+public struct LeaderTransferRequestDocument: Codable, Hashable, Sendable {
     /// A voter: its id, a unique prefix of that, its address, or `self`.
     public var target_node_id: String?
 
@@ -213,7 +213,7 @@ public struct SnapshotDocument: Codable, Hashable, Sendable {
 }
 
 /// Whether a node should vote.
-public struct VotingDocument: Codable, Hashable, Sendable {
+public struct VotingRequestDocument: Codable, Hashable, Sendable {
     /// One of `auto`, `prefer`, `never`.
     public var voting: String
 

@@ -164,7 +164,7 @@ extension ArchiveDocument {
         gaps = zip(spans, spans.dropFirst()).map { TimeSpanDocument($0.end, $1.start) }
         flushes = catalog.flushes.filter { catalog.isRestorable($0.time) }.map {
             var flush = FlushDocument(
-                at: RFC3339.string(milliseconds: $0.time), shard_id: "\($0.shard)")
+                occurred_at: RFC3339.string(milliseconds: $0.time), shard_id: "\($0.shard)")
             flush.is_undone = state.archive.hasUndoneFlush(of: $0.shard, at: $0.time)
             return flush
         }

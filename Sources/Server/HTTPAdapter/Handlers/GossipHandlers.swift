@@ -17,7 +17,7 @@ extension ControlHandlers {
         let view = reading.view
         let members = view.members.filter { health.admits($0.health) }
         let page = try request.page(of: members) { PageKey($0.id.description) }
-        let document = GossipTableDocument(
+        let document = GossipMemberListDocument(
             node_id: view.selfID.description, boot_epoch: view.boot.epoch,
             local_health_score: view.localHealthScore,
             members: page.items.map { GossipMemberDocument($0, now: now) },

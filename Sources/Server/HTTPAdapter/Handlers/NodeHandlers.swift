@@ -38,7 +38,7 @@ extension ControlHandlers {
 
     func addNode(_ request: HTTPRequest) async throws -> Change {
         func target() throws(Problem) -> JoinTarget {
-            let document = try request.json(NodeAdditionDocument.self)
+            let document = try request.json(NodeAdditionRequestDocument.self)
             var target = try document.target(service)
             target.replicaOf = try shardID(ifGiven: document.replica_of, at: "/replica_of")
             return target
@@ -55,7 +55,7 @@ extension ControlHandlers {
         _ = try request.query()
         let id = try nodeID(in: request)
         let primary = try nodeID(
-            request.json(ReplicationDocument.self).primary_id, at: "/primary_id")
+            request.json(ReplicationRequestDocument.self).primary_id, at: "/primary_id")
         return try service.change(.replicate(id, primary: primary)).replying {
             try node(id, localReading)
         }
@@ -86,7 +86,7 @@ extension ControlHandlers {
     }
 }
 
-extension NodeAdditionDocument {
+extension NodeAdditionRequestDocument {
     fileprivate func target(_ service: ClusterService) throws(Problem) -> JoinTarget {
         let document = NodeTargetDocument(address: address, bus_port: bus_port)
         let target = try document.target(service, at: "")
@@ -149,7 +149,7 @@ extension NodeDocument {
         http_tls_port = node.tls?.http
         host_label = node.host
         is_leaving = node.isLeaving
-        maintenance_id = maintenance?.description
+        maintenance_window_id = maintenance?.description
         impairment = view.impairment(of: node.id).map { ImpairmentDocument($0) }
     }
 }
@@ -181,7 +181,7 @@ extension JoinTarget: DocumentedJob {
 
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
         document.subject = "address:\(respAuthority)"
-        document.request?.join = NodeAdditionDocument(
+        document.request?.join = NodeAdditionRequestDocument(
             address: respAuthority, bus_port: Int(busPort), take_over_address: takesOverAddress)
         document.request?.join?.replica_of = replicaOf?.description
     }

@@ -44,14 +44,14 @@ extension ControlHandlers {
     func setVoting(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
         let id = try nodeID(in: request)
-        let wanted = try request.json(VotingDocument.self).voting
+        let wanted = try request.json(VotingRequestDocument.self).voting
             .choice(\VotingPreference.name, at: "/voting")
         return try service.change(.setVoting(id, wanted)).replying { try node(id, localReading) }
     }
 
     func transferLeadership(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
-        let body = try request.json(LeaderTransferDocument.self)
+        let body = try request.json(LeaderTransferRequestDocument.self)
         // A repeat has the target of the first request.
         let name = service.receipt == nil ? body.target_node_id : nil
         let target = try nodeID(ifGiven: name, at: "/target_node_id")

@@ -21,7 +21,7 @@ extension ControlHandlers {
         }
         return try reply(
             SetAsideListDocument(
-                node_id: reading.view.selfID.description, items: items,
+                node_id: reading.view.selfID.description, set_aside: items,
                 next_page_token: page.nextToken),
             from: reading)
     }

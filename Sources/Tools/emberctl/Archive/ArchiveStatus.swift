@@ -70,7 +70,7 @@ struct ArchiveStatus {
         let marks: [(label: String, sign: Character, style: Style, times: [String])] = [
             ("backups", "B", .cyan, backups.map(\.started_at)),
             ("points", "P", .cyan, points.map(\.at)),
-            ("flushes", "F", .red, archive.flushes.map(\.at)),
+            ("flushes", "F", .red, archive.flushes.map(\.occurred_at)),
         ]
         let times = marks.flatMap(\.times) + archive.windows.map(\.end_at)
         guard let first = archive.windows.first?.start_at ?? times.min(), let last = times.max(),
@@ -114,7 +114,7 @@ struct ArchiveStatus {
         all += points.map { [$0.at, "point", $0.name] }
         all += archive.flushes.map {
             [
-                $0.at, "flush",
+                $0.occurred_at, "flush",
                 "of shard \(Format.id($0.shard_id))" + ($0.is_undone ? ", undone" : ""),
             ]
         }
@@ -129,7 +129,7 @@ struct ArchiveStatus {
     /// The latest flushes that one restore undoes: at most one of each shard, soon after the first.
     private var lastRound: [FlushDocument] {
         archive.flushes.reduce(into: []) { round, flush in
-            let delay = Self.time(flush.at) - Self.time((round.first ?? flush).at)
+            let delay = Self.time(flush.occurred_at) - Self.time((round.first ?? flush).occurred_at)
             let isRepeat = round.contains { $0.shard_id == flush.shard_id }
             if isRepeat || delay > FlushRound.spread { round = [] }
             round.append(flush)
@@ -143,7 +143,7 @@ struct ArchiveStatus {
         let source = fromCluster.map { " --from-cluster \($0)" } ?? ""
         return [
             "To bring back the keys of the last flush, and keep newer ones:",
-            "  emberctl restore --at \(first.at) --on-conflict keep\(source)",
+            "  emberctl restore --at \(first.occurred_at) --on-conflict keep\(source)",
         ]
     }
 

@@ -18,7 +18,7 @@ struct Replication {
     }
 
     func request(for node: NodeDocument) throws -> APIRequest {
-        let body = ReplicationDocument(primary_id: primary.id)
+        let body = ReplicationRequestDocument(primary_id: primary.id)
         return try APIRequest("PUT", "/v1/nodes/\(node.id)/replication", json: body)
     }
 

@@ -33,7 +33,7 @@ extension NodeCommand {
             var lines: [StyledText] = []
             var join: APIRequest?
             if successor == nil {
-                let body = NodeAdditionDocument(
+                let body = NodeAdditionRequestDocument(
                     address: address.text, bus_port: address.busPort,
                     take_over_address: old.address == address.text ? true : nil)
                 join = try APIRequest("POST", "/v1/nodes", json: body)
@@ -89,7 +89,7 @@ extension NodeCommand {
             let primary = try procedure.client.shard(named: shard.id).shard.primary_id
             let path = "/v1/nodes/\(try successor(procedure.client).id)/replication"
             try procedure.send(
-                APIRequest("PUT", path, json: ReplicationDocument(primary_id: primary)))
+                APIRequest("PUT", path, json: ReplicationRequestDocument(primary_id: primary)))
         }
 
         private func successor(_ client: APIClient) throws -> NodeDocument {

@@ -76,7 +76,7 @@ struct NodeCommand: ParsableCommand {
 
         func run() throws {
             let client = try options.client()
-            let body = NodeAdditionDocument(
+            let body = NodeAdditionRequestDocument(
                 address: address.text, bus_port: address.busPort,
                 take_over_address: takeOverAddress ? true : nil)
             var join = Change(try APIRequest("POST", "/v1/nodes", json: body))

@@ -52,7 +52,7 @@ struct RaftCommand: ParsableCommand {
         func run() throws {
             let client = try options.client()
             let target = try to.map(client.node(named:))
-            let body = LeaderTransferDocument(target_node_id: target?.id)
+            let body = LeaderTransferRequestDocument(target_node_id: target?.id)
             var transfer = Change(
                 try APIRequest("POST", "/v1/raft/transfer_leadership", json: body))
             transfer.describe = { _, _ in ["make \(target?.address ?? "another voter") the leader"]
@@ -86,7 +86,7 @@ struct RaftCommand: ParsableCommand {
         func run() throws {
             let client = try options.client()
             let member = try client.node(named: node)
-            let body = VotingDocument(voting: preference.rawValue)
+            let body = VotingRequestDocument(voting: preference.rawValue)
             var update = Change(try APIRequest("PUT", "/v1/nodes/\(member.id)/voting", json: body))
             update.describe = { _, _ in ["set voting of \(member.address) to \(preference)"] }
             guard let reply = try update.apply(with: client, change, output: options.output)

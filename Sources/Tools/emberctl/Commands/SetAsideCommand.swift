@@ -19,7 +19,7 @@ struct SetAsideCommand: ParsableCommand {
             let client = try options.client()
             let member = try client.node(named: node)
             let items = try client.list(
-                "/v1/set_aside", \SetAsideListDocument.items, query: ["node_id": member.id])
+                "/v1/set_aside", \SetAsideListDocument.set_aside, query: ["node_id": member.id])
             var table = Table(["ID", "REASON", "SIZE", "FILES"], rightAligned: ["SIZE"])
             for item in items {
                 table.add(plain: [

@@ -100,7 +100,7 @@ struct DevLauncher {
                     let change = SpecChangeDocument(replicas_per_shard: cluster.shape.replicas)
                     try client.send(APIRequest("PATCH", SpecCommand.path, json: change))
                 }
-                let addition = NodeAdditionDocument(address: node.address)
+                let addition = NodeAdditionRequestDocument(address: node.address)
                 try client.send(
                     APIRequest("POST", "/v1/nodes", query: ["wait": "5s"], json: addition))
                 return "node \(node.number) joins"
@@ -109,7 +109,7 @@ struct DevLauncher {
             guard spec?.modes?.shape != "auto", own.slot_count == 0, own.replica_ids.isEmpty,
                 let wanted = shards.first(where: lacksReplica)
             else { continue }
-            let order = ReplicationDocument(primary_id: wanted.primary_id)
+            let order = ReplicationRequestDocument(primary_id: wanted.primary_id)
             try client.send(
                 APIRequest("PUT", "/v1/nodes/\(own.primary_id)/replication", json: order))
             return "node \(node.number) becomes a replica"

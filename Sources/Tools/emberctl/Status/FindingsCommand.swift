@@ -91,11 +91,11 @@ enum Remedy {
         let id = path.count > 1 ? short(path[1]) : ""
         switch (method, path.first ?? "", path.count > 2 ? path[2] : "") {
         case ("POST", "nodes", ""):
-            return read(NodeAdditionDocument.self).map { "node add \($0.address)" }
+            return read(NodeAdditionRequestDocument.self).map { "node add \($0.address)" }
         case ("DELETE", "nodes", ""):
             return "node remove \(id)"
         case ("PUT", "nodes", "replication"):
-            return read(ReplicationDocument.self).map {
+            return read(ReplicationRequestDocument.self).map {
                 "node replicate \(id) \(short($0.primary_id))"
             }
         case ("POST", "drains", ""):
