@@ -24,7 +24,7 @@ const rowsOf = (library) =>
 
 export function functionsPage() {
   const list = read("/v1/function_libraries", { isList: true });
-  const none = ["No libraries. Load one with ", el("code", "emberctl functions load FILE"), "."];
+  const none = ["No libraries. Load one with ", el("code", "emberctl function load FILE"), "."];
   const rows = list.value?.flatMap(rowsOf);
   return [
     pageHead({ title: "Functions" }),
@@ -38,7 +38,7 @@ const deleteLibrary = (name) => ({
   about: "Calls of its functions then fail on all nodes.",
   role: "admin",
   request: () => ({ method: "DELETE", path: `/v1/function_libraries/${name}` }),
-  command: () => ["functions", "delete", name],
+  command: () => ["function", "delete", name],
   describe: () => el("ol.steps", el("li", `Delete the library ${name}`)),
   isDangerous: () => true,
 });

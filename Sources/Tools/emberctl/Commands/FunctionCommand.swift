@@ -4,7 +4,7 @@ import Glibc
 
 struct FunctionCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "functions", abstract: "Loads, shows and deletes function libraries.",
+        commandName: "function", abstract: "Loads, shows and deletes function libraries.",
         subcommands: [List.self, Show.self, Load.self, Delete.self],
         defaultSubcommand: List.self)
 
