@@ -178,7 +178,7 @@ extension Setting {
                 "client-buffers-mb", \.resp.totalHeldInputLimit, .mebibytes(0...1_048_576),
                 help: "the same for all clients together; at least client-buffer-mb"),
             Setting(
-                "http-connections", \.http.connectionLimit, .number(8...100_000),
+                "max-http-connections", \.http.connectionLimit, .number(8...100_000),
                 help: "HTTP connections at a time"),
             Setting(
                 "http-hosts", \.httpHosts, .hosts, default: "none",
