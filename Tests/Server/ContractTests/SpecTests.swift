@@ -125,7 +125,7 @@ import Testing
             Exchanges.specify(api.cluster)
             let start = ContinuousClock.now
             let late = try await api.send(.get(plan + "?wait=50ms"))
-            #expect(late.status == 200 && late.fields["x-converged"] == "false")
+            #expect(late.status == 202 && late.fields["x-converged"] == "false")
             #expect(start.duration(to: .now) >= .milliseconds(50))
             api.cluster.follow { $0.refusal = .noLeader }
             #expect(try await api.send(.get(plan + "?wait=20ms")).status == 503)
@@ -136,6 +136,7 @@ import Testing
             api.cluster.apply(.automate(.specify(spec)))
             api.cluster.follow { $0.refusal = nil }
             let reply = try await waiting
+            #expect(reply.status == 200)
             #expect(try reply.json()["is_converged"] == .bool(true), "\(reply.text)")
         }
     }

@@ -11,12 +11,16 @@ import Testing
     init() throws { contract = try Contract.load() }
 
     /// The request of each operation of the contract that leaves a job running.
-    private var running: [Exchange] { Exchanges.all.filter { $0.status == 202 } }
+    private var running: [Exchange] {
+        Exchanges.all.filter { $0.status == 202 && $0.operation != "getSpecPlan" }
+    }
 
     @Test func `what can be waited for documents all three outcomes`() {
         for operation in contract.operations {
             let statuses = contract.statuses(of: operation)
-            #expect(statuses.contains(202) == statuses.contains(424), "\(operation.id)")
+            // A wait for convergence has no operation that could fail.
+            let canFail = statuses.contains(202) && operation.id != "getSpecPlan"
+            #expect(canFail == statuses.contains(424), "\(operation.id)")
             if statuses.contains(202) { #expect(contract.takes("wait", operation)) }
         }
     }

@@ -93,10 +93,11 @@ final class LongPolls: Sendable {
         while true {
             let generation = service.published.content.generation
             do throws(Problem) {
-                let response = try await read().response
+                var response = try await read().response
                 // A node that has just lost the lead answers 503.
                 let isPending = response.isUnconverged || response.status == 503
                 guard isPending, await waitForChange(after: generation, until: end) else {
+                    if response.isUnconverged { response.status = 202 }
                     return response
                 }
             } catch {

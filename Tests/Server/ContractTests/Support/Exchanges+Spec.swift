@@ -19,7 +19,7 @@ extension Exchanges {
             ("updateSpec", 200, .patch(path, #"{"shards":null,"hold_ms":0}"#)),
             ("updateSpec", 200, .patch(path + "?dry_run", body)),
             ("deleteSpec", 204, .delete(path)), ("getSpecPlan", 200, .get(plan)),
-            ("getSpecPlan", 200, .get(plan + "?wait=20ms")),
+            ("getSpecPlan", 202, .get(plan + "?wait=20ms")),
             ("applySpecPlan", 200, .post(plan + "?dry_run", "")),
         ]
         let running = Exchange("applySpecPlan", 202, .post(plan, "")) { cluster in
