@@ -14,7 +14,7 @@ import Testing
         "listDrains", "listFailovers", "listImports", "listKeyOperations", "listMigrations",
         "listRebalances", "listRestores",
         // emberctl takes these items from their lists.
-        "getRaftMember", "getToken", "getBackup", "getBackupSchedule", "getPause",
+        "getToken", "getBackup", "getBackupSchedule", "getPause",
         // emberctl has the same facts from the topology, or from the operation.
         "listShards", "getSlot", "listSlotAssignments", "listOperationSlots",
         // emberctl asks for these by the id of a node.

@@ -137,10 +137,8 @@ private struct StubImports: KeyImports {
         }
     }
 
-    @Test func `self, pages and refusals mean the same when a request is forwarded`() async throws {
+    @Test func `pages and refusals mean the same when a request is forwarded`() async throws {
         try await RunningAPI.runPair { first, second in
-            let member = try await second.send(.get("/v1/raft/members/self")).json()
-            #expect(member["node_id"]?.string == Exchanges.servingNode)
             let path = "/v1/slots/5061/keys?page_size="
             let token = try await first.send(.get(path + "2")).json()["next_page_token"]?.string
             let rest = try await second.send(.get(path + "2&page_token=\(try #require(token))"))

@@ -27,16 +27,6 @@ extension ControlHandlers {
             from: reading)
     }
 
-    func getRaftMember(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        _ = try request.query()
-        let id = try nodeID(in: request).description
-        let reading = localReading
-        guard let member = members(in: reading.view).first(where: { $0.node_id == id }) else {
-            throw missing("Node \(id) is neither a voter nor a learner.")
-        }
-        return try reply(member, from: reading)
-    }
-
     private func members(in view: ClusterView) -> [RaftMemberDocument] {
         view.raft.members.map { RaftMemberDocument($0, view, now: service.now()) }
     }

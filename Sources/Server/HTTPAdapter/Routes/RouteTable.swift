@@ -128,9 +128,6 @@ extension ControlHandlers {
                 .get, "/v1/raft/members", "listRaftMembers", .viewer, .now(listRaftMembers),
                 [.polls, .standalone], at: .leader),
             Row(
-                .get, "/v1/raft/members/{id}", "getRaftMember", .viewer, .now(getRaftMember),
-                .standalone, at: .leader),
-            Row(
                 .post, "/v1/raft/transfer_leadership", "transferLeadership", .operator,
                 .change(Self.transferLeadership, of: .topology, body: .small)),
             Row(.get, "/v1/raft/snapshot", "getSnapshot", .admin, .read(getSnapshot)),

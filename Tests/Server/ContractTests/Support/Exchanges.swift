@@ -246,8 +246,6 @@ enum Exchanges {
             cluster.publish { $0.with { $0.leader = nil } }
         },
         Exchange("listRaftMembers", 200, .get("/v1/raft/members")),
-        Exchange("getRaftMember", 200, .get("/v1/raft/members/\(node)")),
-        Exchange("getRaftMember", 404, .get("/v1/raft/members/\(unknown)")),
         Exchange("getSnapshot", 200, .get("/v1/raft/snapshot")),
         Exchange("getSnapshot", 304, .get("/v1/raft/snapshot", ["If-None-Match": "*"])),
         Exchange("listGossipMembers", 200, .get("/v1/gossip/members")),
