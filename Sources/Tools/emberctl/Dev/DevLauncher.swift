@@ -57,7 +57,7 @@ struct DevLauncher {
         if summaries[entry]?.slots_unassigned != 0 { try bootstrap(at: entry) }
         try wait("the cluster is not complete") { try completeMembership(by: client(entry)) }
         // A node may come back during a long migration or import, which need not end first.
-        let check = ConvergenceCheck(
+        let check = ReadinessCheck(
             client: try client(entry), deadline: ContinuousClock.now + Self.stepTimeout,
             requiresHealth: true, allowsOperations: true)
         try wait("the cluster has not settled") { try check.blockers().first }

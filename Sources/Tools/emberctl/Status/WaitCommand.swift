@@ -34,13 +34,13 @@ struct WaitCommand: ParsableCommand {
     private enum Goal {
         case health
         case convergence
-        case settling
+        case readiness
 
         var failure: String {
             switch self {
             case .health: "the cluster is not healthy"
             case .convergence: "the cluster is not converged"
-            case .settling: "the cluster has not settled"
+            case .readiness: "the cluster has not settled"
             }
         }
     }
@@ -59,7 +59,7 @@ struct WaitCommand: ParsableCommand {
     func run() throws {
         let start = ContinuousClock.now
         let client = try options.client()
-        let check = ConvergenceCheck(
+        let check = ReadinessCheck(
             client: client, deadline: start + timeout.duration, requiresHealth: healthy,
             allowsDownNodes: allowDown, allowsOperations: allowOperations)
         let bar = ProgressBar()
@@ -84,8 +84,8 @@ struct WaitCommand: ParsableCommand {
         }
     }
 
-    private func poll(_ check: ConvergenceCheck) throws -> Outcome {
-        let firstGoal: Goal = healthy ? .health : converged ? .convergence : .settling
+    private func poll(_ check: ReadinessCheck) throws -> Outcome {
+        let firstGoal: Goal = healthy ? .health : converged ? .convergence : .readiness
         do {
             try identifyCluster(for: check)
             let cluster = try summary(for: check)
@@ -99,11 +99,11 @@ struct WaitCommand: ParsableCommand {
             if converged { plan = try check.client.specPlan(check.request(SpecCommand.planPath)) }
             if let plan, !plan.is_converged { return .missed(.convergence, reasons: plan.reasons) }
             let blockers = try check.blockers()
-            guard blockers.isEmpty else { return .missed(.settling, reasons: blockers) }
+            guard blockers.isEmpty else { return .missed(.readiness, reasons: blockers) }
             // The first summary may be from before this node had applied the last changes.
             let latest = try summary(for: check)
             guard latest.revision == cluster.revision, latest.health == cluster.health else {
-                return .missed(.settling, reasons: ["the cluster is still changing"])
+                return .missed(.readiness, reasons: ["the cluster is still changing"])
             }
             return .reached(latest, plan)
         } catch let error as CommandError where error.status == .unavailable {
@@ -113,7 +113,7 @@ struct WaitCommand: ParsableCommand {
 
     /// A new or wiped node must not answer in place of members that have not started yet. So it
     /// counts as the cluster only if all endpoints answer, and none of them is a member of one.
-    private func identifyCluster(for check: ConvergenceCheck) throws {
+    private func identifyCluster(for check: ReadinessCheck) throws {
         let client = check.client
         guard !client.knowsCluster, client.endpoints.count > 1 else { return }
         if let id = try client.identifyCluster(within: .seconds(1)) {
@@ -127,7 +127,7 @@ struct WaitCommand: ParsableCommand {
         if let id = try client.identifyCluster() { client.require(clusterID: id) }
     }
 
-    private func summary(for check: ConvergenceCheck) throws -> ClusterDocument {
+    private func summary(for check: ReadinessCheck) throws -> ClusterDocument {
         let cluster: ClusterDocument = try check.client.send(check.request("/v1/cluster")).decode()
         // This node may be the only one that is cut off.
         if cluster.leader_id == nil { check.client.demote(check.client.endpoint) }

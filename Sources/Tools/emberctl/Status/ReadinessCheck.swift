@@ -7,7 +7,7 @@ import APIDocuments
 
 /// Finds out whether a cluster has settled. All requests go to one member, which forwards them, so
 /// the other members need not be reachable from this machine.
-struct ConvergenceCheck {
+struct ReadinessCheck {
     /// The number of learners that the leader keeps beside the voters, if it has enough members.
     private static let standbyCount = 2
     /// Even the last request outlasts a forwarded one, so that the error names the silent member.
