@@ -205,7 +205,7 @@ struct FileDiff {
         let present = cluster.root[path]
         guard let named = file.root[path] else {
             guard prunes, present != nil else { return }
-            return delete("remove the spec; dead nodes are no longer replaced", path)
+            return delete("delete the spec; dead nodes are no longer replaced", path)
         }
         guard named[["replicas_per_shard"]] != nil || present != nil && !prunes else {
             throw file.error(
