@@ -435,8 +435,9 @@ def test_expiry_by_pattern(page, cluster):
     page.screenshot("dialog-expire-keys")
     page.click("Expire keys", "dialog")
     page.see("Expire keys", "h1")
-    path = "/v1/operations/" + page.run("location.hash").split("/")[-1]
-    assert cluster.get(path)["key_operation"]["keys_per_second"] == 1000
+    operation = page.run("location.hash").split("/")[-1]
+    assert cluster.get(f"/v1/operations/{operation}")["key_operation"]["keys_per_second"] == 1000
+    path = f"/v1/key_operations/{operation}"
     # It must still run when a slow browser pauses it.
     cluster.call("PATCH", path, {"keys_per_second": 10})
     page.act("Pause", "Pause key operation")
