@@ -170,10 +170,9 @@ import Testing
     @Test func `no node is isolated while no quorum can exist`() {
         let cluster = VirtualCluster.bootstrapped(5, seed: 412)
         cluster.run(for: .seconds(3))
-        cluster.killWithWitness(2)
-        for node in [3, 4] { cluster.kill(node) }
+        for node in [2, 3, 4] { cluster.killWithWitness(node) }
         #expect(!cluster.run(for: .seconds(8)) { cluster.view(0)?.condition.isIsolated == true })
-        // Three voters are now silent, and they may only be cut off.
+        // Now this node may be cut off, and would not notice if the three had restarted.
         cluster.kill(1)
         #expect(cluster.run(for: .seconds(4)) { cluster.view(0)?.condition.isIsolated == true })
     }
