@@ -313,7 +313,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "Keyspace", "HTTPServer", "HTTPAdapter", "RESPAdapter", "NodeRuntime", "BusSecurity",
             "HostSystem", logging, "DataPath", "TransportSecurity", "SecretHashing", "KeyArchive",
-            "ArchiveReplay", "ObjectStorage",
+            "ArchiveReplay", "ObjectStorage", "APIDocuments",
         ]),
 
     Layer.server.tests(

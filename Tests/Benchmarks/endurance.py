@@ -152,7 +152,7 @@ def fill(cluster, tags, count):
 
 def recovery(node):
     """The bytes and the seconds of the node's last recovery."""
-    found = re.findall(r"keys recovered bytes=(\d+) duration_ms=(\d+)", node.log_text())
+    found = re.findall(r"loaded from disk bytes=(\d+) duration_ms=(\d+)", node.log_text())
     return int(found[-1][0]), int(found[-1][1]) / 1_000
 
 

@@ -1,7 +1,7 @@
-"""Runs the other benchmarks, prints the table of deploy/docs/measurements.md as Markdown, and draws
-its ratios. A part is the rows of one benchmark.
+"""Runs the other benchmarks, prints the table of deploy/docs/reference/measurements.md as
+Markdown, and draws its ratios. A part is the rows of one benchmark.
 
-Only a full run writes the chart to deploy/docs; the others write .build/measurements.svg. Rows with
+Only a full run writes the chart to the manual; the others write .build/measurements.svg. Rows with
 hosts that are cut off need root. If a measurement fails, its cells say "failed", the others go on,
 and the exit status is 1. --rounds counts for comparisons of speed; memory and hit rates get one.
 """
@@ -210,7 +210,7 @@ def markdown(measurements, names):
             each.title, short(each.ours),
             *(short(each.theirs[name]) if name in each.theirs else "" for name in names),
             *(ratio_cell(each.ratio(name)) for name in names),
-            f"[`{each.row.command}`](../../Tests/Benchmarks/{each.row.benchmark}.py)"])
+            f"[`{each.row.command}`](../../../Tests/Benchmarks/{each.row.benchmark}.py)"])
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 
@@ -255,7 +255,7 @@ def publish(options):
                     if any(name.startswith(row.only) for name in names)]
     print(markdown(measurements, names))
     is_full = not options.parts and not options.is_small
-    path = REPOSITORY / ("deploy/docs" if is_full else ".build") / "measurements.svg"
+    path = REPOSITORY / ("deploy/docs/reference" if is_full else ".build") / "measurements.svg"
     path.parent.mkdir(exist_ok=True)
     path.write_text(chart(measurements, names))
     report(f"measurements: the chart is {path}")

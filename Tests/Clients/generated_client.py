@@ -33,8 +33,7 @@ def slot_counts():
 
 
 admin = connect(bootstrap_token)
-nodes = [models.NodeTarget(address=address) for address in addresses]
-run(bootstrap_cluster, admin, models.BootstrapRequest(nodes=nodes, replicas_per_shard=1))
+run(bootstrap_cluster, admin, models.BootstrapRequest(nodes=addresses, replicas_per_shard=1))
 assert list_shards.sync(client=connect("wrong")).status == 401
 
 set_user.sync("deploy", client=admin, body=models.UserRequest(role="operator"))
@@ -87,7 +86,7 @@ assert list_maintenance_windows.sync(client=client, open_=True).maintenance_wind
 assert end_maintenance_window.sync(held.id, client=client).state == "ended"
 assert renew_maintenance_window.sync(held.id, client=client).code == "operation_ended"
 
-set_spec.sync(client=client, body=models.Spec(shards=4, replicas_per_shard=0))
+set_spec.sync(client=client, body=models.SpecChange(shards=4, replicas_per_shard=0))
 plan = get_spec_plan.sync(client=client, wait="60s")
 assert isinstance(plan, models.SpecPlan) and plan.is_converged, plan
 # The leader has answered, and this node may be behind it.
@@ -96,4 +95,5 @@ while slot_counts() != [4096] * 4:
     assert time.monotonic() < deadline, slot_counts()
     time.sleep(0.2)
 spec = get_spec.sync(client=client)
-assert spec.shards == 4 and set_spec.sync(client=client, body=spec) == spec
+same = models.SpecChange.from_dict(spec.to_dict())
+assert spec.shards == 4 and set_spec.sync(client=client, body=same) == spec

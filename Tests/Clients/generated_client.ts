@@ -15,21 +15,19 @@ async function run(call: Promise<ember.Operation | ember.Plan>) {
   const job = await call.catch(async (error) => {
     throw error.response ? new Error(await error.response.text()) : error;
   });
-  expect("state" in job ? job.state : job, "succeeded");
+  expect(job.object == "operation" ? job.state : job, "succeeded");
 }
 
 async function main() {
   const admin = connect(bootstrapToken);
-  const bootstrapRequest = {
-    nodes: addresses.map((address) => ({ address })), replicasPerShard: 1,
-  };
+  const bootstrapRequest = { nodes: addresses, replicasPerShard: 1 };
   await run(new ember.ClusterApi(admin).bootstrapCluster({ bootstrapRequest, ...terms("form") }));
   expect(await refusal(new ember.ShardsApi(connect("wrong")).listShards()), 401);
 
   const access = new ember.AccessApi(admin);
   await access.setUser({ name: "deploy", userRequest: { role: "operator" } });
   const made = await access.createToken({ tokenRequest: { name: "deploy", user: "deploy" } });
-  const operator = connect(("secret" in made && made.secret) || "");
+  const operator = connect((made.object == "token_result" && made.secret) || "");
   const shards = new ember.ShardsApi(operator);
   const slots = new ember.SlotsApi(operator);
   const slotCounts = async () => (await shards.listShards()).shards.map((s) => s.slotCount).sort();

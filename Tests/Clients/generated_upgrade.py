@@ -26,14 +26,17 @@ def upgraded(value, schema):
     schema = resolved(schema)
     if isinstance(value, list):
         return [upgraded(item, schema["items"]) for item in value]
+    if isinstance(value, dict) and "discriminator" in schema:
+        return upgraded(value, {"$ref": schema["discriminator"]["mapping"][value["object"]]})
     if isinstance(value, dict) and "oneOf" in schema:
-        return next(upgraded(value, choice) for choice in schema["oneOf"]
-                    if value.keys() >= set(resolved(choice)["required"]))
+        return upgraded(value, next(each for each in schema["oneOf"] if "$ref" in each))
     if isinstance(value, dict) and "properties" in schema:
-        fields = {name: upgraded(item, schema["properties"][name]) for name, item in value.items()}
-        return fields | {"new_field": {"items": [1]}}
-    known = schema.get("x-extensible-enum") or schema.get("enum")
-    return NEW_VALUE if known and known != ["plan"] else value
+        # The node may really be newer than the contract, and send fields that it lacks.
+        fields = {name: upgraded(value[name], field)
+                  for name, field in schema["properties"].items()
+                  if name in value and name != "object"}
+        return value | fields | {"new_field": {"items": [1]}}
+    return NEW_VALUE if "x-extensible-enum" in schema or "enum" in schema else value
 
 
 class Proxy(httpx.HTTPTransport):

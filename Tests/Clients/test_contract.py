@@ -1,5 +1,6 @@
 """Secured nodes beside their contract: generated clients, schemathesis, and repeated requests."""
 
+import importlib
 import json
 import os
 import pathlib
@@ -9,10 +10,12 @@ import sys
 
 import pytest
 
+from Tests.Compatibility.fixtures import RELEASES
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.resp import slot_of
 from Tests.Harness.servers import credentials, with_tls, with_token
 from Tests.Harness.tools import REPOSITORY, attempt, product, report, require, run, run_visibly
+from Tests.Harness.zones import ZonedCluster
 
 HERE = pathlib.Path(__file__).parent
 CONTRACT = REPOSITORY / "openapi/openapi.json"
@@ -38,10 +41,10 @@ def write_closed_contract(directory):
     return path
 
 
-def generate_python_client(directory, *programs):
+def generate_python_client(directory, *programs, contract=CONTRACT):
     for program in programs:
         shutil.copy(HERE / program, directory)
-    run("openapi-python-client", "generate", "--path", CONTRACT, "--meta", "none",
+    run("openapi-python-client", "generate", "--path", contract, "--meta", "none",
         "--output-path", "ember_client", "--fail-on-warning", cwd=directory)
 
 
@@ -65,8 +68,10 @@ def test_a_generated_python_client_drives_a_cluster(tmp_path):
 @pytest.mark.program("generated_clients")
 def test_a_generated_python_client_restores_backups_and_survives_an_upgrade(tmp_path):
     """It deletes all keys, and gets them back from a backup, a restore point and a time. Then it
-    reads replies with unknown enum values and fields."""
-    generate_python_client(tmp_path, "generated_backups.py", "generated_upgrade.py")
+    reads replies with unknown enum values and fields. The client is that of the first release."""
+    frozen = RELEASES[0] / "openapi.json"
+    generate_python_client(tmp_path, "generated_backups.py", "generated_upgrade.py",
+                           contract=frozen)
     with Cluster(**with_token(), **with_archive(tmp_path)) as cluster:
         owners, node = cluster.owners(), cluster.nodes[0]
         keys = {f"key:{number}": owners[slot_of(f"key:{number}")] for number in range(100)}
@@ -74,7 +79,19 @@ def test_a_generated_python_client_restores_backups_and_survives_an_upgrade(tmp_
             owner.ask("SET", key, key)
         run(sys.executable, "generated_backups.py", node.url, node.token, len(keys), cwd=tmp_path)
         assert all(owner.ask("GET", key) == key.encode() for key, owner in keys.items())
-        run(sys.executable, "generated_upgrade.py", node.url, node.token, CONTRACT, cwd=tmp_path)
+        run(sys.executable, "generated_upgrade.py", node.url, node.token, frozen, cwd=tmp_path)
+
+
+@pytest.mark.program("generated_clients")
+def test_a_generated_python_client_does_an_operators_week(tmp_path, monkeypatch):
+    """It forms a secured cluster, grows and shrinks it, loses a node, restarts all nodes, makes a
+    backup, and undoes a FLUSHALL."""
+    generate_python_client(tmp_path)
+    monkeypatch.syspath_prepend(tmp_path)
+    week = importlib.import_module("Tests.Clients.generated_week")
+    settings = with_token() | with_tls() | with_archive(tmp_path)
+    with ZonedCluster(shards=3, replicas=1, is_formed=False, **settings) as cluster:
+        week.Week(cluster).run()
 
 
 @pytest.mark.program("generated_clients")

@@ -64,7 +64,8 @@ def test_a_node_withstands(port, has_handshake, payload):
     """Each attack gets a new node, so that none finds memory that an earlier one has left."""
     def sample():
         node.check()
-        sizes.append(node.resident_mb())
+        # Pages of the program's files come and go, whatever an attacker does.
+        sizes.append(node.resident_mb("RssAnon"))
         descriptors.append(len(os.listdir(node.proc / "fd")))
 
     sizes, descriptors = [], []

@@ -276,7 +276,7 @@ def test_the_ansible_playbook(ansible_playbook, served, tmp_path):
 
         # Behind another maintenance it gives up, and leaves no request behind.
         other = cluster.post("/v1/maintenance_windows?wait=60s", {"zone": ZONES[-1]})
-        assert_fails("No maintenance was granted", "--extra-vars", "ember_timeout=1")
+        assert_fails("No maintenance window was granted", "--extra-vars", "ember_timeout=1")
         assert [each["state"] for each in cluster.maintenances()] == ["granted", "cancelled"]
         cluster.call("DELETE", f"/v1/maintenance_windows/{other['id']}")
 

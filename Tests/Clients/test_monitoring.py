@@ -42,10 +42,10 @@ def firing(name):
 def test_the_alerts_of_the_spec_fire_while_it_cannot_be_met():
     with Cluster() as cluster, Prometheus(cluster.nodes[:1], hurry=3) as prometheus:
         cluster.call("PUT", "/v1/cluster/spec", {"replicas_per_shard": 1})
-        for name in ("SpecNotMet", "AutopilotBlocked"):
+        for name in ("SpecNotConverged", "AutopilotBlocked"):
             prometheus.await_result(firing(name))
         cluster.call("PUT", "/v1/cluster/spec", {"replicas_per_shard": 0})
-        prometheus.await_result(f"absent({firing('SpecNotMet|AutopilotBlocked')})")
+        prometheus.await_result(f"absent({firing('SpecNotConverged|AutopilotBlocked')})")
 
 
 @pytest.mark.program("prometheus")

@@ -60,7 +60,7 @@ import Testing
             }
         }
         #expect(taken == Set(MemberChange.Action.allCases))
-        #expect(tally.changed.isSuperset(of: ["put_spec", "remove_spec", "resume"]))
+        #expect(tally.changed.isSuperset(of: ["set_spec", "delete_spec", "resume"]))
     }
 
     @Test(arguments: 1...2 as ClosedRange<UInt64>)
@@ -190,8 +190,8 @@ extension Shard {
             ApplyOutcome.job(JobID(high: 1, low: 2)).name
                 == "job 00000000-0000-0001-0000-000000000002")
         #expect(
-            ApplyOutcome.refused(.joinRefused(.leaderless)).name == "refused: the join is refused: "
-                + "the cluster that is to take the node in has no leader now")
+            ApplyOutcome.refused(.joinRefused(.leaderless)).name
+                == "refused: the node cannot join: the cluster being joined has no leader")
     }
 
     @Test func `only what may go away by itself is worth a second try`() {

@@ -31,12 +31,12 @@ private struct Cluster {
         Job(id: JobID(high: journal.index, low: 1), kind: kind, createdAt: 77, createdBy: "test")
     }
 
-    func creation(of action: ArchiveOrder.Action) -> ClusterCommand {
-        .createJob(job(.archive(ArchiveOrder(action))))
+    func creation(of action: ArchiveRequest.Action) -> ClusterCommand {
+        .createJob(job(.archive(ArchiveRequest(action))))
     }
 
-    mutating func start(_ action: ArchiveOrder.Action) -> JobID {
-        let job = job(.archive(ArchiveOrder(action)))
+    mutating func start(_ action: ArchiveRequest.Action) -> JobID {
+        let job = job(.archive(ArchiveRequest(action)))
         #expect(journal.apply(.createJob(job)) == .job(job.id))
         return job.id
     }
@@ -58,7 +58,8 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
     private var cluster = Cluster()
 
     @Test mutating func `only the last writer records, and only a later manifest`() {
-        let stale = ClusterError.notReady("another leader writes the manifests now")
+        let stale = ClusterError.notReady(
+            "a newer leader has taken over writing the archive's manifests")
         cluster.journal.expect(.unchanged, of: .archive(.claim(writer: 1)))
         cluster.journal.expectChange(.archive(.claim(writer: 2)))
         cluster.journal.expectRefusal(stale, of: cluster.record(1, by: 1))
@@ -77,9 +78,9 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
 
     @Test mutating func `a request waits until a manifest has it`() {
         let claimed = cluster.journal.index
-        cluster.journal.expectChange(.archive(.request(.removePoint("p"))))
+        cluster.journal.expectChange(.archive(.request(.deletePoint("p"))))
         cluster.journal.expectChange(cluster.record(1, through: claimed, by: 1))
-        #expect(cluster.archive.pending == [PendingRequest(.removePoint("p"), at: claimed + 1)])
+        #expect(cluster.archive.pending == [PendingRequest(.deletePoint("p"), at: claimed + 1)])
     }
 
     @Test mutating func `a reset turns the archive off, and the next writer adopts`() {
@@ -90,7 +91,7 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
         cluster.journal.expect(.unchanged, of: .archive(.reset))
         cluster.journal.expect(.unchanged, of: .archive(.report(ArchiveTrouble(.diverged, "why"))))
         for command in [
-            .archive(.request(.removePoint("p"))), cluster.creation(of: .verify(reading)),
+            .archive(.request(.deletePoint("p"))), cluster.creation(of: .verify(reading)),
         ] {
             cluster.journal.expectRefusal(.archiveIsOff, of: command)
         }
@@ -113,7 +114,7 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
         let open = Tenure(
             of: slots(7, 7), by: shards[0], generation: assigned,
             importer: Tenure.Import(by: shards[1], opening: opening), since: opening)
-        let expected: [ArchiveRequest] = [
+        let expected: [CatalogRequest] = [
             .restart([Tenure(of: .all, by: shards[0], generation: assigned, since: assigned)]),
             .tenures([open]),
             .tenures([
@@ -133,7 +134,7 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
     }
 
     @Test mutating func `a dead location refuses requests at last, but never a move`() {
-        let request = ClusterCommand.archive(.request(.removePoint("p")))
+        let request = ClusterCommand.archive(.request(.deletePoint("p")))
         for _ in 1..<ArchiveState.pendingLimit { cluster.journal.apply(request) }
         cluster.journal.expectRefusal(.overloaded, of: request)
         cluster.open(7)
@@ -143,23 +144,23 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
 
     @Test mutating func `a schedule keeps its turn while its line stays`() {
         func put(_ cron: String, at time: Int64) -> ClusterCommand {
-            .archive(.putSchedule(BackupSchedule("s", cron: cron, createdAt: time)))
+            .archive(.setSchedule(BackupSchedule("s", cron: cron, createdAt: time)))
         }
         cluster.journal.expectChange(put("@hourly", at: 1))
         cluster.journal.expect(.unchanged, of: put("@hourly", at: 5_000_000))
         #expect(cluster.archive.schedules["s"]?.dueAt == 3_600_000)
         cluster.journal.expectChange(put("@daily", at: 5))
-        _ = cluster.start(.backup(BackupOrder(.schedule("s"))))
+        _ = cluster.start(.backup(BackupRequest(.schedule("s"))))
         #expect(cluster.archive.schedules["s"]?.coveredUntil == 77)
-        cluster.journal.expectChange(.archive(.removeSchedule("s")))
-        cluster.journal.expect(.unchanged, of: .archive(.removeSchedule("s")))
+        cluster.journal.expectChange(.archive(.deleteSchedule("s")))
+        cluster.journal.expect(.unchanged, of: .archive(.deleteSchedule("s")))
     }
 
     @Test mutating func `a bad schedule, or one too many, is refused`() {
         func pointer(_ name: String, _ cron: String = "@daily", keeping count: Int = 1) -> String? {
             var schedule = BackupSchedule(name, cron: cron, createdAt: 0)
             schedule.keepCount = count
-            let outcome = cluster.journal.apply(.archive(.putSchedule(schedule)))
+            let outcome = cluster.journal.apply(.archive(.setSchedule(schedule)))
             return if case .refused(.invalidArgument(let pointer, _)) = outcome { pointer } else {
                 nil
             }
@@ -188,7 +189,7 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
     }
 
     @Test mutating func `a backup succeeds when each slot is in one part`() {
-        let id = cluster.start(.backup(BackupOrder()))
+        let id = cluster.start(.backup(BackupRequest()))
         cluster.journal.expectChange(saved(slots(0, 9), of: id))
         for overlapping in [slots(0, 9), slots(9, 20), SlotSet()] {
             cluster.journal.expect(.unchanged, of: saved(overlapping, of: id))
@@ -205,7 +206,7 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
     }
 
     @Test mutating func `the target's half counts only after the source's of that revision`() {
-        let id = cluster.start(.backup(BackupOrder()))
+        let id = cluster.start(.backup(BackupRequest()))
         let seven = slots(7, 7)
         cluster.journal.expect(.unchanged, of: saved(seven, .target, revision: 1, of: id))
         cluster.journal.expectChange(saved(seven, .source, revision: 1, of: id))
@@ -219,7 +220,7 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
 
     @Test mutating func `slots without an owner stop a backup, unless it leaves them out`() {
         cluster.journal.expectChange(.unassignSlots(slots(5, 9), from: nil))
-        var order = BackupOrder()
+        var order = BackupRequest()
         cluster.journal.expectRefusal(
             .slotUnassigned(slot(5)), of: cluster.creation(of: .backup(order)))
         order.allowsUnassigned = true
@@ -228,22 +229,22 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
     }
 
     @Test mutating func `jobs that would disturb each other are refused`() {
-        let backup = cluster.start(.backup(BackupOrder()))
-        let restore = cluster.start(.restore(RestoreOrder(reading)))
+        let backup = cluster.start(.backup(BackupRequest()))
+        let restore = cluster.start(.restore(RestoreRequest(reading)))
         cluster.journal.expectRefusal(
-            .conflictingJob(backup), of: cluster.creation(of: .backup(BackupOrder(.archive))))
+            .conflictingJob(backup), of: cluster.creation(of: .backup(BackupRequest(.archive))))
         cluster.journal.expectRefusal(
-            .conflictingJob(restore), of: cluster.creation(of: .restore(RestoreOrder(reading))))
+            .conflictingJob(restore), of: cluster.creation(of: .restore(RestoreRequest(reading))))
         cluster.journal.expectRefusal(
-            .conflictingJob(restore), of: .archive(.request(.removeBackup(reading.backup))))
+            .conflictingJob(restore), of: .archive(.request(.deleteBackup(reading.backup))))
         // An equal job does not stand for a new one.
-        for _ in 0..<2 { _ = cluster.start(.backup(BackupOrder())) }
+        for _ in 0..<2 { _ = cluster.start(.backup(BackupRequest())) }
         cluster.journal.expectRefusal(
             .conflictingJob(backup), of: cluster.creation(of: .verify(reading)))
     }
 
     @Test mutating func `a restore writes only when all slots are verified`() {
-        let id = cluster.start(.restore(RestoreOrder(reading)))
+        let id = cluster.start(.restore(RestoreRequest(reading)))
         func step(_ kind: ArchiveJobStep.Kind) -> ClusterCommand { .steerArchiveJob(id, kind) }
         let written = step(.written(.all, ArchiveCounts(), by: cluster.history(of: 0)))
         cluster.journal.expectChange(step(.verified(slots(0, 9), ArchiveCounts())))

@@ -42,7 +42,7 @@ import Testing
         var journal = Journal(members: 2)
         let first = SlotAssignment(shard: try home(1, journal), slots: SlotSet(slot(0)))
         journal.expectChange(.assignSlots([first]))
-        expectRefusal(of: layOut, in: journal, saying: "has the keyspace slots")
+        expectRefusal(of: layOut, in: journal, saying: "uses keyspace 'slots'")
         journal.expectChange(.unassignSlots(first.slots, from: nil))
         expectRefusal(of: layOut, in: journal, saying: "empty data directories")
         journal = Journal(members: 2)
@@ -71,7 +71,7 @@ import Testing
         var spec = ClusterSpec(shardCount: 1, replicasPerShard: 2)
         journal.expectChange(.automate(.specify(spec)))
         spec.loadMode = .auto
-        expectRefusal(of: .automate(.specify(spec)), in: journal, saying: "no load to balance")
+        expectRefusal(of: .automate(.specify(spec)), in: journal, saying: "load balancing")
     }
 
     @Test func `it takes in only nodes without slots, and joins no other cluster`() {
@@ -79,7 +79,7 @@ import Testing
         journal.expectRefusal(
             .joinsDatabases, of: .admitNode(admission(4, slots: SlotSet(slot(1)), nonce: 4)))
         journal.expectChange(.admitNode(admission(4, nonce: 4)))
-        journal.expectChange(.withdrawNode(node(4), nonce: 4))
+        journal.expectChange(.cancelJoin(node(4), nonce: 4))
         journal = Journal(members: 1)
         journal.expectChange(.formation(.layOutDatabases([node(1)])))
         journal.expectRefusal(.joinsDatabases, of: .seal(seal))
@@ -97,10 +97,10 @@ import Testing
         journal.expectChange(layOut)
         journal.expect(.unchanged, of: same)
         expectRefusal(
-            of: .configure(SettingsChange(\.keyspace, .slots)), in: journal, saying: "cannot change"
-        )
+            of: .configure(SettingsChange(\.keyspace, .slots)), in: journal,
+            saying: "cannot be changed")
         journal.expectChange(count(5))
-        expectRefusal(of: count(4), in: journal, saying: "can only rise from 5")
+        expectRefusal(of: count(4), in: journal, saying: "cannot be lowered from 5")
         sharded.expectChange(
             .assignSlots([SlotAssignment(shard: try home(1, sharded), slots: .all)]))
         expectRefusal(of: count(5), in: sharded, saying: "only database 0")

@@ -52,7 +52,7 @@ import Testing
         for nonce in 1...3 as ClosedRange<UInt64> {
             journal.expectChange(.admitNode(admission(2, nonce: nonce)))
             ids.insert(try #require(journal.state.nodes[node(2)]).shard)
-            journal.expectChange(.withdrawNode(node(2), nonce: nonce))
+            journal.expectChange(.cancelJoin(node(2), nonce: nonce))
         }
         #expect(ids.count == 4)
     }
@@ -61,7 +61,7 @@ import Testing
         var journal = founded()
         let own = slots(0, 9)
         journal.expectChange(.admitNode(admission(2, nonce: 1, slots: own)))
-        journal.expectChange(.withdrawNode(node(2), nonce: 1))
+        journal.expectChange(.cancelJoin(node(2), nonce: 1))
         #expect(journal.state.quarantine.map(\.slots) == [own])
         // Another node has to wait.
         journal.expectRefusal(
@@ -90,7 +90,8 @@ import Testing
                 NodeAdmission(
                     id: node(3), address: address(3), slots: SlotSet(), nonce: 1)))
         journal.expectRefusal(
-            .notReady("a node was admitted while the others were asked"),
+            .notReady(
+                "a node joined while the versions of the nodes were being checked; try again"),
             of: .raiseLevel(next, seen: seen))
         journal.expectChange(.raiseLevel(next, seen: journal.index))
         #expect(journal.state.featureLevel == next)
@@ -114,6 +115,7 @@ import Testing
         early.level = FeatureLevel.oldest.number
         journal.expectChange(.raiseLevel(next, seen: journal.index))
         journal.expectRefusal(
-            .notReady("the feature level of the cluster has just risen"), of: .admitNode(early))
+            .notReady("the cluster's feature level was raised during the join; try again"),
+            of: .admitNode(early))
     }
 }

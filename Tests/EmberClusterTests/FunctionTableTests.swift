@@ -57,7 +57,7 @@ import Testing
             let error = #expect(throws: ClusterError.self) {
                 try table.applying(.load([library("more", ["more"])], .append), at: 2)
             }
-            #expect(error?.description.contains("takes at most") == true)
+            #expect(error?.description.contains("can store at most") == true)
         }
     }
 

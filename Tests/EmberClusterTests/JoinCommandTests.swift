@@ -22,8 +22,8 @@ import Testing
 
     @Test func `a node that withdraws its join leaves with the slots it brought`() {
         var journal = arriving()
-        journal.expect(.unchanged, of: .withdrawNode(node(2), nonce: 4))
-        journal.expectChange(.withdrawNode(node(2), nonce: 3))
+        journal.expect(.unchanged, of: .cancelJoin(node(2), nonce: 4))
+        journal.expectChange(.cancelJoin(node(2), nonce: 3))
         #expect(journal.state.nodes[node(2)] == nil)
         #expect(journal.state.slots.assignedCount == 0)
         #expect(ClusterInvariants.violations(of: journal.state) == [])
@@ -36,7 +36,7 @@ import Testing
     @Test func `a member that has arrived is not taken back`() {
         var journal = arriving()
         journal.apply(.arriveNode(node(2), nonce: 3))
-        journal.expect(.unchanged, of: .withdrawNode(node(2), nonce: 3))
+        journal.expect(.unchanged, of: .cancelJoin(node(2), nonce: 3))
         journal.expectRefusal(
             .joinRefused(.memberElsewhere(node(2), address: address(2).resp)),
             of: .admitNode(admission(2, nonce: 4)))
@@ -82,19 +82,19 @@ import Testing
         #expect(journal.state.slots(servedBy: node(3)).isEmpty)
     }
 
-    @Test func `a job's obstacles are reported until it has ended`() {
+    @Test func `a job's blockers are reported until it has ended`() {
         var journal = Journal(nodes: 1)
         let target = JoinTarget(host: "h", respPort: 1, busPort: 2)
         let id = JobID(high: 1, low: 1)
         journal.apply(
             .createJob(Job(id: id, kind: .join(target), createdAt: 0, createdBy: "test")))
-        let obstacle = JobObstacle(
+        let blocker = JobBlocker(
             address: "h:1", reason: .notReached(bus: "h:2", .unknownHost))
-        journal.expectChange(.obstructJob(id, [obstacle]))
-        journal.expect(.unchanged, of: .obstructJob(id, [obstacle]))
+        journal.expectChange(.blockJob(id, [blocker]))
+        journal.expect(.unchanged, of: .blockJob(id, [blocker]))
         journal.expectChange(.endJob(id, .cancelled, at: 5))
-        #expect(journal.state.jobs[id]?.obstacles == [])
+        #expect(journal.state.jobs[id]?.blockers == [])
         journal.expect(.unchanged, of: .endJob(id, .succeeded, at: 6))
-        journal.expect(.unchanged, of: .obstructJob(id, [obstacle]))
+        journal.expect(.unchanged, of: .blockJob(id, [blocker]))
     }
 }

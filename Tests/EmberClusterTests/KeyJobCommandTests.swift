@@ -9,7 +9,7 @@ private struct Cluster {
     var shard: Shard { journal.state.shards[journal.state.nodes[node(1)]!.shard]! }
     var record: KeyJobRecord { journal.state.jobRecords.keyJobs[job]! }
 
-    init(_ action: KeyJobOrder.Action, in database: Database? = nil) {
+    init(_ action: KeyJobRequest.Action, in database: Database? = nil) {
         if database == nil {
             journal.expectChange(.assignSlots([SlotAssignment(shard: shard.id, slots: .all)]))
         } else {
@@ -27,10 +27,10 @@ private struct Cluster {
         InSyncMember(node: node(number), boot: Boot(epoch: 1, nonce: 1))
     }
 
-    mutating func create(_ id: JobID, _ action: KeyJobOrder.Action, in database: Database? = nil)
+    mutating func create(_ id: JobID, _ action: KeyJobRequest.Action, in database: Database? = nil)
         -> ApplyOutcome
     {
-        let order = KeyJobOrder(action, matching: Array("a*".utf8), in: database)
+        let order = KeyJobRequest(action, matching: Array("a*".utf8), in: database)
         return journal.apply(
             .createJob(Job(id: id, kind: .keyJob(order), createdAt: 0, createdBy: "test")))
     }
@@ -109,7 +109,7 @@ private struct Cluster {
     func `a job must name a database that the cluster has`(first: Database?, wrong: Database?) {
         var cluster = Cluster(.count, in: first)
         let error = ClusterError.invalidArgument(
-            pointer: "/database", message: "does not fit the keyspace of this cluster")
+            pointer: "/database", message: "is not valid for the keyspace of this cluster")
         #expect(cluster.create(JobID(high: 2, low: 2), .delete, in: wrong) == .refused(error))
     }
 

@@ -57,11 +57,11 @@ func step(_ change: MemberChange, as number: UInt64 = 1) -> ClusterCommand {
     }
 
     private func otherRole(_ id: NodeID) -> ClusterError {
-        .notReady("node \(id.short) has another role by now")
+        .notReady("the role of node \(id.short) has changed since this step was planned")
     }
 
     private func fewerCopies(_ id: ShardID) -> ClusterError {
-        .notReady("shard \(id.short) has fewer copies by now")
+        .notReady("shard \(id.short) has lost an in-sync copy since this step was planned")
     }
 
     private mutating func beginMigration(to target: ShardID) {
@@ -155,7 +155,7 @@ func step(_ change: MemberChange, as number: UInt64 = 1) -> ClusterCommand {
         expectRefusal(otherRole(node(6)), of: MemberChange(.add, node(6), shard: served))
         expectRefusal(otherRole(node(6)), of: MemberChange(.remove, node(6), shard: own))
         expectRefusal(
-            .notReady("one of the nodes has not arrived in the cluster yet"),
+            .notReady("one of the nodes has not finished joining the cluster"),
             of: MemberChange(.add, node(4), shard: own))
     }
 

@@ -39,7 +39,9 @@ import Testing
         .closeSlot(SlotClosing(slot(7), opening: open.opening, outcome, at: 5))
     }
 
-    private var hasChanged: ClusterError { .notReady("slot 7 has changed") }
+    private var hasChanged: ClusterError {
+        .notReady("the migration state of slot 7 changed while the request was in progress")
+    }
 
     private func route(
         at number: Int, present: Int = 0, missing: Int = 0, isAsking: Bool = false
@@ -129,7 +131,9 @@ import Testing
             of: SlotMove(seven, from: shards[0], to: shards[1]), for: finishing.id,
             sourceSince: since, targetSince: journal.state.shards[shards[1]]?.primarySince ?? 0,
             keyCount: 0)
-        journal.expectRefusal(.notReady("the migration has changed"), of: .pauseSlots(pause))
+        journal.expectRefusal(
+            .notReady("the migration changed while the request was in progress"),
+            of: .pauseSlots(pause))
         journal.expectRefusal(
             .conflictingJob(finishing.id), of: .openSlot(job(4, of: SlotSet(slot(8)), to: 1)))
     }
@@ -142,5 +146,16 @@ import Testing
         journal.expectChange(.releaseSlots(shards[0], upTo: journal.index))
         journal.expectChange(assignment)
         #expect(journal.state.generations[slot(7)] == open.opening)
+    }
+
+    /// A shard that comes back compares this text with stored records, so it must never change.
+    @Test mutating func `the error of a forced end keeps its stored text`() throws {
+        journal.expectChange(closing(.targetLost))
+        let text = """
+            the migration of slot 7 was ended by force; the slot's keys on shard \(shards[1]) \
+            are lost
+            """
+        let ended = try #require(journal.state.jobs[open.job])
+        #expect(ended.status == .failed(.unsupported(text)))
     }
 }

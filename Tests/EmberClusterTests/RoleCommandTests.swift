@@ -91,7 +91,7 @@ import Testing
     @Test func `a node that has not arrived has no replicas and is none`() {
         var journal = Journal(members: 2)
         journal.expectChange(.admitNode(admission(3, nonce: 3)))
-        let reason = ClusterError.notReady("one of the nodes has not arrived in the cluster yet")
+        let reason = ClusterError.notReady("one of the nodes has not finished joining the cluster")
         journal.expectRefusal(
             reason, of: .replicate(node(3), shard(1, journal), expecting: nil))
         journal.expectRefusal(
@@ -130,7 +130,8 @@ import Testing
                 expected: shard.primarySince + 1, actual: shard.primarySince),
             of: .setInSync(shard.id, primarySince: shard.primarySince + 1, shard.inSync))
         let wrong = ClusterError.invalidArgument(
-            pointer: "/in_sync", message: "the in-sync set does not fit the shard")
+            pointer: "/in_sync",
+            message: "the list of in-sync replicas does not match the members of the shard")
         for members in [
             [], [both[1]], both.reversed(), shard.inSync + [InSyncMember(node: node(2), boot: 1)],
             [InSyncMember(node: node(1), boot: 99)],
@@ -171,9 +172,11 @@ import Testing
         var journal = replicated()
         journal.expectChange(.admitProcess(process(1, 4), after: .none))
         journal.expectRefusal(
-            .notReady("the node is the primary"), of: failover(to: process(1, 4), in: journal))
+            .notReady("the node is already the primary"),
+            of: failover(to: process(1, 4), in: journal))
         journal.expectRefusal(
-            .notReady("another process is the node"), of: failover(to: process(1, 3), in: journal))
+            .notReady("the node has restarted since the failover began"),
+            of: failover(to: process(1, 3), in: journal))
         let since = record(1, journal).primarySince
         journal.expectChange(failover(to: process(1, 5), in: journal))
         #expect(record(1, journal).primary == node(1))
@@ -185,7 +188,8 @@ import Testing
         var journal = replicated()
         journal.expectRefusal(.unknownNode(node(2)), of: failover(to: process(2), in: journal))
         let wrong = ClusterError.invalidArgument(
-            pointer: "/in_sync", message: "the in-sync set does not fit the shard")
+            pointer: "/in_sync",
+            message: "the list of in-sync replicas does not match the members of the shard")
         for members in [
             [], [InSyncMember(node: node(1), boot: 0)], [InSyncMember(node: node(3), boot: 9)],
         ] {

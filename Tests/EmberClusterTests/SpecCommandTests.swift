@@ -10,7 +10,7 @@ import Testing
     private func plan(_ revision: Revision, as number: UInt64 = 1) -> ClusterCommand {
         .createJob(
             Job(
-                id: JobID(high: 1, low: number), kind: .plan(PlanOrder(specRevision: revision)),
+                id: JobID(high: 1, low: number), kind: .plan(PlanRequest(specRevision: revision)),
                 createdAt: 0, createdBy: "test"))
     }
 
@@ -87,7 +87,7 @@ import Testing
     @Test func `a plan is applied only for the spec that its operator has seen`() {
         var journal = Journal(members: 1)
         let missing = ClusterError.unsupported(
-            "the cluster has no spec; give it one with PUT /v1/cluster/spec")
+            "the cluster has no spec; set one with PUT /v1/cluster/spec")
         journal.expectRefusal(missing, of: plan(0))
         journal.expectChange(.automate(.specify(spec)))
         let seen = journal.index

@@ -167,8 +167,8 @@ class BucketCluster(Cluster):
         super().__init__(*shape, **bucket.settings(), **settings)
         self.bucket = bucket
 
-    def make_node(self, port, host):
-        node = super().make_node(port, host)
+    def make_node(self, port, **settings):
+        node = super().make_node(port, **settings)
         node.environment |= self.bucket.credentials
         return node
 

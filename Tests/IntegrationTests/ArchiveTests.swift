@@ -180,7 +180,7 @@ extension RealProcesses {
             try await sharded.waitForWindow()
             let plan = try await sharded.emberctl(
                 "restore", "--from-cluster", source, "--point", "grown", "--yes")
-            #expect(plan.contains("these databases are left out: 3"), "\(plan)")
+            #expect(plan.contains("these databases are skipped: 3"), "\(plan)")
             #expect(try await sharded.send(["GET bar", "GET foo"]) == ["0", "0"])
             try await sharded.emberctl(
                 "restore", folder + "/saved", "--database", "3", "--on-conflict", "replace", "--yes"

@@ -28,8 +28,8 @@ extension RealProcesses {
                     return copy.ending
                 }
                 #expect(ending == .exited(78), "\(copy.logText)")
-                #expect(copy.logText.contains("another process runs with this node's identity"))
-                let warning = "another process was started with this node's"
+                #expect(copy.logText.contains("another process is running with this node's ID"))
+                let warning = "another process was started on a copy of this node's"
                 try await eventually(
                     "the original warns",
                     holds: { original.logText.contains(warning) })

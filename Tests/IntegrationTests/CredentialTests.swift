@@ -76,15 +76,15 @@ extension RealProcesses {
         @Test func `three files replace insecure-bind, and a certificate names a user`()
             async throws
         {
-            let authority = try CertificateAuthority()
-            let pair = try authority.install(authority.issue("app", names: "IP:127.0.0.1"))
+            let ca = try CertificateAuthority()
+            let pair = try ca.install(ca.issue("app", names: "IP:127.0.0.1"))
             try await withFolder { folder in
                 write("0123456789abcdef0123456789abcdef", to: folder + "/secret")
                 write(Self.bootstrap, to: folder + "/token")
                 let files = [
                     "--cluster-secret-file", folder + "/secret", "--tls-cert-file",
                     pair.certificate, "--tls-key-file", pair.key, "--tls-ca-cert-file",
-                    authority.file, "--tls-auth-clients", "optional", "--tls-auth-clients-user",
+                    ca.file, "--tls-auth-clients", "optional", "--tls-auth-clients-user",
                     "CN",
                 ]
                 let token = ["--bootstrap-token-file", folder + "/token"]
@@ -103,11 +103,11 @@ extension RealProcesses {
                 try node.launch()
                 func curl(_ path: String, _ more: [String]) async throws -> String {
                     let url = "https://127.0.0.1:\(port + 1_000)/v1/\(path)"
-                    return try await run(["curl", "-s", "--cacert", authority.file, url] + more)
+                    return try await run(["curl", "-s", "--cacert", ca.file, url] + more)
                         .text
                 }
                 let certificate = ["--cert", pair.certificate, "--key", pair.key]
-                let login = ["--ca-file", authority.file, "--token-file", folder + "/token"]
+                let login = ["--ca-file", ca.file, "--token-file", folder + "/token"]
                 try await Cluster.wait(at: "https://127.0.0.1:\(port + 1_000)", login)
                 // A name without a user is nobody.
                 let unknown = try await curl("whoami", certificate)
@@ -197,7 +197,7 @@ extension RealProcesses {
             try bare.launch()
             try await eventually(
                 "it does not start without a secret", holds: { bare.ending != nil })
-            #expect(bare.logText.contains("has users, and they need a protected bus"))
+            #expect(bare.logText.contains("has users, so the cluster bus must be encrypted"))
 
             try await start(node)
             #expect(try await status(node, as: old) == 401)

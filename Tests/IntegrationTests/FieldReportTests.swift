@@ -53,7 +53,7 @@ extension RealProcesses {
         }
 
         /// B14: apache/kvrocks 513.
-        @Test func `links outlive their secret, and new ones use the next`() async throws {
+        @Test func `replication continues while the secret is changed`() async throws {
             let old = "first+secret+first+secret+first"
             let new = "second+secret+second+secret+2nd"
             try await withSecret(old) { options, path in
@@ -65,11 +65,15 @@ extension RealProcesses {
                             try await eventually(
                                 "the node has read the file",
                                 holds: {
-                                    node.logText.ranges(of: "secrets read again").count > step
+                                    node.logText.ranges(of: "secrets reloaded").count > step
                                 })
                         }
                         try await write("\(step)", at: nodes[0].client, replicas: 2)
                     }
+                    try await eventually(
+                        "a link with the old secret is closed",
+                        holds: { nodes.contains { $0.logText.contains("secret was removed") } })
+                    try await write("reconnected", at: nodes[0].client, replicas: 2)
                     try await nodes[1].kill()
                     try await nodes[1].start()
                     try await write("last", at: nodes[0].client, replicas: 2)
@@ -117,7 +121,7 @@ extension RealProcesses {
                     "the lost quorum is named",
                     holds: {
                         try await client.get("/v1/cluster").json["checks"].description.contains(
-                            "most voters are not alive")
+                            "too few voters are alive")
                     })
                 for node in nodes[1...] { node.send(SIGCONT) }
                 #expect(try await currentPrimary(among: nodes).client.redis("GET", "k") == "kept")

@@ -6,12 +6,12 @@ extension RealProcesses {
     /// Four founders with a secret, a bootstrap token and TLS, which know each other by a name.
     @Suite struct Forming {
         private static let token = "forming-0123456789abcdef0123456789abcdef"
-        private let authority: CertificateAuthority
+        private let ca: CertificateAuthority
 
-        init() throws { authority = try CertificateAuthority() }
+        init() throws { ca = try CertificateAuthority() }
 
         private func options(base: Int, in folder: String) throws -> [String] {
-            let pair = try authority.install(authority.issue("node", names: "DNS:localhost"))
+            let pair = try ca.install(ca.issue("node", names: "DNS:localhost"))
             for (name, text) in ["secret": String(Self.token.reversed()), "token": Self.token] {
                 _ = FileManager.default.createFile(
                     atPath: "\(folder)/\(name)", contents: Data(text.utf8),
@@ -28,14 +28,14 @@ extension RealProcesses {
 
         private func get(_ path: String, of node: TestNode) async throws -> String {
             try await run([
-                "curl", "-s", "-w", " %{http_code}", "--cacert", authority.file,
+                "curl", "-s", "-w", " %{http_code}", "--cacert", ca.file,
                 "--oauth2-bearer", Self.token, "https://localhost:\(node.client.httpPort)\(path)",
             ]).text
         }
 
         private func redis(_ node: TestNode, _ words: String...) async throws -> String {
             try await run(
-                ["redis-cli", "--tls", "--cacert", authority.file, "-h", "localhost", "-c"]
+                ["redis-cli", "--tls", "--cacert", ca.file, "-h", "localhost", "-c"]
                     + ["--user", "bootstrap", "--pass", Self.token, "--no-auth-warning"]
                     + ["-p", "\(node.client.port)"] + words
             ).line
@@ -48,7 +48,7 @@ extension RealProcesses {
         }
 
         private func waitForCluster(of node: TestNode, in folder: String) async throws {
-            let login = ["--ca-file", authority.file, "--token-file", folder + "/token"]
+            let login = ["--ca-file", ca.file, "--token-file", folder + "/token"]
             try await Cluster.wait(
                 at: "https://localhost:\(node.client.httpPort)",
                 ["--healthy", "--nodes", "4"] + login)
@@ -63,7 +63,7 @@ extension RealProcesses {
                 }
                 defer { nodes.forEach { $0.destroy() } }
                 for node in nodes.dropFirst() { try node.launch() }
-                let silence = "founder localhost:\(base) is silent"
+                let silence = "founder localhost:\(base) is not responding"
                 for path in ["/readyz", "/v1/cluster", "/v1/cluster/findings"] {
                     try await expect(silence, in: path, of: nodes[1])
                 }

@@ -79,7 +79,7 @@ extension RealProcesses.Import {
             ] {
                 try await ask(source, "acl setuser u reset on >pw ~* +@all \(rule)")
                 let text = try await plan(#","username":"u","password":"pw""#)
-                #expect(text.contains("the import needs \(need)"), "\(text)")
+                #expect(text.contains("the import requires \(need)"), "\(text)")
             }
             #expect(try await ask(source, "info stats").contains("sync_full:0"))
         }

@@ -56,7 +56,7 @@ extension RealProcesses {
                 #expect(try await client.redis("dbsize") == "200")
                 let again = try await client.send(
                     "POST", "/v1/imports?wait=30s", #"{"file":"dump.rdb"}"#)
-                #expect(again.text.contains("has 200 keys already"), "\(again.text)")
+                #expect(again.text.contains("already contains 200 keys"), "\(again.text)")
             }
         }
 

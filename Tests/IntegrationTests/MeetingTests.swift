@@ -69,7 +69,7 @@ extension RealProcesses {
                 let free = try Ports.base(for: 1)
                 let bus = "127.0.0.1:\(free + 10_000)"
                 let met = try await client.redis("cluster", "meet", "127.0.0.1", "\(free)")
-                #expect(met.contains("nothing listens on \(bus) (bus)"), "\(met)")
+                #expect(met.contains("connection refused by \(bus) (cluster bus)"), "\(met)")
 
                 let job = try await client.send(
                     "POST", "/v1/nodes", #"{"address":"127.0.0.1:\#(free)"}"#)
@@ -78,7 +78,7 @@ extension RealProcesses {
                     "the job names what it tried",
                     holds: {
                         try await client.get(location).json["blockers"][0]["message"].string
-                            == "nothing listens on \(bus) (bus)"
+                            == "connection refused by \(bus) (cluster bus)"
                     })
                 let cancelled = try await client.send("POST", location + "/cancel")
                 #expect(try cancelled.json["state"].string == "cancelled", "\(cancelled.text)")

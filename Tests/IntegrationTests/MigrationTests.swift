@@ -90,7 +90,7 @@ extension RealProcesses {
                 ] as [(String, String, [String])] {
                     let plan = try await clients[0].send("POST", "/v1/\(path)?dry_run", body)
                     #expect(try plan.json["blockers"].list.map { $0["code"].string } == codes)
-                    #expect(plan.text.contains("not known") == false)
+                    #expect(plan.text.contains("cannot check") == false)
                 }
                 #expect(try await clients[0].send("POST", "/v1/migrations", all).status == 422)
                 let job = try await clients[0].send(

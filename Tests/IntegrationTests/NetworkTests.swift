@@ -39,7 +39,7 @@ extension RealProcesses {
             }
         }
 
-        @Test func `a member of the other address family is reached, and harms nobody`()
+        @Test func `a member of the other address family is reached, and risks nobody`()
             async throws
         {
             try await withNodes(2) { nodes in
@@ -73,7 +73,7 @@ extension RealProcesses {
         // MARK: Steps
 
         private func form(_ nodes: [HostedNode]) async throws {
-            let listed = nodes.map { #"{"address":"\#($0.address)"}"# }.joined(separator: ",")
+            let listed = nodes.map { "\"\($0.address)\"" }.joined(separator: ",")
             let body = #"{"nodes":[\#(listed)]}"#
             let job = try await nodes[0].send("POST", "/v1/cluster/bootstrap?wait=30s", body)
             #expect(job["state"].string == "succeeded", "\(job)")

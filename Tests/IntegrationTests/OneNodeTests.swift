@@ -48,7 +48,7 @@ extension RealProcesses {
                 #expect(
                     second.errors.hasSuffix(
                         "ember-node: \(nodes[0].data) is in use by another ember-node; "
-                            + "stop it, or give this one a --data-dir of its own\n"))
+                            + "stop that process, or use a different --data-dir\n"))
                 #expect(try await Loopback.resp("PING", port: nodes[0].client.port) == "+PONG")
             }
         }

@@ -95,7 +95,7 @@ extension RealProcesses {
                 #expect(try await source.redisCluster("SET", "{bar}new", "made there") == "OK")
                 #expect(try await target.redis("CLUSTER", "COUNTKEYSINSLOT", "5061") == "6")
                 #expect(
-                    try await source.redis("CLUSTER", "DELSLOTS", "5061").contains("in the way"))
+                    try await source.redis("CLUSTER", "DELSLOTS", "5061").contains("conflicts"))
                 let job = try await slot.job
                 #expect(try await source.send("POST", "/v1/operations/\(job)/cancel").status == 200)
                 try await source.expectClosed(withKeys: 11)

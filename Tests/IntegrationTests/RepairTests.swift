@@ -48,7 +48,8 @@ extension RealProcesses {
             #expect(step["created_by"].string == "autopilot")
             #expect(step["goal"].string == "copies")
             let reason = try #require(step["reason"].string)
-            #expect(reason.hasPrefix("node \(node.prefix(6))") && reason.hasSuffix("is lost"))
+            #expect(reason.hasPrefix("node \(node.prefix(6))"))
+            #expect(reason.hasSuffix("down for too long"))
             let subject = "operation:\(try #require(step["id"].string))"
 
             let url =

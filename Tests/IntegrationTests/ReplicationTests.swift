@@ -35,7 +35,7 @@ extension RealProcesses {
         func `a burst waits for the replicas, and costs them no new copy`(
             durability: String
         ) async throws {
-            let options = ["--replication-backlog-mb", "2"]
+            let options = ["--replication-backlog-size", "2mb"]
             try await withShard(options: options) { nodes in
                 let client = nodes[0].client
                 let change = #"{"durability":"\#(durability)"}"#

@@ -4,22 +4,22 @@ import Testing
 
 extension RealProcesses {
     @Suite struct TLSCluster {
-        private let authority: CertificateAuthority
+        private let ca: CertificateAuthority
         private let pair: CertificateAuthority.Pair
         /// Both `ember-node` and `redis-server` take them. They require client certificates.
         private let files: [String]
 
         init() throws {
-            authority = try CertificateAuthority()
-            pair = try authority.install(authority.issue("node", names: "IP:127.0.0.1"))
+            ca = try CertificateAuthority()
+            pair = try ca.install(ca.issue("node", names: "IP:127.0.0.1"))
             files = [
                 "--tls-cert-file", pair.certificate, "--tls-key-file", pair.key,
-                "--tls-ca-cert-file", authority.file,
+                "--tls-ca-cert-file", ca.file,
             ]
         }
 
         private var credentials: [String] {
-            ["--cacert", authority.file, "--cert", pair.certificate, "--key", pair.key]
+            ["--cacert", ca.file, "--cert", pair.certificate, "--key", pair.key]
         }
 
         private func redis(_ port: Int, _ words: String) async throws -> String {
@@ -54,12 +54,12 @@ extension RealProcesses {
         private func waitForCluster(at port: Int, _ flags: String...) async throws {
             let url = "https://127.0.0.1:\(port + 1_000)"
             let login = [
-                "--ca-file", authority.file, "--cert-file", pair.certificate, "--key-file",
+                "--ca-file", ca.file, "--cert-file", pair.certificate, "--key-file",
                 pair.key,
             ]
             try await Cluster.wait(at: url, login + flags)
             // A probe needs no client certificate.
-            let probe = try await run(["curl", "-sf", "--cacert", authority.file, url + "/readyz"])
+            let probe = try await run(["curl", "-sf", "--cacert", ca.file, url + "/readyz"])
             #expect(probe.succeeded, "\(probe)")
         }
 
@@ -102,7 +102,7 @@ extension RealProcesses {
                 let refusal = try await api(
                     here, Self.imports + "?dry_run=true",
                     #"{"source":"localhost:\#(there)","tls":true}"#)
-                #expect(refusal.contains("the certificate is not for localhost"), "\(refusal)")
+                #expect(refusal.contains("certificate is not valid for localhost"), "\(refusal)")
                 let begun = try await api(
                     here, Self.imports, #"{"source":"127.0.0.1:\#(there)","tls":true}"#)
                 let id = try JSON(Data(begun.utf8))["id"].string ?? begun
@@ -119,7 +119,7 @@ extension RealProcesses {
                 #expect(try await redis(there, "CLIENT UNPAUSE") == "OK")
                 #expect(try await redis(here, "SET d 4") == "OK")
                 let refused = try await redis(here, "MIGRATE localhost \(there) d 0 30000")
-                #expect(refused.contains("the certificate is not for localhost"), "\(refused)")
+                #expect(refused.contains("certificate is not valid for localhost"), "\(refused)")
                 #expect(try await redis(here, "MIGRATE 127.0.0.1 \(there) d 0 30000") == "OK")
                 #expect(try await redis(there, "GET d") == "4")
             }
@@ -177,7 +177,7 @@ extension RealProcesses {
                     try await expectAskOfOwnKind(nodes)
                 }
                 #expect(try await redis(ports[0] + 500, "-c GET a") == "1")
-                try authority.install(authority.issue("node"))
+                try ca.install(ca.issue("node"))
                 try await eventually(
                     "the node polls its files",
                     holds: {

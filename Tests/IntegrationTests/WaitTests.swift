@@ -12,7 +12,7 @@ extension RealProcesses {
             let command = [Tool.built("emberctl"), "wait", "-e", client.url, "--timeout", "100ms"]
             let output = try await run(command + flags)
             #expect(output.ending == .exited(6), "\(output)")
-            #expect(output.errors.contains("the cluster has not settled after"), "\(output)")
+            #expect(output.errors.contains("the cluster is not stable after"), "\(output)")
             return output.errors
         }
 
@@ -22,7 +22,7 @@ extension RealProcesses {
                 for client in clients {
                     let raft = try await client.get("/v1/raft").json
                     #expect(raft["is_joint"].bool == false)
-                    #expect(raft["autopilot"]["voter_count"].int == 3)
+                    #expect(raft["voter_status"]["voter_count"].int == 3)
                     #expect(try await client.get("/readyz").status == 200)
                 }
                 #expect(try await clients[0].redis("SET", "k", "v") == "OK")

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from Tests.Harness.machines import UNFLUSHED_SECONDS
 from Tests.Robustness.history import time_of_day
 
-# How long a write may be "on its way" to a replica on a busy machine.
+# How long a write may remain "not yet sent to the replica" on a busy machine.
 IN_FLIGHT_SECONDS = 0.25
 
 

@@ -1,6 +1,6 @@
 import Foundation
 
-/// An authority for one test, made with `openssl`. Its files are removed with it.
+/// A CA for one test, made with `openssl`. Its files are removed with it.
 package final class CertificateAuthority: Sendable {
     /// The paths of a certificate and its key.
     package struct Pair: Sendable {
@@ -14,7 +14,7 @@ package final class CertificateAuthority: Sendable {
     /// The path of the certificate that peers must trust.
     package var file: String { root.certificate }
 
-    /// - Parameter parent: Makes this an intermediate authority.
+    /// - Parameter parent: Makes this an intermediate CA.
     package init(below parent: CertificateAuthority? = nil) throws {
         directory = try TemporaryDirectory()
         root = try Self.make(

@@ -1,7 +1,7 @@
 package import TransportSecurity
 
 extension TLSSettings {
-    /// Of a side that shows the pair, and trusts the authorities in the file.
+    /// Of a side that shows the pair, and trusts the CAs in the file.
     package init(
         showing pair: CertificateAuthority.Pair?, trusting file: String? = nil,
         clients: ClientAuthentication = .off

@@ -113,7 +113,7 @@ enum ImportRules {
             "Keyspace", "HTTPServer", "HTTPAdapter", "RESPAdapter", "NodeRuntime", "BusSecurity",
             "HostSystem", "NIOCore", "NIOPosix", "Logging", "Dispatch",
             "Glibc", "Synchronization", "DataPath", "TransportSecurity", "SecretHashing",
-            "KeyArchive", "ArchiveReplay", "ObjectStorage",
+            "KeyArchive", "ArchiveReplay", "ObjectStorage", "APIDocuments",
         ],
 
         // A client of the REST API. It knows the documents, and nothing of a node's insides.

@@ -22,6 +22,8 @@ enum NameRules {
         ("twin twins", "clone"),
         ("rival rivals", "second leader"),
         ("obituary obituaries", "death notice"),
+        ("obstacle obstacles", "blocker"),
+        ("harm harms", "risk"),
     ]
 
     /// Private words that are no common English either, so prose does without them too. Each

@@ -30,8 +30,9 @@ enum SizeRules {
     }
 
     static func largeBlob(path: String, size: Int) -> [Finding] {
-        // The contract is text that people write, and grows with the API.
-        guard size > blobByteLimit, path != "openapi/openapi.json" else { return [] }
+        // The contract is text that people write, and grows with the API. Git stores the copy
+        // that a release keeps at no cost, because its history has the same file.
+        guard size > blobByteLimit, !path.hasSuffix("/openapi.json") else { return [] }
         return [
             Finding(
                 path: path, line: 0, reason: "\(size) bytes",

@@ -3,7 +3,7 @@ clients write values of every type. Each step moves slots with keys, so entries,
 pass between the versions in both directions. No acknowledged write may be lost, every replica must
 equal its primary, and no node may refuse what another one says.
 
-OLD_NODE names the binary of the earlier version. Until there is a release, the default is this
+OLD_NODE names the binary of the earlier version. The default is this
 version. The test then still replaces every node under load, but has no feature level to raise.
 """
 
@@ -122,7 +122,8 @@ class Upgrade(Cluster):
         self.load.check()
         assert all(map(self.is_equal, shards))
         assert refusals() == before
-        assert not [node.address for node in self.nodes if "another topology" in node.log_text()]
+        assert not [node.address for node in self.nodes
+                    if "different topology" in node.log_text()]
 
     def lead(self, node):
         def leads():

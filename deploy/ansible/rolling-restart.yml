@@ -1,9 +1,10 @@
-# Restarts the nodes of a cluster, one machine after the other. Each machine first gets a
-# maintenance, so the cluster moves its primaries away, and says when it can do without it.
+# Restarts the nodes of a cluster, one machine at a time. The playbook first requests a maintenance
+# window for each machine. The cluster moves primaries off the machine, and grants the window when
+# the machine can safely stop.
 #
 #   EMBER_TOKEN=$(cat token) ansible-playbook -i inventory rolling-restart.yml
 #
-# The machines are the group `ember`. deploy/docs/upgrades.md explains the variables.
+# Runs on the inventory group `ember`. deploy/docs/upgrades.md explains the variables.
 
 - name: Restart an ember-cluster
   hosts: ember
@@ -18,9 +19,9 @@
     own_api: "{{ scheme }}://{{ node_host }}:{{ node_ports[0] | int + 1000 }}"
     maintenances: "{{ ember_api | default(own_api) }}/v1/maintenance_windows"
     token: "{{ ember_token | default(lookup('ansible.builtin.env', 'EMBER_TOKEN')) }}"
-    # An attempt takes up to 5 s: the node holds it for 4 s, and 1 s passes before the next.
+    # Each attempt takes up to 5 s: a long poll of 4 s, and a delay of 1 s.
     attempts: "{{ (ember_timeout | default(900) | int / 5) | round(0, 'ceil') | int }}"
-    # -1 is a node that does not answer.
+    # The status -1 means that the node did not respond.
     transient: [-1, 429, 503, 504]
 
   module_defaults:
@@ -29,15 +30,16 @@
       ca_path: "{{ ember_ca_file | default(omit) }}"
 
   tasks:
-    # Two runs with one owner would share a maintenance, and the first restart would end it.
-    - name: Choose the owner
+    # Two runs with the same owner would share a maintenance window, and the first restart would end
+    # it.
+    - name: Choose the owner of the maintenance window
       ansible.builtin.set_fact:
         owner: "{{ ember_owner | default('ansible-' ~ (1000000000 | random)) }}"
 
-    - name: Get the permission to stop
+    - name: Get permission to stop the nodes
       block:
-        # The same owner and nodes give the same maintenance, so a repeat keeps its turn.
-        - name: Ask for a maintenance, and wait for its grant
+        # A retry with the same owner and nodes keeps its place in the queue.
+        - name: Request a maintenance window and wait until it is granted
           delegate_to: localhost
           ansible.builtin.uri:
             method: POST
@@ -55,7 +57,7 @@
           retries: "{{ attempts }}"
           delay: 1
       rescue:
-        # Otherwise it would be granted later, and keep others waiting.
+        # Otherwise the window would be granted later, and block other requests.
         - name: Withdraw the request
           delegate_to: localhost
           ansible.builtin.uri:
@@ -63,12 +65,13 @@
             url: "{{ maintenances }}/{{ maintenance.json.id }}"
           when: maintenance.status == 202
 
-        - name: Say why nothing was restarted
+        - name: Report why nothing was restarted
           ansible.builtin.fail:
-            msg: "No maintenance was granted: {{ maintenance.json | default(maintenance.msg) }}"
+            msg: >-
+              No maintenance window was granted: {{ maintenance.json | default(maintenance.msg) }}
 
-    # The grant may be that of an earlier run, with little time left.
-    - name: Renew the maintenance
+    # The window may have been granted to an earlier run, and be about to expire.
+    - name: Renew the maintenance window
       delegate_to: localhost
       ansible.builtin.uri:
         method: POST
@@ -78,7 +81,7 @@
       retries: "{{ attempts }}"
       delay: 1
 
-    # If this fails, the maintenance stays until it expires.
+    # If the restart fails, the maintenance window stays open until it expires.
     - name: Restart the nodes
       become: true
       ansible.builtin.command:
@@ -87,8 +90,8 @@
         units: "{{ ['ember'] | product(node_ports) | map('join', '@') | join(' ') }}"
       changed_when: true
 
-    # The cluster ends it when the nodes run as new processes, and have all data again.
-    - name: Wait for the end of the maintenance
+    # The cluster ends the window when the nodes have restarted and are in sync again.
+    - name: Wait for the maintenance window to end
       delegate_to: localhost
       ansible.builtin.uri:
         url: "{{ maintenances }}/{{ maintenance.json.id }}"
@@ -97,3 +100,19 @@
       retries: "{{ ember_timeout | default(900) | int }}"
       delay: 1
       failed_when: result.json.state | default('') != 'ended'
+
+    # Raising the level ends the possibility of a rollback, so that is left to the operator.
+    - name: Check the feature level after the last machine
+      when: inventory_hostname == ansible_play_hosts_all | last
+      delegate_to: localhost
+      ansible.builtin.uri:
+        url: "{{ ember_api | default(own_api) }}/v1/cluster/feature_level"
+      register: level
+      failed_when: false
+
+    - name: Show how to finish an upgrade
+      when: level.json.next_level | default(none) is not none and not level.json.held_back_by
+      ansible.builtin.debug:
+        msg: >-
+          All nodes now support feature level {{ level.json.next_level }}. When you are sure that
+          you will not roll back, raise the level with 'emberctl upgrade finalize'.

@@ -1,15 +1,15 @@
 # Alert rules for Prometheus. Scrape /metrics of every node, with one job for each cluster.
 #
-# `page` asks for somebody at once, `ticket` within days, `notice` only informs.
-# In `runbook_url`, replace deploy/docs with the address at which you serve the manual.
-# A node that is down under a granted maintenance causes no alert, unless clients are affected.
-# Switch off rules for single Redis servers that count primaries: every cluster has several.
+# Severities: `page` needs immediate action, `ticket` needs action within days, and `notice` is
+# informational. In `runbook_url`, replace deploy/docs with the URL at which you serve the manual. A
+# node that is down during a granted maintenance window raises no alert unless clients are affected.
+# Disable any standalone Redis rules that count primaries, because a cluster has several.
 
 groups:
   - name: ember-cluster
     rules:
-      # These three read no value of a node, so they fire when the nodes cannot report. A job is a
-      # cluster if it had the metrics of one within a day. Its targets may be gone from discovery.
+      # These three rules also fire when nodes cannot report metrics. A job counts as a cluster if
+      # it exported ember metrics in the last day, even if its targets are no longer discovered.
       - alert: ClusterDown
         expr: >
           group by (job) (last_over_time(ember_build_info[1d])) unless on (job) (up == 1)
@@ -17,16 +17,17 @@ groups:
         labels: { severity: page }
         annotations:
           runbook_url: deploy/docs/runbooks.md#clusterdown
-          summary: "No node of {{ $labels.job }} answers"
-          action: "Start the nodes. If they run, check the network and the credentials of Prometheus."
+          summary: "No node of {{ $labels.job }} responds to Prometheus"
+          action: >-
+            Start the nodes. If they are running, check the network and the scrape credentials.
       - alert: NoClusterScraped
         expr: absent_over_time(ember_build_info[1d])
         for: 5m
         labels: { severity: page }
         annotations:
           runbook_url: deploy/docs/runbooks.md#noclusterscraped
-          summary: "Prometheus has no metrics of any node"
-          action: "Start the nodes, or fix the scrape configuration and its discovery."
+          summary: "Prometheus has no metrics from any node"
+          action: "Start the nodes, or fix the scrape configuration and service discovery."
       - alert: NodeNotScraped
         expr: >
           up == 0 and on (job) ember_build_info
@@ -36,8 +37,8 @@ groups:
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#nodenotscraped
-          summary: "{{ $labels.instance }} does not answer Prometheus"
-          action: "GET /v1/cluster/findings on another node says whether it is down."
+          summary: "Prometheus cannot scrape {{ $labels.instance }}"
+          action: "Check GET /v1/cluster/findings on another node to see whether the node is down."
 
       - alert: SlotsNotServed
         expr: >
@@ -49,25 +50,24 @@ groups:
           runbook_url: deploy/docs/runbooks.md#slotsnotserved
           summary: "{{ $value }} slots of {{ $labels.job }} are not served"
           action: >-
-            GET /v1/failovers says why no replica took over. PUT /v1/slots/assignments gives an
-            owner to slots without one.
+            Check GET /v1/failovers to see why no replica was promoted. Assign unowned slots with
+            PUT /v1/slots/assignments.
       - alert: TwoPrimaries
         expr: count by (job, shard_id) (ember_node_info{role="primary"}) > 1
         for: 30s
         labels: { severity: page }
         annotations:
           runbook_url: deploy/docs/runbooks.md#twoprimaries
-          summary: "{{ $value }} nodes believe that they lead shard {{ $labels.shard_id }}"
-          action: >-
-            Only one of them has a lease and serves. Look for a node that the others do not reach.
+          summary: "{{ $value }} nodes claim to be the primary of shard {{ $labels.shard_id }}"
+          action: "Only the node with the lease serves clients. Look for a network partition."
       - alert: PrimaryWithoutLease
         expr: ember_node_holds_lease == 0 and on (job, instance) ember_node_info{role="primary"}
         for: 30s
         labels: { severity: page }
         annotations:
           runbook_url: deploy/docs/runbooks.md#primarywithoutlease
-          summary: "{{ $labels.instance }} is a primary and may not serve"
-          action: "GET /readyz?verbose on it says what is missing."
+          summary: "Primary {{ $labels.instance }} has no lease and cannot serve clients"
+          action: "Check GET /readyz?verbose on the node for the cause."
       - alert: NoLeader
         expr: max by (job) (ember_raft_has_leader) == 0
         for: 30s
@@ -75,19 +75,19 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#noleader
           summary: >-
-            {{ $labels.job }} can decide nothing: most voters are gone, or do not reach each other
-          action: "Bring them back. No shard serves without a leader."
+            {{ $labels.job }} has no Raft leader, because a quorum of voters is not reachable
+          action: "Restart the voters or repair the network. No shard serves without a leader."
       - alert: FailureToleranceLost
         expr: >
           max by (job) (ember_raft_failure_tolerance) < 1
-          and max by (job) (ember_raft_members{status="voter"}) > 1
+          and max by (job) (ember_raft_members{role="voter"}) > 1
           unless on (job) ember_maintenance_node_down{state="granted"}
         for: 5m
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#failuretolerancelost
-          summary: "{{ $labels.job }} can decide nothing more if one more voter is lost"
-          action: "Bring the dead voters back, or add nodes."
+          summary: "{{ $labels.job }} will lose its quorum if one more voter fails"
+          action: "Restart the failed voters, or add nodes."
       - alert: LeaderFlapping
         expr: >
           max by (job) (increase(ember_raft_term[15m])
@@ -96,7 +96,7 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#leaderflapping
           summary: "{{ $labels.job }} has elected {{ $value }} leaders within 15 minutes"
-          action: "Look for slow disks, busy processors and a network that loses packets."
+          action: "Check for slow disks, CPU saturation and packet loss."
       - alert: NodeDead
         expr: >
           max by (job) ((ember_cluster_nodes{health="dead"} - on (job, instance) group_left ()
@@ -108,7 +108,7 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#nodedead
           summary: "{{ $value }} nodes of {{ $labels.job }} are dead"
-          action: "Start them again, or DELETE /v1/nodes/ID."
+          action: "Restart the nodes, or remove them with DELETE /v1/nodes/ID."
       - alert: NodeImpaired
         expr: >
           max by (job, cause) (ember_cluster_impaired_nodes
@@ -118,16 +118,17 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#nodeimpaired
           summary: "{{ $value }} nodes of {{ $labels.job }} are impaired: {{ $labels.cause }}"
-          action: "GET /v1/cluster/findings names the nodes, and says what they have measured."
+          action: "Check GET /v1/cluster/findings for the affected nodes and their measurements."
       - alert: NodeCheckFailed
         expr: ember_node_check_ok == 0
         for: 5m
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#nodecheckfailed
-          summary: "{{ $labels.instance }}: the check {{ $labels.check }} fails"
-          action: "GET /readyz?verbose on it says why."
-      # The check alone is a ticket. It does not fail for a short-lived certificate that is renewed.
+          summary: "The {{ $labels.check }} check is failing on {{ $labels.instance }}"
+          action: "Check GET /readyz?verbose on the node for the cause."
+      # A failed certificate check alone only raises a ticket. The check passes for short-lived
+      # certificates that are being renewed.
       - alert: CertificateExpiring
         expr: >
           ember_tls_certificate_expires_in_seconds < 2 * 86400
@@ -136,8 +137,11 @@ groups:
         labels: { severity: page }
         annotations:
           runbook_url: deploy/docs/runbooks.md#certificateexpiring
-          summary: "{{ $labels.instance }}: the {{ $labels.certificate }} certificate expires"
-          action: "Replace its files. GET /readyz?verbose says if the node cannot use them."
+          summary: >-
+            The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within two
+            days
+          action: >-
+            Renew the certificate files. GET /readyz?verbose reports files that cannot be loaded.
       - alert: TopologyOutdated
         expr: >
           max by (job) (ember_cluster_revision offset 1m)
@@ -146,9 +150,10 @@ groups:
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#topologyoutdated
-          summary: "{{ $labels.instance }} does not know the latest topology"
+          summary: "{{ $labels.instance }} has an outdated cluster topology"
           action: >-
-            The node is cut off or overloaded. It serves nothing that others have taken over.
+            Check whether the node is partitioned or overloaded. It does not serve slots that other
+            nodes have taken over.
 
       - alert: NoRedundancy
         expr: >
@@ -160,12 +165,12 @@ groups:
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#noredundancy
-          summary: "No replica has all data of shard {{ $labels.shard_id }}"
-          action: "GET /v1/shards/ID/replication shows what its replicas wait for."
+          summary: "Shard {{ $labels.shard_id }} has no replica in sync"
+          action: "Check GET /v1/shards/ID/replication for the state of each replica."
       - alert: ReplicasMissing
         expr: >
           max by (job, shard_id) (ember_shard_replicas{state="in_sync"}) > 0
-          < on (job) group_left max by (job) (ember_cluster_wanted_replicas)
+          < on (job) group_left max by (job) (ember_cluster_desired_replicas)
           and max by (job, shard_id) (ember_shard_slots) > 0
           unless on (job, shard_id) ember_maintenance_node_down{state="granted"}
         for: 10m
@@ -173,21 +178,21 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#replicasmissing
           summary: "Shard {{ $labels.shard_id }} has fewer replicas in sync than it should"
-          action: "GET /v1/cluster/findings names the replica that is down, or a spare node."
+          action: "Check GET /v1/cluster/findings for a replica to restart or a spare node to add."
       - alert: FullSyncLoop
         expr: increase(ember_replication_syncs_total{kind="full",result="failed"}[30m]) > 3
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#fullsyncloop
-          summary: "{{ $labels.instance }} copies its keys to replicas again and again"
-          action: "Look at the network between them and at the log of the replica."
+          summary: "Full syncs from {{ $labels.instance }} keep failing"
+          action: "Check the replica's log and its network connection to the primary."
       - alert: FailoverHappened
         expr: max by (job) (increase(ember_failovers_total{cause!="requested"}[5m])) > 0
         labels: { severity: notice }
         annotations:
           runbook_url: deploy/docs/runbooks.md#failoverhappened
-          summary: "A shard of {{ $labels.job }} has another primary"
-          action: "GET /v1/failovers has the record."
+          summary: "A shard of {{ $labels.job }} has failed over to a new primary"
+          action: "Check GET /v1/failovers for the cause."
       - alert: FailoverSkipped
         expr: >
           max by (job, reason) (increase(ember_failovers_skipped_total{reason!="paused"}[10m]))
@@ -195,23 +200,24 @@ groups:
         labels: { severity: page }
         annotations:
           runbook_url: deploy/docs/runbooks.md#failoverskipped
-          summary: "A shard of {{ $labels.job }} got no other primary: {{ $labels.reason }}"
+          summary: "A failover in {{ $labels.job }} was skipped: {{ $labels.reason }}"
           action: "GET /v1/shards/ID/failover_preview shows the candidates."
       - alert: FailoverBlocked
         expr: max by (job, shard_id) (ember_failover_blocked) == 1
         labels: { severity: page }
         annotations:
           runbook_url: deploy/docs/runbooks.md#failoverblocked
-          summary: "Shard {{ $labels.shard_id }} had too many failovers and gets no other by itself"
+          summary: >-
+            Automatic failover of shard {{ $labels.shard_id }} is blocked after too many failovers
           action: "Find the cause, then POST /v1/failovers/ID/acknowledge."
       - alert: WritesLost
         expr: max by (job) (increase(ember_failover_lost_bytes_total[10m])) > 0
         labels: { severity: page }
         annotations:
           runbook_url: deploy/docs/runbooks.md#writeslost
-          summary: >-
-            A new primary of {{ $labels.job }} lacks writes that the old one had acknowledged
-          action: "GET /v1/failovers says how many. Durability sync prevents this."
+          summary: "A failover in {{ $labels.job }} lost acknowledged writes"
+          action: >-
+            Check GET /v1/failovers for the amount. Set durability to sync to prevent such losses.
       - alert: AutomationPausedLong
         expr: max by (job, scope) (ember_cluster_paused) == 1
         for: 2h
@@ -221,17 +227,19 @@ groups:
           summary: "{{ $labels.scope }} has been paused in {{ $labels.job }} for two hours"
           action: "DELETE /v1/cluster/pauses/{{ $labels.scope }} when the work is done."
 
-      # An uneven load is left out: by default the autopilot only advises on it.
-      - alert: SpecNotMet
+      # Uneven load is excluded, because by default the autopilot does not correct it.
+      - alert: SpecNotConverged
         expr: >
           max by (job, goal) (ember_spec_differences{goal!="load"}
           and on (job, instance) ember_raft_is_leader == 1) > 0
         for: 1h
         labels: { severity: ticket }
         annotations:
-          runbook_url: deploy/docs/runbooks.md#specnotmet
+          runbook_url: deploy/docs/runbooks.md#specnotconverged
           summary: "{{ $labels.job }} has differed from its spec for an hour: {{ $labels.goal }}"
-          action: "GET /v1/cluster/plan says what differs. In mode advise, POST applies the plan."
+          action: >-
+            Check GET /v1/cluster/plan for the differences. In advise mode, apply the plan with POST
+            /v1/cluster/plan.
       # Pauses and slots that are not served have alerts of their own.
       - alert: AutopilotBlocked
         expr: >
@@ -241,8 +249,8 @@ groups:
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#autopilotblocked
-          summary: "{{ $labels.job }} cannot reach its spec: {{ $labels.code }}"
-          action: "GET /v1/cluster/findings?code=spec_blocked says what is needed."
+          summary: "{{ $labels.job }} cannot converge on its spec: {{ $labels.code }}"
+          action: "Follow the advice in GET /v1/cluster/findings?code=spec_blocked."
 
       - alert: MaintenanceWaitsLong
         expr: >
@@ -251,7 +259,9 @@ groups:
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#maintenancewaitslong
-          summary: "A maintenance of {{ $labels.job }} has waited for {{ $value | humanizeDuration }}"
+          summary: >-
+            A maintenance window in {{ $labels.job }} has been pending for {{ $value |
+            humanizeDuration }}
           action: "GET /v1/maintenance_windows?open=true shows its blockers."
       - alert: MaintenanceExpired
         expr: >
@@ -261,21 +271,22 @@ groups:
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#maintenanceexpired
-          summary: "Node {{ $labels.node_id }} is still down, and its maintenance has expired"
-          action: "GET /v1/maintenance_windows names the owner. Start the node, or replace it."
+          summary: "Node {{ $labels.node_id }} is still down after its maintenance window expired"
+          action: >-
+            Start or replace the node. GET /v1/maintenance_windows shows who requested the window.
 
       - alert: DiskSlow
         expr: >
           histogram_quantile(0.99,
-            sum by (job, instance, le) (rate(ember_disk_flush_seconds_bucket[5m]))) > 0.5
+            sum by (job, instance, le) (rate(ember_disk_fsync_duration_seconds_bucket[5m]))) > 0.5
         for: 10m
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#diskslow
-          summary: "{{ $labels.instance }} needs {{ $value }} s to flush its log"
+          summary: "An fsync of the Raft log takes {{ $value }} s on {{ $labels.instance }} (p99)"
           action: >-
-            Changes of the topology wait for most voters. Move the data directory to a faster
-            disk.
+            Move the data directory to a faster disk. Cluster changes wait for an fsync on a quorum
+            of voters.
       - alert: DiskAlmostFull
         expr: ember_disk_available_bytes < ember_disk_reserve_bytes + 0.05 * ember_disk_size_bytes
         for: 5m
@@ -283,7 +294,7 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#diskalmostfull
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk left"
-          action: "Make room before writes are refused."
+          action: "Free disk space or enlarge the volume before writes are refused."
       - alert: WritesRefused
         expr: >
           ember_shard_writes_refused == 1 and on (job, instance) ember_raft_is_leader == 1
@@ -293,8 +304,8 @@ groups:
           runbook_url: deploy/docs/runbooks.md#writesrefused
           summary: "Shard {{ $labels.shard_id }} of {{ $labels.job }} refuses writes"
           action: >-
-            The check writes_accepted of GET /v1/cluster says why. The shard takes writes again
-            by itself when its disk or memory has room, or a replica is in sync.
+            See the writes_accepted check in GET /v1/cluster for the cause. Writes resume
+            automatically when disk space, memory or an in-sync replica is available again.
       - alert: MemoryAlmostFull
         expr: >
           ember_keyspace_memory_bytes > 0.9 * (ember_keyspace_memory_limit_bytes > 0)
@@ -325,10 +336,10 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#migrationpauseslong
           summary: >-
-            Clients of slots that leave {{ $labels.instance }} wait {{ $value }} s on average
+            Slot handovers from {{ $labels.instance }} pause clients for {{ $value }} s on average
           action: >-
-            PATCH /v1/operations/ID with a lower bytes_per_second, or pause it until there is less
-            load.
+            Lower bytes_per_second with PATCH /v1/operations/ID, or pause the migration until the
+            load drops.
 
       # Only a cluster with an archive has this metric. Remove the rule if flushes are routine.
       - alert: KeysFlushed
@@ -338,10 +349,12 @@ groups:
         labels: { severity: page }
         annotations:
           runbook_url: deploy/docs/runbooks.md#keysflushed
-          summary: "A FLUSHALL or FLUSHDB has removed keys of {{ $labels.job }}"
-          action: "GET /v1/cluster/findings?code=keys_flushed says how to undo or dismiss it."
-      # With `continuous_archive` the cluster makes a backup each day, also without a schedule.
-      # Raise the 26 hours if that is off and your schedules are rarer.
+          summary: "A FLUSHALL or FLUSHDB has deleted keys in {{ $labels.job }}"
+          action: >-
+            See GET /v1/cluster/findings?code=keys_flushed for how to restore the keys or dismiss
+            the finding.
+      # With `continuous_archive`, the cluster takes a daily backup even without a schedule. Raise
+      # the 26 hours if that setting is off and your backups are less frequent.
       - alert: BackupTooOld
         expr: >
           max by (job) ((ember_backups == 0 or time() - ember_backup_last_success_timestamp_seconds > 93600)
@@ -350,8 +363,9 @@ groups:
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#backuptooold
-          summary: "{{ $labels.job }} has no backup of the last 26 hours"
-          action: "GET /v1/operations?kind=backup shows what has failed. POST /v1/backups makes one."
+          summary: "{{ $labels.job }} has had no successful backup in the last 26 hours"
+          action: >-
+            Check GET /v1/operations?kind=backup for failures. Start a backup with POST /v1/backups.
       - alert: BackupOverdue
         expr: >
           time() - max by (job) (ember_backup_due_timestamp_seconds
@@ -360,7 +374,7 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#backupoverdue
           summary: "A scheduled backup of {{ $labels.job }} is {{ $value | humanizeDuration }} late"
-          action: "GET /v1/cluster/findings?code=backup_overdue says what it waits for."
+          action: "Check GET /v1/cluster/findings?code=backup_overdue for the cause."
       # The other states have alerts of their own.
       - alert: ArchiveBehind
         expr: >
@@ -370,7 +384,9 @@ groups:
         labels: { severity: ticket }
         annotations:
           runbook_url: deploy/docs/runbooks.md#archivebehind
-          summary: "The last {{ $value | humanizeDuration }} of {{ $labels.job }} cannot be restored"
+          summary: >-
+            The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind, so newer
+            writes cannot be restored
           action: "GET /v1/cluster/findings?code=archive_behind names the cause."
       - alert: ArchiveUnavailable
         expr: >
@@ -400,7 +416,7 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#archivemaintenancefailing
           summary: "{{ $labels.job }} cannot check, merge or delete objects in its archive"
-          action: "GET /v1/cluster/findings?code=archive_maintenance_failed has the error."
+          action: "Check GET /v1/cluster/findings?code=archive_maintenance_failed for the error."
       - alert: ArchiveDiverged
         expr: >
           max by (job) (ember_archive_state{state="diverged"}
@@ -408,8 +424,12 @@ groups:
         labels: { severity: page }
         annotations:
           runbook_url: deploy/docs/runbooks.md#archivediverged
-          summary: "{{ $labels.job }} has stopped archiving, because its location has another history"
-          action: "If its volume is unmounted, mount it. Otherwise check --archive-url, stop any copy of the cluster, and POST /v1/archive/reset."
+          summary: >-
+            {{ $labels.job }} has stopped archiving, because the archive's contents do not match the
+            cluster's history
+          action: >-
+            Check that the archive volume is mounted. If it is, check --archive-url, stop any copy
+            of the cluster, and POST /v1/archive/reset.
 
       - alert: ClientsRejected
         expr: increase(ember_resp_connections_rejected_total[5m]) > 0
@@ -430,7 +450,7 @@ groups:
         annotations:
           runbook_url: deploy/docs/runbooks.md#apifailing
           summary: "More than 1 % of the API requests to {{ $labels.job }} fail"
-          action: "The log of the nodes has the reasons."
+          action: "Check the node logs for the errors."
       - alert: VersionsMixed
         expr: count by (job) (count by (job, version) (ember_build_info)) > 1
         for: 6h

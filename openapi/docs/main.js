@@ -78,5 +78,5 @@ try {
   showNavigation(contract);
   showPage(contract);
 } catch (error) {
-  main.replaceChildren(el("p", `The contract cannot be shown: ${error.message}`));
+  main.replaceChildren(el("p", `Could not load openapi.json: ${error.message}`));
 }

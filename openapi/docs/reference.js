@@ -12,12 +12,14 @@ const TASKS = {
   "Form a cluster": "bootstrapCluster",
   "Add a node": "addNode",
   "Set the number of shards and replicas": "updateSpec",
-  "Ask whether a node may stop": "startMaintenanceWindow",
+  "Stop nodes safely for maintenance": "startMaintenanceWindow",
   "Fail over a shard": "startFailover",
   "Balance the slots": "startRebalance",
   "Import from Redis": "startImport",
-  "Make a token": "createToken",
-  "Follow a long action": "getOperation",
+  "Back up all keys": "startBackup",
+  "Restore a backup or a point in time": "startRestore",
+  "Create a token": "createToken",
+  "Wait for an operation to finish": "getOperation",
 };
 
 const indexLink = (operation, text = operation.summary) =>
@@ -27,8 +29,8 @@ const indexLink = (operation, text = operation.summary) =>
 export function overviewPage(contract) {
   const { info } = contract.document;
   return el("article",
-    el("h1", `The API of ${info.title}`),
-    el("p.muted", `Contract ${info.version}, independent of the node's release · `,
+    el("h1", `${info.title} API reference`),
+    el("p.muted", `Release ${info.version} · `,
       `${contract.operations.length} operations · `,
       el("a", { href: "/openapi.json" }, "openapi.json")),
     el("section", el("h2", "Common tasks"),
@@ -57,7 +59,7 @@ export function operationPage(contract, operation) {
       el("p.eyebrow", `${operation.tags[0]} · ${operation.operationId}`),
       el("h1", operation.summary),
       el("p.endpoint", methodBadge(operation.method), el("code", operation.path),
-        role && el("span.role", `role: ${role}`)),
+        role && el("span.role", `required role: ${role}`)),
       prose(operation.description),
       body && el("section",
         el("h2", body.required ? "Body" : "Body (optional)"), content(contract, body.content)),

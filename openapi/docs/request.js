@@ -114,12 +114,12 @@ async function send({ method, url, headers, body }, signal, output) {
       text);
     const isWhole = await read(response, text);
     if (!isWhole) {
-      output.append(el("p.muted", "The rest is not shown. Use curl to get all of it."));
+      output.append(el("p.muted", "The reply was truncated. Use curl to get all of it."));
     } else if (/[/+]json/.test(response.headers.get("Content-Type"))) {
       text.replaceWith(json(text.textContent));
     }
   } catch (error) {
-    output.append(el("p.muted", signal.aborted ? "Stopped." : `No reply: ${error.message}`));
+    output.append(el("p.muted", signal.aborted ? "Stopped." : `The request failed: ${error.message}`));
   }
 }
 

@@ -61,15 +61,15 @@ extension ClusterEngine {
 
     private func reasonOfLeaseEnd(at now: Instant) -> String {
         if state.seal != nil { return "the node is joining another cluster" }
-        if local.awaitsReadmission { return "the node waits to be readmitted" }
-        if follower.dispute != nil { return "the node's topology was wrong" }
-        if disk.holdsClients { return "the disk hangs" }
+        if local.awaitsReadmission { return "the node is waiting to be readmitted to the cluster" }
+        if follower.dispute != nil { return "the node's topology differs from the leader's" }
+        if disk.holdsClients { return "the disk is not responding" }
         if let thread = dataPath.stuck { return "\(thread.rawValue) is stuck" }
-        if leaseKey == nil { return "the node is not a primary any more" }
+        if leaseKey == nil { return "the node is no longer a primary" }
         if holder.hasBeenSilent(for: leaseLength, at: now), leader != nil {
-            return "the process did not run"
+            return "the process was paused or starved of CPU"
         }
-        return leader == nil ? "no leader is known" : "the leader has not renewed it"
+        return leader == nil ? "no leader is known" : "the leader did not renew the lease"
     }
 
     // MARK: Leader
@@ -109,7 +109,7 @@ extension ClusterEngine {
         condition.isIsolated = guide.isolation.isIsolated
         let identity = local.identity
         condition.hasLeft = identity.isFounder && identity.generation > 1 && state.nodes.count < 2
-        condition.notFormed = rejoiningObstacle ?? formingObstacle
+        condition.notFormed = rejoiningBlocker ?? formingBlocker
         condition.awaitsCluster = awaitsCluster
         condition.knowsPast = recovery.isComplete
         condition.secondLeader = splitBrain.secondLeader

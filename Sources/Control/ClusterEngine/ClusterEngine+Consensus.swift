@@ -188,7 +188,7 @@ extension ClusterEngine {
         switch change {
         case .becameLeader(let term):
             recovery.metLeader()
-            controllers.restart(with: settings)
+            controllers = LeaderControllers(settings: settings)
             beganToGrant(at: now)
             outbox.log(.becameLeader(term: term.rawValue))
             foundIfNew(at: now)

@@ -7,7 +7,7 @@ import WireCodec
 package struct EngineSettings: Sendable {
     package var raft = RaftSettings()
     package var gossip = GossipSettings.lan
-    package var autopilot = AutopilotSettings()
+    package var voterControl = VoterSettings()
 
     /// The timings in ``raft`` and ``gossip`` that do not follow the lease. A timing of Raft that
     /// differs from its default counts as listed. Default: none.
@@ -89,11 +89,6 @@ package struct EngineSettings: Sendable {
     /// older or a later version.
     package var featureLevels = FeatureLevel.all
 
-    /// How long every member must have known a higher feature level before the leader raises the
-    /// cluster to it. Default 24 h: time to notice a fault of the new version and to go back to the
-    /// old one. The time begins anew with each leader.
-    package var levelDelay: Duration = .seconds(86_400)
-
     /// After all nodes of a shard have stopped: how long those that are back wait for the others of
     /// their in-sync set, which may have more data. In `sync` they wait until an operator decides.
     /// Default 10 s. Lower: the last writes of a machine that boots slowly are lost. Higher: a
@@ -173,7 +168,7 @@ struct ClockDrift: Sendable {
 }
 
 /// Settings for the choice and the replacement of voters (DESIGN D2).
-package struct AutopilotSettings: Hashable, Sendable {
+package struct VoterSettings: Hashable, Sendable {
     /// Learners kept caught up beside the voters, ready to replace one. Default 2.
     package var standbyCount = 2
 

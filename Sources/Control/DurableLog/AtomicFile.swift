@@ -60,7 +60,7 @@ package struct AtomicFile<Storage: Disk> {
         guard let count = try onDisk({ () throws(DiskError) in try disk.byteCount(of: name) })
         else { return nil }
         guard count <= atomicFileHeaderByteCount + payloadByteLimit else {
-            throw damaged(0, "\(count) bytes are more than it ever has")
+            throw damaged(0, "the file is too large (\(count) bytes)")
         }
         let bytes = try onDisk { () throws(DiskError) in
             try disk.read(name, from: 0, count: count)
@@ -117,10 +117,10 @@ package struct AtomicFile<Storage: Disk> {
 
     private func check(_ bytes: [UInt8]) throws(LogError) {
         guard bytes.count >= atomicFileHeaderByteCount else {
-            throw damaged(bytes.count, "ends within its header")
+            throw damaged(bytes.count, "the header is truncated")
         }
         guard bytes.starts(with: atomicFileMagic) else {
-            throw damaged(0, "not a file of this software")
+            throw damaged(0, "the file was not written by ember-node")
         }
         var header: (version: UInt32, checksum: UInt32, count: UInt64) = (0, 0, 0)
         bytes.withUnsafeBytes {
@@ -132,7 +132,7 @@ package struct AtomicFile<Storage: Disk> {
                 littleEndian: $0.loadUnaligned(fromByteOffset: 16, as: UInt64.self))
         }
         guard header.count == UInt64(bytes.count - atomicFileHeaderByteCount) else {
-            throw damaged(16, "has \(bytes.count) bytes, and states another length")
+            throw damaged(16, "the file size (\(bytes.count) bytes) does not match the header")
         }
         guard header.checksum == Self.checksum(bytes) else {
             throw damaged(12, "checksum does not match")

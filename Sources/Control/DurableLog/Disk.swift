@@ -113,7 +113,7 @@ extension DiskError: CustomStringConvertible {
         let what = file.isEmpty ? operation.rawValue : "\(operation.rawValue) \(file)"
         return switch reason {
         case .full: "\(what): no space left"
-        case .noDescriptor: "\(what): no file descriptor left"
+        case .noDescriptor: "\(what): too many open files"
         case .failed(let code): "\(what): system error \(code)"
         }
     }

@@ -40,8 +40,8 @@ extension LogRepair: CustomStringConvertible {
     package var description: String {
         switch self {
         case .cutTornTail(let file, let offset, let byteCount):
-            "\(file): cut off \(byteCount) bytes of an unfinished write at byte \(offset)"
-        case .finishedSnapshot(let file): "\(file): finished the snapshot"
+            "\(file): discarded \(byteCount) bytes of an incomplete write at byte \(offset)"
+        case .finishedSnapshot(let file): "\(file): completed an interrupted snapshot"
         case .removed(let file): "\(file): removed, because it was unfinished or outdated"
         }
     }
@@ -142,7 +142,7 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
             }
         }
         if sequences.isEmpty, let snapshot = snapshots.first {
-            throw .missing(file: LogSegment.name(1), why: "there is \(snapshot.name), and no log")
+            throw .missing(file: LogSegment.name(1), why: "found \(snapshot.name) but no Raft log")
         }
         try selectSegments(sequences)
     }
@@ -178,7 +178,10 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
             guard head.sequence == sequence else {
                 throw .damaged(
                     file: name, offset: LogSegment.preambleByteCount,
-                    why: "is segment \(head.sequence) by its head")
+                    why: """
+                        the header says segment \(head.sequence), which does not match the file \
+                        name
+                        """)
             }
             return head
         }
@@ -215,8 +218,10 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
         } else if !shape.last.agrees(with: head.base) || head.hardState != shape.hardState {
             throw .damaged(
                 file: name, offset: headRecord.offset,
-                why: "goes on after \(head.base.index), the segment before ends at "
-                    + "\(shape.lastIndex), or their votes differ")
+                why: """
+                    the segment starts after entry \(head.base.index) and the previous segment \
+                    ends at \(shape.lastIndex); the entries or the stored votes do not match
+                    """)
         }
         try step(over: headRecord, in: name)
         var lastOffset = 0
@@ -243,8 +248,10 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
         guard record.number == end.number, record.previousChecksum == end.checksum else {
             throw .damaged(
                 file: name, offset: record.offset,
-                why: "record \(record.number) stands where \(end.number) should follow, "
-                    + "or is of another history")
+                why: """
+                    found record \(record.number) where record \(end.number) was expected, or the \
+                    record is from a different log
+                    """)
         }
         end = Log.End(
             offset: record.end, room: record.end, checksum: record.checksum,
@@ -292,13 +299,15 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
         if let successor {
             throw .damaged(
                 file: name, offset: end.offset,
-                why: "record \(end.number) is broken, and record \(successor.number) at byte "
-                    + "\(successor.offset) is intact")
+                why: """
+                    record \(end.number) is corrupt, but the later record \(successor.number) at \
+                    byte \(successor.offset) is intact
+                    """)
         }
         guard position == segments.count - 1 else {
             throw .damaged(
                 file: name, offset: end.offset,
-                why: "record \(end.number) is broken, and a later segment follows")
+                why: "record \(end.number) is corrupt and is not in the last segment")
         }
         tornByteCount = bytes.count - end.offset
     }
@@ -313,8 +322,10 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
             guard shape.term(at: newest.index) == newest.term else {
                 throw .damaged(
                     file: newest.name, offset: 0,
-                    why: "stands for \(newest.index) of \(newest.term), which the log from "
-                        + "\(base.index) to \(shape.lastIndex) does not hold")
+                    why: """
+                        the snapshot ends at entry \(newest.index) of \(newest.term), which is not \
+                        in the Raft log (\(base.index) to \(shape.lastIndex))
+                        """)
             }
             chosenSnapshot = snapshots.removeLast()
         }
@@ -323,7 +334,11 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
         let wanted = SnapshotFile(index: base.index, term: base.term ?? .zero, on: disk)
         guard temporaryNames.contains(wanted.temporaryName) else {
             throw .missing(
-                file: wanted.name, why: "the log begins after \(base.index), and nothing before it")
+                file: wanted.name,
+                why: """
+                    the Raft log starts after entry \(base.index), and no snapshot covers the \
+                    earlier entries
+                    """)
         }
         temporaryNames.removeAll { $0 == wanted.temporaryName }
         chosenSnapshot = wanted

@@ -66,10 +66,10 @@ extension LogError: CustomStringConvertible {
     /// The fault, its location, and the operator's remedy.
     package var description: String {
         switch self {
-        case .diskFull(let error): "\(error); free some space"
+        case .diskFull(let error): "\(error); free some disk space"
         case .noDescriptor(let error): "\(error); raise the limit (ulimit -n)"
-        case .disk(let error): "\(error); the node must stop, check the device"
-        case .failedBefore: "an earlier write to the log failed"
+        case .disk(let error): "\(error); the node cannot continue; check the disk"
+        case .failedBefore: "an earlier write to the Raft log failed"
         case .damaged(let file, let offset, let why):
             "\(file) is damaged at byte \(offset): \(why). \(Self.advice)"
         case .missing(let file, let why): "\(file) is missing: \(why). \(Self.advice)"
@@ -77,16 +77,20 @@ extension LogError: CustomStringConvertible {
             "\(file) has format version \(version), which this version cannot read; "
                 + "start the version that wrote it"
         case .unknownRecord(let file, let why):
-            "\(file) has a record that this version does not know (\(why)); "
-                + "start the version that wrote it"
+            """
+            \(file) contains a record that this version cannot read (\(why)); start the version \
+            that wrote it
+            """
         case .unknownLevel(let level): level.refusal
         }
     }
 
     private static var advice: String {
-        "The node does not start, because it could have forgotten what it promised to others. "
-            + "Restore the data directory as a whole, or, if the other nodes have a quorum, "
-            + "remove this node from the cluster and join it again with an empty data directory."
+        """
+        The node cannot start safely, because it may have lost Raft votes or log entries. Restore \
+        the whole data directory, or, if the other nodes have a quorum, remove this node from the \
+        cluster and add it again with an empty data directory.
+        """
     }
 }
 

@@ -83,7 +83,7 @@ enum LogSegment {
         of file: String, in bytes: UnsafeRawBufferPointer
     ) throws(LogError) -> (head: SegmentHead, record: LogRecord) {
         guard bytes.count >= preambleByteCount, bytes.prefix(8).elementsEqual(preamble) else {
-            throw .damaged(file: file, offset: 0, why: "does not begin as a log segment")
+            throw .damaged(file: file, offset: 0, why: "the file is not a Raft log segment")
         }
         let version = UInt32(
             littleEndian: bytes.loadUnaligned(fromByteOffset: 8, as: UInt32.self))
@@ -92,7 +92,7 @@ enum LogSegment {
         }
         guard let record = LogRecord(in: bytes, at: preambleByteCount) else {
             throw .damaged(
-                file: file, offset: preambleByteCount, why: "the head's checksum does not match")
+                file: file, offset: preambleByteCount, why: "the header checksum does not match")
         }
         let payload = UnsafeRawBufferPointer(rebasing: bytes[record.payloadOffset..<record.end])
         do throws(WireError) {

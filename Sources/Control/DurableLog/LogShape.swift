@@ -47,7 +47,7 @@ struct LogShape: Equatable {
         }
         guard let state = write.hardState else { return nil }
         guard state.term >= hardState.term else {
-            return "the term goes back from \(hardState.term) to \(state.term)"
+            return "the Raft term decreases from \(hardState.term) to \(state.term)"
         }
         hardState = state
         return nil
@@ -69,9 +69,13 @@ struct LogShape: Equatable {
     }
 
     private mutating func append(_ index: LogIndex, _ term: Term) -> String? {
-        guard index == lastIndex.next else { return "entry \(index) follows \(lastIndex)" }
+        guard index == lastIndex.next else {
+            return "entry \(index) is out of sequence after entry \(lastIndex)"
+        }
         let lastTerm = runs.last?.term ?? base.term ?? .zero
-        guard term >= lastTerm else { return "entry \(index) of \(term) follows \(lastTerm)" }
+        guard term >= lastTerm else {
+            return "entry \(index) has \(term), which is older than the preceding \(lastTerm)"
+        }
         if runs.last?.term != term { runs.append(Run(first: index, term: term)) }
         lastIndex = index
         return nil

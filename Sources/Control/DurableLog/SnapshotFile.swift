@@ -58,10 +58,12 @@ struct SnapshotFile<Storage: Disk> {
                 bytes: try reader.counted("state", limit: WireLimit.snapshotByteCount))
         }
         guard let snapshot else {
-            throw .missing(file: name, why: "it was there a moment ago")
+            throw .missing(file: name, why: "the file disappeared while it was being read")
         }
         guard snapshot.point.index == index, snapshot.point.term == term else {
-            throw .damaged(file: name, offset: 0, why: "is of another point than its name")
+            throw .damaged(
+                file: name, offset: 0,
+                why: "the snapshot's index or term does not match its file name")
         }
         return snapshot
     }

@@ -114,13 +114,15 @@ public struct GossipSettings: Hashable, Sendable {
         ) {
             check(
                 range.contains(value),
-                "\(name) \(value) is not in \(range.lowerBound)...\(range.upperBound)")
+                "\(name) \(value) must be from \(range.lowerBound) to \(range.upperBound)")
         }
         checkRange("probe interval", probeInterval, .milliseconds(20)...(.seconds(60)))
         checkRange("probe timeout", probeTimeout, .milliseconds(5)...(.seconds(30)))
         check(
             probeTimeout < probeInterval,
-            "probe timeout \(probeTimeout) is not below the probe interval \(probeInterval)")
+            """
+            probe timeout \(probeTimeout) must be shorter than the probe interval \(probeInterval)
+            """)
         checkRange("indirect probe count", indirectProbeCount, 0...16)
         checkRange("suspicion multiplier", suspicionMultiplier, 1...32)
         checkRange("suspicion max multiplier", suspicionMaxMultiplier, 1...32)
@@ -128,7 +130,8 @@ public struct GossipSettings: Hashable, Sendable {
         checkRange("health score limit", healthScoreLimit, 1...64)
         checkRange("gossip interval", gossipInterval, .milliseconds(10)...(.seconds(10)))
         checkRange("gossip fan-out", gossipFanout, 1...16)
-        checkRange("gossip to the dead", gossipToDeadDuration, .zero...(.seconds(3_600)))
+        checkRange(
+            "duration of gossip to dead nodes", gossipToDeadDuration, .zero...(.seconds(3_600)))
         checkRange("retransmit multiplier", retransmitMultiplier, 1...16)
         checkRange("sync interval", syncInterval, .seconds(1)...(.seconds(3_600)))
         checkRange("sync timeout", syncTimeout, .milliseconds(10)...(.seconds(60)))

@@ -57,7 +57,7 @@ extension BusMessage: WireCodable {
     private static func relayable(from reader: inout WireReader) throws(WireError) -> BusMessage {
         let message = try Self(kind: try reader.uint8("message kind"), from: &reader)
         guard message.isRelayable else {
-            throw reader.error("relayed message", .malformed("this kind is never relayed"))
+            throw reader.error("relayed message", .malformed("this message type cannot be relayed"))
         }
         return message
     }
@@ -315,7 +315,8 @@ extension LeaseRequest: WireCodable {
         var outage: Outage.Kind?
         if try reader.bool("has outage") { outage = try reader.choice("outage") as Outage.Kind }
         guard seen <= applied else {
-            throw reader.error("seen", .malformed("the threads are ahead of their engine"))
+            throw reader.error(
+                "seen", .malformed("the I/O threads report a newer revision than the node"))
         }
         self.init(
             shard: shard, epoch: epoch, place: place, applied: applied, seen: seen, offset: offset,

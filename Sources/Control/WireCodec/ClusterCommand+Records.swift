@@ -144,7 +144,7 @@ extension ClusterCommand {
         case 59:
             let job = try reader.value(as: JobRecord.self).job
             guard job.purpose != nil else {
-                throw reader.error("purpose", .malformed("a job without one has another kind"))
+                throw reader.error("purpose", .malformed("required for this type of operation"))
             }
             self = .createJob(job)
         case 68:

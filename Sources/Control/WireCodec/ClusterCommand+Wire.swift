@@ -49,15 +49,15 @@ extension ClusterCommand: WireCodable {
             writer.kind(16, id)
             writer.uint64(nonce)
         case .admitProcess(let process, let former): writer.kind(17, process, former)
-        case .withdrawNode(let id, let nonce):
+        case .cancelJoin(let id, let nonce):
             writer.kind(22, id)
             writer.uint64(nonce)
         case .arriveNode(let id, let nonce):
             writer.kind(23, id)
             writer.uint64(nonce)
-        case .obstructJob(let id, let obstacles):
+        case .blockJob(let id, let blockers):
             writer.kind(24, id)
-            writer.list(obstacles)
+            writer.list(blockers)
         case .found, .raiseLevel, .replicate, .setInSync, .failOver, .configure, .describeNode,
             .automate, .pauseSlots, .moveSlots, .resumeSlots, .openSlot, .closeSlot, .announceTLS,
             .formation, .expireLeases, .rejoinNode, .requested, .audit, .changeArchive, .admitNode:
@@ -112,12 +112,12 @@ extension ClusterCommand: WireCodable {
         case 31:
             let condition: Precondition = try reader.value()
             self = .guarded(condition, try reader.change(except: [13, 30, 31, 56], "not bare"))
-        case 22: self = .withdrawNode(try reader.value(), nonce: try reader.uint64("nonce"))
+        case 22: self = .cancelJoin(try reader.value(), nonce: try reader.uint64("nonce"))
         case 23: self = .arriveNode(try reader.value(), nonce: try reader.uint64("nonce"))
         case 24:
-            self = .obstructJob(
+            self = .blockJob(
                 try reader.value(),
-                try reader.list("obstacles", limit: JobObstacle.countLimit))
+                try reader.list("blockers", limit: JobBlocker.countLimit))
         default:
             guard kind >= 32 else {
                 throw reader.error("command kind", .unknownKind(UInt64(kind)))

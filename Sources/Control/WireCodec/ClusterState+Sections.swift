@@ -8,7 +8,7 @@
 //   1 topology    id, varint revision, nodes, shards, slot runs (range, shard id), runs of former
 //                 owners (the same) and of generations (range, varint), tombstones
 //   2 quarantine  list
-//   3 jobs        list of job records; then the obstacles (job id, list)
+//   3 jobs        list of job records; then the blockers (job id, list)
 //   4 seal        optional seal
 //   5 joining     arrivals; list of u64 spent joins
 //   6 processes   list
@@ -157,7 +157,7 @@ extension ClusterState {
         writer.record(kind: Section.quarantine) { $0.records(quarantine) }
         writer.record(kind: Section.jobs) { writer in
             writer.records(jobs.map { JobRecord($0) })
-            writer.obstacles(of: jobs)
+            writer.blockers(of: jobs)
         }
         writer.record(kind: Section.seal) { $0.optional(seal) }
         writer.record(kind: Section.joining) { writer in
@@ -192,7 +192,7 @@ extension ClusterState {
             let records: [JobRecord] = try reader.table(
                 "jobs", limit: endedJobLimit + runningJobLimit)
             var jobs = records.map(\.job)
-            try reader.obstacles(of: &jobs)
+            try reader.blockers(of: &jobs)
             return jobs
         }
         let seal: ClusterSeal? = try reader.section(Section.seal) { (reader) throws(WireError) in
@@ -256,7 +256,7 @@ extension WireReader {
     ) throws(WireError) -> Value {
         let found = try uint8("section")
         guard found == tag else {
-            throw error("section", .malformed("\(found) in the place of \(tag)"), at: offset - 1)
+            throw error("section", .malformed("found \(found), expected \(tag)"), at: offset - 1)
         }
         return try record("section", decode)
     }

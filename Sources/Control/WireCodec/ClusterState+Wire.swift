@@ -74,18 +74,20 @@ extension WireReader {
         return nonces
     }
 
-    /// Obstacles are written separately, because the log also contains jobs and their layout must
+    /// Blockers are written separately, because the log also contains jobs and their layout must
     /// not change.
-    mutating func obstacles(of jobs: inout [Job]) throws(WireError) {
+    mutating func blockers(of jobs: inout [Job]) throws(WireError) {
         var last: JobID?
         for _ in 0..<(try count("obstructed jobs", limit: jobs.count, elementByteCountMin: 17)) {
             let start = offset
             let id: JobID = try value()
-            let obstacles: [JobObstacle] = try list("obstacles", limit: JobObstacle.countLimit)
-            guard let position = jobs.firstIndex(where: { $0.id == id }), !obstacles.isEmpty,
+            let blockers: [JobBlocker] = try list("blockers", limit: JobBlocker.countLimit)
+            guard let position = jobs.firstIndex(where: { $0.id == id }), !blockers.isEmpty,
                 last.map({ $0 < id }) ?? true
-            else { throw error("obstructed jobs", .malformed("job \(id)"), at: start) }
-            jobs[position].obstacles = obstacles
+            else {
+                throw error("obstructed jobs", .malformed("invalid operation \(id)"), at: start)
+            }
+            jobs[position].blockers = blockers
             last = id
         }
     }
@@ -108,7 +110,9 @@ extension WireReader {
                 let follows = last.range.end.index + 1 == range.start.index && last.shard != shard
                 guard follows || last.range.end.index + 1 < range.start.index else {
                     throw error(
-                        "slot runs", .malformed("\(last.range) before \(range)"), at: start)
+                        "slot runs",
+                        .malformed(
+                            "\(last.range) and \(range) are out of order"), at: start)
                 }
             }
             runs.append((range, shard))
@@ -123,7 +127,7 @@ extension WireReader {
         let former = try slotRuns()
         let both = SlotSet(former.map(\.range)).intersection(SlotSet(slots.runs.map(\.range)))
         guard both.isEmpty else {
-            throw error("former owners", .malformed("\(both) has an owner"), at: start)
+            throw error("former owners", .malformed("\(both) already has an owner"), at: start)
         }
         start = offset
         let count = try count("generations", limit: HashSlot.count, elementByteCountMin: 3)
@@ -142,11 +146,11 @@ extension WireReader {
 }
 
 extension WireWriter {
-    /// Only jobs that have obstacles, each with its id.
-    mutating func obstacles(of jobs: some Collection<Job>) {
-        list(jobs.filter { !$0.obstacles.isEmpty }) { writer, job in
+    /// Only jobs that have blockers, each with its id.
+    mutating func blockers(of jobs: some Collection<Job>) {
+        list(jobs.filter { !$0.blockers.isEmpty }) { writer, job in
             writer.value(job.id)
-            writer.list(job.obstacles)
+            writer.list(job.blockers)
         }
     }
 

@@ -127,7 +127,7 @@ extension StreamReport: WireCodable {
                 generationDigest: try reader.uint64("generation digest"))
         }
         if !isLast, keptBoot == .none, freshness == nil {
-            throw reader.error("kept boot", .malformed("an empty one is not written"))
+            throw reader.error("kept boot", .malformed("must not be empty"))
         }
         self.init(
             position: position, isComplete: isComplete, primaryOffset: primaryOffset,

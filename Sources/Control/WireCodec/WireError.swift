@@ -40,16 +40,17 @@ extension WireError: CustomStringConvertible {
 extension WireError.Reason: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .truncated(let needed, let available): "needs \(needed) bytes, \(available) left"
+        case .truncated(let needed, let available):
+            "truncated: expected \(needed) bytes, found \(available)"
         case .tooLarge(let number, let limit): "\(number) is above the limit of \(limit)"
         case .unknownKind(let kind): "unknown kind \(kind)"
         case .unknownVersion(let version): "unknown version \(version)"
         case .wrongMagic: "not an ember-cluster message"
         case .foreignCluster: "from another cluster"
         case .wrongChecksum(let expected, let found):
-            "checksum \(found) where the bytes give \(expected)"
+            "checksum mismatch: stored \(found), computed \(expected)"
         case .malformed(let why): why
-        case .trailing(let count): "\(count) bytes after the end"
+        case .trailing(let count): "\(count) unexpected trailing bytes"
         }
     }
 }

@@ -69,7 +69,7 @@ package struct WireReader {
     /// leaves them out. Before the fields of a later version they must be there.
     package func refuseDefaults(_ field: StaticString, _ areDefaults: Bool) throws(WireError) {
         guard areDefaults, remaining == 0 else { return }
-        throw error(field, .malformed("a default, which is never written"))
+        throw error(field, .malformed("default values must be omitted"))
     }
 
     /// Refuses bytes after the end of the message.
@@ -120,16 +120,16 @@ package struct WireReader {
             let byte = try uint8(field)
             // The tenth byte holds bit 63 alone.
             if position == 9, byte > 1 {
-                throw error(field, .malformed("a number of more than 64 bits"), at: start)
+                throw error(field, .malformed("the number exceeds 64 bits"), at: start)
             }
             value |= UInt64(byte & 0x7F) << UInt64(7 * position)
             guard byte & 0x80 == 0 else { continue }
             if byte == 0, position > 0 {
-                throw error(field, .malformed("a number longer than it must be"), at: start)
+                throw error(field, .malformed("the number is not minimally encoded"), at: start)
             }
             return value
         }
-        throw error(field, .malformed("a number of more than 64 bits"), at: start)
+        throw error(field, .malformed("the number exceeds 64 bits"), at: start)
     }
 
     package mutating func signedVarint(_ field: StaticString) throws(WireError) -> Int64 {

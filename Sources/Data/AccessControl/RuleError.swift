@@ -22,12 +22,13 @@ package struct RuleError: Error, Hashable, Sendable, CustomStringConvertible {
         case noSuchPassword = "The password you are trying to remove from the user does not exist"
         case unmatchedParenthesis = "Unmatched parenthesis in acl selector"
         case notText = "A rule must be UTF-8; match other bytes with '?' or '*'"
-        case noDatabase = "A cluster has only database 0; take keys away with 'resetkeys'"
+        case noDatabase =
+            "Cluster mode has only database 0; to revoke access to keys, use 'resetkeys'"
         case databaseRule = """
-            Rules for databases are not enforced in the keyspace 'databases', and are refused \
-            until the cluster has slots; restrict the user with key patterns
+            Database rules are not supported in the keyspace 'databases', or before the cluster \
+            has slots; restrict the user with key patterns instead
             """
-        case unknownRole = "The roles are viewer, operator, admin and none"
+        case unknownRole = "Unknown role; valid roles are viewer, operator, admin and none"
         case tooLarge = "The rules of this user are too many or too long; use wider patterns"
     }
 

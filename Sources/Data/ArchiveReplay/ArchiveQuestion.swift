@@ -18,7 +18,7 @@ package enum ArchiveQuestion: Hashable, Sendable {
     /// Write the mark of that point, and go on.
     case mark(UInt64)
     /// Count what the restore would change in the primary's slots.
-    case preview(RestoreOrder)
+    case preview(RestoreRequest)
     /// To the leader: this object could not be read, so have the scrubber look at it.
     case suspect(String)
     /// To the leader: has the scrubber found anything that no manifest says yet?

@@ -13,9 +13,9 @@ package struct RestoreTarget {
     package var memoryRoom = Int.max
     /// Whether keys with an expiry time are evicted for the others, and so need none of that room.
     package var evictsExpiringKeys = false
-    /// About the bytes of further keys that its key log takes.
+    /// About the bytes of further keys that its append-only log takes.
     package var diskRoom = Int.max
-    /// The size of its key log. A rewrite may free most of that, as after a flush.
+    /// The size of its append-only log. A rewrite may free most of that, as after a flush.
     package var logByteCount = 0
     package var isReplacing = false
     /// In Unix milliseconds. Keys that have expired need no room.
@@ -142,9 +142,11 @@ extension ArchiveReader {
         }
         guard growth.createdByteCount - target.logByteCount <= target.diskRoom else {
             throw .refused(
-                "the keys have \(growth.createdByteCount) bytes on a primary whose disk takes only "
-                    + "about \(target.diskRoom) more, so nothing was written; make room on that "
-                    + "disk, or restore fewer keys")
+                """
+                the keys need \(growth.createdByteCount) bytes on a primary that has only about \
+                \(target.diskRoom) bytes of usable disk space, so nothing was written; free some \
+                disk space, or restore fewer keys
+                """)
         }
         let needed = growth.peakByteCount + 2 * growth.largestByteCount
         guard free == 0 || needed <= free else {

@@ -58,7 +58,7 @@ package final class ArchiveReader {
     /// - Parameters:
     ///   - seed: Random.
     ///   - target: The keyspace that gets the keys; nil for that of the backup.
-    ///   - database: As in ``RestoreOrder/database``.
+    ///   - database: As in ``RestoreRequest/database``.
     package init(
         _ reading: ArchiveReading, in catalog: Catalog, at location: ArchiveLocation,
         _ settings: Settings, seed: UInt64, into target: KeyspaceKind? = nil,
@@ -67,7 +67,7 @@ package final class ArchiveReader {
         let backup = try catalog.backup(of: reading)
         let index = try await location.index(of: backup, in: catalog)
         guard index.keyspace == catalog.keyspace else {
-            throw .damaged(catalog.folder(of: backup).index, "is of another keyspace")
+            throw .damaged(catalog.folder(of: backup).index, "belongs to a different keyspace")
         }
         sources = try catalog.sources(of: reading, over: index)
         mapping = KeyMapping(from: index.keyspace, to: target ?? index.keyspace, database: database)
@@ -99,7 +99,7 @@ package final class ArchiveReader {
                 defer { used = used.union(scanner.databases) }
                 try await location.read(range, in: names) { bytes, name throws(ArchiveError) in
                     guard bytes.withUnsafeBytes({ scanner.scan($0) }) != nil else {
-                        throw .damaged(name, "has bytes that are no effects")
+                        throw .damaged(name, "contains invalid write records")
                     }
                     try checkpoint()
                 }
@@ -236,7 +236,7 @@ package final class ArchiveReader {
             }
             let offset = reader.offset(of: slot)
             guard source.ranges.first?.listed.start ?? 0 <= offset else {
-                throw .refused("the archive lacks effects on slot \(slot); choose another time")
+                throw .refused("the archive is missing writes to slot \(slot); choose another time")
             }
             scratch.add(slot, from: reader.part, at: offset)
             try await reader.readKeys(of: slot, wholeByteLimit: settings.wholeByteLimit) {
@@ -275,9 +275,12 @@ package final class ArchiveReader {
     func shortage(for slot: HashSlot, _ byteLimit: Int) -> ArchiveError {
         let unit = mapping.source == .databases ? "database" : "slot"
         let text =
-            "\(unit) \(slot) needs more than \(byteLimit) bytes for its replay; give the node more "
-            + "free memory or a higher --restore-memory, or restore a backup, which needs no "
-            + "replay; if an unfinished restore has written keys of that \(unit), remove them first"
+            """
+            replaying the writes of \(unit) \(slot) needs more than \(byteLimit) bytes of memory; \
+            give the node more free memory or a higher --restore-memory, or restore a backup \
+            instead of a point in time; if an unfinished restore has written keys of that \(unit), \
+            remove them first
+            """
         return isVerified ? .unavailable(text) : .refused(text)
     }
 

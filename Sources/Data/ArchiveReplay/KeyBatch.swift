@@ -58,8 +58,10 @@ final class BatchOutput {
             else { continue }
             guard key.payload != nil else {
                 throw .refused(
-                    "a stream in slot \(slot) is too large for the node's free memory; use a "
-                        + "larger node, or leave its key out by a pattern")
+                    """
+                    a stream in slot \(slot) is too large for the node's free memory; use a larger \
+                    node, or restore with a pattern that excludes its key
+                    """)
             }
             batch.append(key)
         }

@@ -22,7 +22,7 @@ struct RefusalDetector: ObjectStore {
                 }
                 failureCount += 1
                 if failureCount == Self.attemptCount {
-                    throw .damaged(name, "is refused: \(reason)")
+                    throw .damaged(name, "cannot be read from storage: \(reason)")
                 }
             }
         }
@@ -47,7 +47,7 @@ struct RefusalDetector: ObjectStore {
 
     // MARK: A reader changes nothing
 
-    private static let readOnly = ArchiveError.refused("this view of the location only reads")
+    private static let readOnly = ArchiveError.refused("the archive location was opened read-only")
 
     func create(_ name: String, _ bytes: [UInt8]) throws(ArchiveError) { throw Self.readOnly }
     func beginUpload(_ name: String) throws(ArchiveError) -> any ObjectUpload {

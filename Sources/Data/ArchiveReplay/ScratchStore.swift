@@ -73,7 +73,7 @@ final class ScratchStore {
             var now: Int64 = 0
             if Mutant.expiredKeysLeaveBase.isPlanted { now = .max }
             if let refusal = keyspace.load(key, into: slot, now: now) {
-                throw .refused("a value of the backup in slot \(slot) is refused: \(refusal)")
+                throw .refused("cannot load a value in slot \(slot) from the backup: \(refusal)")
             }
         }
     }
@@ -167,8 +167,10 @@ final class ScratchStore {
     private func execute(_ units: UnsafeRawBufferPointer) throws(ArchiveError) {
         do { _ = try reader.apply(units, to: keyspace) } catch {
             throw .refused(
-                "an effect of shard \(source.shard.short) at offset \(offset) cannot be replayed: "
-                    + "\(error); choose an earlier time")
+                """
+                a write to shard \(source.shard.short) at offset \(offset) cannot be replayed: \
+                \(error); choose an earlier time
+                """)
         }
     }
 
@@ -177,7 +179,8 @@ final class ScratchStore {
     /// The keys of the slot; nil if it has none.
     func drain(_ slot: HashSlot, wholeByteLimit: Int) throws(ArchiveError) -> SlotDrain? {
         guard progress[slot.index].start != nil else {
-            throw .refused("the archive has no whole copy of slot \(slot); choose another time")
+            throw .refused(
+                "the archive contains no complete copy of slot \(slot); choose another time")
         }
         guard keyspace.keyCount(in: slot) > 0 else { return nil }
         return SlotDrain(

@@ -63,7 +63,7 @@ package final class Scrubber {
     ) async throws(ArchiveError) {
         // While only backups are archived, nobody else reads or writes a manifest for days.
         guard try await location.has(recorded) else {
-            throw .unavailable("the last manifest is missing or damaged")
+            throw .unavailable("the archive's latest manifest is missing or damaged")
         }
         self.suspects = suspects
         report.forget(unlistedIn: recorded)
@@ -184,7 +184,8 @@ package final class Scrubber {
     /// An unmounted directory lacks all objects. That is an outage, and not damage.
     private func requireManifests() async throws(ArchiveError) {
         guard try await location.store.list(names.manifests, after: nil).isEmpty else { return }
-        throw .unavailable("the location has no manifests; check that its volume is mounted")
+        throw .unavailable(
+            "the archive location contains no manifests; check that its volume is mounted")
     }
 
     // MARK: Segments
@@ -322,7 +323,7 @@ extension ObjectReader {
         var last: TimeMark?
         while case let piece = try await read(), !piece.isEmpty {
             guard let marks = piece.withUnsafeBytes({ scanner.scan($0) }) else {
-                throw .damaged(name, "has bytes that are no effects")
+                throw .damaged(name, "contains invalid write records")
             }
             last = marks.last?.mark ?? last
         }

@@ -33,7 +33,9 @@ struct SegmentHead: Hashable, WireCodable {
     init(reading object: ObjectReader, of run: StreamRun) async throws(ArchiveError) {
         let count = Int(UInt32(littleEndianBytes: try await object.read(count: 4)))
         self = try object.decode(try await object.read(count: min(count, Self.byteLimit)))
-        guard history == run.history else { throw .damaged(object.name, "is of another stream") }
+        guard history == run.history else {
+            throw .damaged(object.name, "belongs to a different replication stream")
+        }
     }
 
     func encode(into writer: inout WireWriter) {
@@ -124,7 +126,7 @@ extension ArchiveLocation {
             guard offset < range.end else { return }
             let object = try await segments.open(number, readsAhead: true)
             guard try await SegmentHead(reading: object, of: run).start == offset else {
-                throw .damaged(object.name, "does not follow the segment before it")
+                throw .damaged(object.name, "does not start where the previous segment ends")
             }
             while offset < range.end,
                 case let piece = try await object.read(upTo: Int(range.end - offset)),
@@ -135,7 +137,7 @@ extension ArchiveLocation {
             }
         }
         guard offset >= range.end else {
-            throw .damaged(names.segment(max(0, run.segmentCount - 1), of: run), "is cut short")
+            throw .damaged(names.segment(max(0, run.segmentCount - 1), of: run), "is truncated")
         }
     }
 
@@ -200,7 +202,7 @@ extension ArchiveLocation {
         do throws(ArchiveError) {
             while case let piece = try await object.read(), !piece.isEmpty {
                 guard let marks = piece.withUnsafeBytes({ scanner.scan($0) }) else {
-                    throw .damaged(object.name, "has bytes that are no effects")
+                    throw .damaged(object.name, "contains invalid write records")
                 }
                 for found in marks {
                     guard found.mark.time <= time else { return cut }

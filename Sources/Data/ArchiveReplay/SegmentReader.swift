@@ -65,7 +65,7 @@ final class SegmentReader {
         }
         if unpacked?.name != object.name { unpacked = (object.name, Self.split(bytes)) }
         guard let stored = unpacked?.segments.dropFirst(number - object.segments.lowerBound).first
-        else { throw .damaged(object.name, "is cut short") }
+        else { throw .damaged(object.name, "is truncated") }
         return ObjectReader(
             names.segment(number, of: run, within: object), in: location, beginning: Array(stored),
             isWhole: true)

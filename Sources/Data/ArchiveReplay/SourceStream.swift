@@ -71,7 +71,7 @@ final class SourceStream {
         while bytes.count - position >= EffectHead.byteCount {
             let rest = UnsafeRawBufferPointer(rebasing: bytes[position...])
             guard let head = EffectHead(rest) else {
-                throw .damaged(name, "has bytes that are no effects")
+                throw .damaged(name, "contains invalid write records")
             }
             guard head.unitByteCount <= rest.count else { break }
             let unit = UnsafeRawBufferPointer(rebasing: rest[..<head.unitByteCount])

@@ -1,4 +1,4 @@
-// A primary's part of the archive (DESIGN D28). It copies the stream from the key log into
+// A primary's part of the archive (DESIGN D28). It copies the stream from the append-only log into
 // segments, and describes them as one run. The leader lists that run in its next manifest.
 
 package import EmberCluster
@@ -8,7 +8,7 @@ package import KeyArchive
 package struct StreamStatus: Hashable, Sendable {
     /// The first mark that this primary has written since it began to write marks.
     package let first: StreamCut
-    /// Its last mark that clients may know of, and that the key log has.
+    /// Its last mark that clients may know of, and that the append-only log has.
     package let last: StreamCut
     /// Up to where its stream is that of the history in the question; nil if that is not known.
     package let commonEnd: UInt64?
@@ -20,14 +20,14 @@ package struct StreamStatus: Hashable, Sendable {
     }
 }
 
-/// The stream of a node's shard, as its key log has it.
+/// The stream of a node's shard, as its append-only log has it.
 package protocol StreamSource: Sendable {
     /// Nil unless this node is a primary, and a mark of its own can be archived.
     func status(comparedWith history: History?) async -> StreamStatus?
 
     /// Returns at least one byte from the offset on, and at most `byteLimit`.
     ///
-    /// - Returns: Nil if the key log does not have them, or this node has left the history.
+    /// - Returns: Nil if the append-only log does not have them, or this node has left the history.
     func read(_ history: History, from offset: UInt64, byteLimit: Int) async -> [UInt8]?
 }
 
@@ -58,8 +58,8 @@ package final class StreamArchiver {
     /// The last listed position from which no run could go on.
     private var unreadable: ArchiveSummary.Position?
     private var inSync: [InSyncMember] = []
-    /// Whether ``inSync`` has changed since the last segment. A new member may have no key log from
-    /// before it joined, so even idle marks are stored for it.
+    /// Whether ``inSync`` has changed since the last segment. A new member may have no append-only
+    /// log from before it joined, so even idle marks are stored for it.
     private var hasOtherMembers = false
 
     package init(of source: any StreamSource, to location: ArchiveLocation, _ settings: Settings) {
@@ -106,8 +106,8 @@ package final class StreamArchiver {
             let new = StreamRun(
                 id | 1, in: history, after: summary.manifest, basis: listed?.run ?? 0)
             let run = await begin(new, after: listed, status)
-            // The log may have listed more meanwhile, and the key log has then dropped those bytes.
-            // So a gap is accepted only when the next step finds the same position.
+            // The log may have listed more meanwhile, and the append-only log has then dropped
+            // those bytes. So a gap is accepted only when the next step finds the same position.
             if run?.origin == .gap, exchange(&unreadable, with: listed) != listed { return true }
             current = run
         }
@@ -160,7 +160,7 @@ package final class StreamArchiver {
         return nil
     }
 
-    /// - Returns: Nil if the key log does not have the stream any more, or its time leaps.
+    /// - Returns: Nil if the append-only log does not have the stream any more, or its time leaps.
     private func extend(
         _ run: StreamRun, upTo end: UInt64, in names: ArchiveNames
     ) async throws(ArchiveError) -> StreamRun? {

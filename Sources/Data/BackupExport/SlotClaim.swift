@@ -61,7 +61,8 @@ package struct SlotClaim: Sendable {
         guard let owner = state.slots.owner(of: slot) else { throw .slotUnassigned(slot) }
         guard owner == shard else { throw .slotBusy(slot, owner: owner) }
         guard let open = state.openSlots[slot] else { return }
-        throw .notReady("slot \(slot) is open, so shard \(open.target) may have some of its keys")
+        throw .notReady(
+            "slot \(slot) is being migrated, so shard \(open.target) may have some of its keys")
     }
 
     private static func check(
@@ -69,7 +70,9 @@ package struct SlotClaim: Sendable {
     ) throws(ClusterError) {
         guard state.openSlots[slot]?.involves(shard) == true,
             state.revision(ofOpen: slot) == revision
-        else { throw .notReady("slot \(slot) is not open with revision \(revision) at this shard") }
+        else {
+            throw .notReady("this shard has no migration of slot \(slot) with revision \(revision)")
+        }
     }
 
     /// Step 4.

@@ -16,7 +16,7 @@ extension WireReader {
     /// In Unix milliseconds.
     fileprivate mutating func time(_ field: StaticString) throws(WireError) -> Int64 {
         let time = try signedVarint(field)
-        guard time.magnitude < 1 << 48 else { throw error(field, .malformed("it is no time")) }
+        guard time.magnitude < 1 << 48 else { throw error(field, .malformed("invalid timestamp")) }
         return time
     }
 }

@@ -30,23 +30,27 @@ package struct FileCheck {
                 let slot = key.slot
                 guard slots.contains(slot) else {
                     throw Fault(
-                        description: "has a key of slot \(slot), which is not one of its own")
+                        description:
+                            "contains a key of slot \(slot), which does not belong in this file")
                 }
                 keyCount += 1
                 visit(key)
             case .end: hasEnded = true
             case .keyCount, .library: break
-            case .leftOut: throw Fault(description: "has a value that this release does not know")
+            case .leftOut:
+                throw Fault(description: "contains a value that this release does not support")
             }
         }
     }
 
     /// The file has no more bytes.
     package func finish() throws(Fault) {
-        guard hasEnded else { throw Fault(description: "is cut short") }
-        guard input.count == 0 else { throw Fault(description: "has bytes behind its end") }
+        guard hasEnded else { throw Fault(description: "is truncated") }
+        guard input.count == 0 else {
+            throw Fault(description: "contains unexpected trailing data")
+        }
         guard keyCount == expectedKeyCount else {
-            throw Fault(description: "has \(keyCount) keys instead of \(expectedKeyCount)")
+            throw Fault(description: "contains \(keyCount) keys instead of \(expectedKeyCount)")
         }
     }
 

@@ -73,7 +73,7 @@ package struct StreamReader {
     private mutating func measureLargeKey(in bytes: UnsafeRawBufferPointer) throws(DamagedStream) {
         let end: Int?
         do throws(ValuePayloadError) { end = try largeKey?.find(in: bytes) } catch {
-            throw DamagedStream("the keys were damaged on their way")
+            throw DamagedStream("the keys were corrupted in transit")
         }
         remaining = end ?? bytes.count
         if end != nil { largeKey = nil }
@@ -81,14 +81,14 @@ package struct StreamReader {
 
     private mutating func beginKeys(of slot: Int) throws(DamagedStream) {
         guard slot >= lowestSlot, HashSlot(slot).map(slots.contains) == true else {
-            throw DamagedStream("keys of slot \(slot) were not expected")
+            throw DamagedStream("received unexpected keys of slot \(slot)")
         }
         lowestSlot = slot
     }
 
     private mutating func takeHeader() throws(DamagedStream) {
         guard partial == header else {
-            throw DamagedStream("the reply is no RDB file of a version that this program knows")
+            throw DamagedStream("the response is not an RDB file of a supported version")
         }
         hasHeader = true
     }
@@ -108,12 +108,12 @@ package struct StreamReader {
             return .offset(offset, slot: slot)
         case .checkpoint(let end, let stated)?:
             guard stated == checksum.value, end >= confirmedEnd else {
-                throw DamagedStream("the keys were damaged on their way")
+                throw DamagedStream("the keys were corrupted in transit")
             }
             confirmedEnd = end
             lowestSlot = max(lowestSlot, end)
             return .checkpoint(end: end)
-        case nil: throw DamagedStream("the keys were damaged on their way")
+        case nil: throw DamagedStream("the keys were corrupted in transit")
         }
     }
 }

@@ -42,28 +42,38 @@ extension ImportError: CustomStringConvertible {
         case .rdb(let error): error.description
         case .malformedValue: ImportedKey.damagedValue
         case .wrongKeyCount(let count, let announced):
-            "the upload has \(count) keys, and \(announced) were announced"
-        case .protocolBroken: "the source does not answer like a Redis server"
+            "the upload contains \(count) keys, but the request declared \(announced)"
+        case .protocolBroken: "the source does not respond like a Redis server"
         case .notReached(let address, let reason): "\(address) cannot be reached: \(reason)"
-        case .noFile(let name): "the data directory of the node has no file '\(name)'"
-        case .refused(let reason): "the source refuses: \(reason)"
+        case .noFile(let name): "file '\(name)' not found in the node's data directory"
+        case .refused(let reason): "cannot import from the source: \(reason)"
         case .interrupted(let reason): reason
         case .busy(let reason): "the source is busy: \(reason)"
         case .emptied:
-            "the source has lost most of its keys, so the cluster keeps its copy; cancel the "
-                + "import to keep it for good, or send FLUSHALL to each primary of this cluster "
-                + "to follow the source again"
-        case .historyLost: "the source has forgotten what it did while the connection was broken"
+            """
+            the source has lost most of its keys, so the import stopped following it; cancel the \
+            import to keep the imported keys, or send FLUSHALL to each primary of this cluster to \
+            follow the source again
+            """
+        case .historyLost:
+            """
+            the source's replication backlog no longer contains the writes made while the \
+            connection was down
+            """
         case .leavesOut(let thing):
-            "the source has \(thing), which this cluster does not store; "
-                + "with \"partial\": true the import leaves it out, unless it is an upload"
+            """
+            the source contains \(thing), which this cluster cannot store; set \"partial\": true \
+            to skip this data (not available for uploads)
+            """
         case .lacksDatabase(let number):
             "the source has keys in database \(number), and this cluster has fewer databases; "
                 + "raise that setting with 'emberctl config set databases=\(number + 1)'"
         case .notEmpty(let count):
-            "the cluster has \(count) keys already; remove them, or add others to them with "
-                + "\"merge\": true"
-        case .notTaken(let reason): "the cluster does not take the keys: \(reason)"
+            """
+            the cluster already contains \(count) keys; delete them, or import alongside them with \
+            \"merge\": true
+            """
+        case .notTaken(let reason): "cannot write the keys to the cluster: \(reason)"
         case .noMemory(let shortage): shortage.description
         }
     }
@@ -82,10 +92,11 @@ extension ImportError {
     ///   word is kept, because the others may have the password.
     package init(_ text: String, isOfLogin: Bool = false) {
         let word = String(text.prefix { $0 != " " }.prefix(Self.textLimit))
-        let answer = word == "ERR" ? "the password with ERR; it may have none" : word
+        let answer =
+            word == "ERR" ? "login failed with ERR; the source may not have a password" : word
         let short = isOfLogin ? answer : redactingKeys(inError: String(text.prefix(Self.textLimit)))
         if text.hasPrefix("ERR max number of clients") {
-            self = .busy("it takes no more clients")
+            self = .busy("it has reached its client limit")
         } else {
             self = Self.passingErrors.contains(word) ? .busy(short) : .refused(short)
         }

@@ -148,8 +148,9 @@ package struct ImportSurvey: Hashable, Sendable {
     }
 
     /// Adds the blockers that follow from the order and from this cluster.
-    package mutating func check(_ order: ImportOrder, _ routes: ImportRoutes, _ terms: ImportTerms)
-    {
+    package mutating func check(
+        _ order: ImportRequest, _ routes: ImportRoutes, _ terms: ImportTerms
+    ) {
         if !order.isPartial { blockLeftOut(takesDatabases: routes.databaseCount != nil) }
         let keyCount = targets.reduce(0) { $0 + $1.keyCount }
         // An upload has a rule of its own, which knows its slots and its earlier runs.

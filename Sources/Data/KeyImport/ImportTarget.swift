@@ -127,16 +127,22 @@ extension MemoryShortage: CustomStringConvertible {
         let setting = isLimitOfCluster ? "the cluster's maxmemory" : "its --max-memory"
         let consequence =
             switch outcome {
-            case .refuses: "it would refuse keys, and the writes of clients"
+            case .refuses: "the node would refuse imported keys and client writes"
             case .refusesPersistent:
                 "the keys without an expiry time do not fit, and \(policy) does not evict them"
-            case .mayRefuse: "unless keys of the same name make room, it refuses writes"
+            case .mayRefuse:
+                "the node will refuse writes, unless overwriting existing keys frees enough memory"
             case .evictsImported where policy.hasPrefix("volatile"):
-                "with \(policy) it would evict some of these keys, or refuse some without expiry"
-            case .evictsImported: "with \(policy) it would evict some of these keys"
-            case .evictsOthers: "with \(policy) it could evict keys that it has now"
+                """
+                with \(policy) the node would evict some imported keys, or refuse keys without an \
+                expiry time
+                """
+            case .evictsImported: "with \(policy) the node would evict some imported keys"
+            case .evictsOthers: "with \(policy) the node could evict existing keys"
             }
-        return "\(address) uses \(used) bytes and would get about \(need) more, but \(setting) is "
-            + "\(limit): \(consequence); raise that limit" + (hasDatabases ? "" : ", or add shards")
+        return """
+            \(address) uses \(used) bytes and would need about \(need) more, but \(setting) is \
+            \(limit): \(consequence); raise that limit
+            """ + (hasDatabases ? "" : ", or add shards")
     }
 }

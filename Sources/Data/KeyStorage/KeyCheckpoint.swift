@@ -1,6 +1,6 @@
-// The file `checkpoint` says how far the key log is flushed. A record proves only the flushes
-// before it, so without this file damage to the last records would look like a torn end. Numbers
-// are little-endian.
+// The file `checkpoint` says how far the append-only log is flushed. A record proves only the
+// flushes before it, so without this file damage to the last records would look like a torn end.
+// Numbers are little-endian.
 //
 //   offset  bytes
 //        0      8  "EMBRFLSH"
@@ -35,7 +35,7 @@ struct KeyCheckpoint: Hashable, Sendable {
     }
 
     /// - Returns: Nil if the file is missing or damaged.
-    static func read(from disk: some Disk) throws(KeyLogError) -> KeyCheckpoint? {
+    static func read(from disk: some Disk) throws(AppendOnlyLogError) -> KeyCheckpoint? {
         let bytes = try onDisk { () throws(DiskError) -> [UInt8] in
             guard try disk.byteCount(of: name) != nil else { return [] }
             return try disk.read(name, from: 0, count: byteCount)
@@ -47,7 +47,7 @@ struct KeyCheckpoint: Hashable, Sendable {
         return checkpoint.bytes == bytes ? checkpoint : nil
     }
 
-    func write(to disk: some Disk, flushing: Bool) throws(KeyLogError) {
+    func write(to disk: some Disk, flushing: Bool) throws(AppendOnlyLogError) {
         try onDisk { () throws(DiskError) in
             let isNew = try disk.byteCount(of: Self.name) == nil
             if isNew {

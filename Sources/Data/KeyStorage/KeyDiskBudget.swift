@@ -1,4 +1,4 @@
-// How the key log shares a volume (DESIGN D15). The free space is used in this order:
+// How the append-only log shares a volume (DESIGN D15). The free space is used in this order:
 //
 //   slack              writes of clients
 //   rewrite            room for a new base, so that the log can always be made smaller
@@ -39,8 +39,8 @@ struct KeyDiskBudget: Sendable {
 
     /// The bytes that segments for the archive may take.
     static func keptByteLimit(
-        _ space: DiskSpace?, for log: KeyLog<some Disk>, keyByteCount: Int,
-        _ settings: KeyLogSettings
+        _ space: DiskSpace?, for log: AppendOnlyLog<some Disk>, keyByteCount: Int,
+        _ settings: AppendOnlyLogSettings
     ) -> Int {
         guard let space else { return settings.keptByteLimit }
         let slack = slack(in: space, for: log, keyByteCount: keyByteCount) + log.keptByteCount
@@ -54,7 +54,7 @@ struct KeyDiskBudget: Sendable {
     }
 
     private static func slack(
-        in space: DiskSpace, for log: KeyLog<some Disk>, keyByteCount: Int
+        in space: DiskSpace, for log: AppendOnlyLog<some Disk>, keyByteCount: Int
     ) -> Int {
         let needed = max(0, keyByteCount - (log.rewrittenByteCount ?? 0))
         // If the keys have grown since this base began, it frees less than the next one needs.
@@ -74,8 +74,8 @@ struct KeyDiskBudget: Sendable {
     ///   - isFreeing: Whether obsolete segments are being removed.
     ///   - isRequested: Whether an operator wants a base.
     init(
-        _ space: DiskSpace?, for log: KeyLog<some Disk>, keyByteCount: Int, expansion: Int,
-        isFreeing: Bool, isRequested: Bool = false, _ settings: KeyLogSettings
+        _ space: DiskSpace?, for log: AppendOnlyLog<some Disk>, keyByteCount: Int, expansion: Int,
+        isFreeing: Bool, isRequested: Bool = false, _ settings: AppendOnlyLogSettings
     ) {
         let isFreeing = isFreeing || log.freesByFlush
         let isUnderWay = log.rewrittenByteCount != nil && !log.isCopyUnderWay

@@ -1,4 +1,4 @@
-// One record of the key log. Numbers are little-endian.
+// One record of the append-only log. Numbers are little-endian.
 //
 //   offset  bytes
 //        0      4  CRC32C of bytes 4..<32 and the payload

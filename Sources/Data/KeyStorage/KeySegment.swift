@@ -41,7 +41,7 @@ struct KeySegmentReader<Storage: Disk> {
     private var window: [UInt8] = []
     private var windowStart = 0
 
-    init(_ name: String, on disk: Storage) throws(KeyLogError) {
+    init(_ name: String, on disk: Storage) throws(AppendOnlyLogError) {
         self.name = name
         self.disk = disk
         byteCount = try onDisk { () throws(DiskError) in try disk.byteCount(of: name) ?? 0 }
@@ -53,9 +53,10 @@ struct KeySegmentReader<Storage: Disk> {
 
     /// Whether the file begins as a segment.
     ///
-    /// - Throws: ``KeyLogError/unknownFormat(file:offset:)`` for one of a later version. A version
-    ///   that is not followed by zeros is damage, and so is one before a record of this version.
-    mutating func hasPreamble() throws(KeyLogError) -> Bool {
+    /// - Throws: ``AppendOnlyLogError/unknownFormat(file:offset:)`` for one of a later version. A
+    ///   version that is not followed by zeros is damage, and so is one before a record of this
+    ///   version.
+    mutating func hasPreamble() throws(AppendOnlyLogError) -> Bool {
         let bytes = try onDisk { () throws(DiskError) in
             try disk.read(name, from: 0, count: KeySegment.preambleByteCount)
         }
@@ -76,15 +77,15 @@ struct KeySegmentReader<Storage: Disk> {
     /// - Returns: False when there is no intact record.
     mutating func next(
         isChecked: Bool = false,
-        _ body: (KeyRecord, UnsafeRawBufferPointer) throws(KeyLogError) -> Void
-    ) throws(KeyLogError) -> Bool {
+        _ body: (KeyRecord, UnsafeRawBufferPointer) throws(AppendOnlyLogError) -> Void
+    ) throws(AppendOnlyLogError) -> Bool {
         try load(KeyRecord.headByteCount)
         let rest = byteCount - position
         guard let record = head(byteLimit: rest) else { return false }
         try load(record.byteCount)
         let range = (position - windowStart)..<(position - windowStart + record.byteCount)
         guard range.upperBound <= window.count else { return false }
-        let isIntact = try window.withUnsafeBufferPointer { buffer throws(KeyLogError) in
+        let isIntact = try window.withUnsafeBufferPointer { buffer throws(AppendOnlyLogError) in
             let bytes = UnsafeRawBufferPointer(UnsafeBufferPointer(rebasing: buffer[range]))
             guard isChecked || record.isIntact(bytes) else { return false }
             try body(record, UnsafeRawBufferPointer(rebasing: bytes[KeyRecord.headByteCount...]))
@@ -103,7 +104,7 @@ struct KeySegmentReader<Storage: Disk> {
     }
 
     /// Has `count` bytes from the position on in the window, if the file has them.
-    private mutating func load(_ count: Int) throws(KeyLogError) {
+    private mutating func load(_ count: Int) throws(AppendOnlyLogError) {
         guard position + count > windowStart + window.count else { return }
         // The old window need not stay in memory while the next one is read.
         window = []
@@ -122,7 +123,7 @@ struct KeySegmentReader<Storage: Disk> {
 
     /// Whether an intact record behind the position says that record `number` was flushed. Tries
     /// every offset: the length of a damaged record is not to be trusted.
-    func proves(flushOf number: UInt64) throws(KeyLogError) -> Bool {
+    func proves(flushOf number: UInt64) throws(AppendOnlyLogError) -> Bool {
         let bytes = try onDisk { () throws(DiskError) in
             try disk.read(name, from: position, count: byteCount - position)
         }

@@ -38,7 +38,7 @@ private struct SetAsideReplay: ~Copyable {
         UnguardedPartitions(partitionCount: 1, seed: HashSeed(low: 1, high: 2)))
     private(set) var isComplete: Bool
     private let id: SetAsideID
-    private var bases = KeyLogBases()
+    private var bases = AppendOnlyLogBases()
     /// Whether the scan has reached the end of the copy that has replaced these keys.
     private var isReplaced = false
     private var reader = EffectReader(skipsFailures: true)
@@ -57,7 +57,7 @@ private struct SetAsideReplay: ~Copyable {
     ) {
         if kind == .whole, SetAsideID(endOfCopy: payload) == id { isReplaced = true }
         guard !isReplaced else { return }
-        bases.note(kind, payload, at: KeyLogMark(number: number, offset: 0, position: 0))
+        bases.note(kind, payload, at: AppendOnlyLogMark(number: number, offset: 0, position: 0))
         bases.flushed(through: number)
     }
 

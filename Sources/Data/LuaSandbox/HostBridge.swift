@@ -50,7 +50,9 @@ struct HostBridge: ~Copyable {
             reply.replaceOverflow(since: 0, isOfWrite: false)
             // The host may have a lower limit than the memory of Lua.
             if case .proceed = verdict, reply.byteLimit < available {
-                ember_lua_stop(sandbox, "ERR the script was stopped: a reply to it is too large")
+                ember_lua_stop(
+                    sandbox,
+                    "ERR the script was stopped: the reply to one of its commands is too large")
             } else if case .proceed = verdict {
                 ember_lua_stop_for_memory(sandbox)
             }

@@ -75,15 +75,16 @@ public struct ReplyWriter: ~Copyable {
             return error(
                 """
                 ERR the command was not executed, because its reply exceeds a limit \
-                (--client-buffer-mb, --client-buffers-mb, --max-memory); ask for less at a time
+                (--client-buffer-limit, --max-memory-clients, --max-memory); request less data at \
+                a time
                 """)
         }
         error(
             isOfWrite
                 ? "ERR the command was executed, but its reply exceeds the limit for one request"
                 : """
-                ERR the reply exceeds the limit for one request (--client-buffer-mb, \
-                --max-memory); ask for less at a time
+                ERR the reply exceeds the limit for one request (--client-buffer-limit, \
+                --max-memory); request less data at a time
                 """)
     }
 

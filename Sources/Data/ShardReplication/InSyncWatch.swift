@@ -64,6 +64,8 @@ package struct InSyncWatch: Sendable {
     package private(set) var settings: InSyncSettings
     /// By the applied log, without the primary. Ascending.
     package private(set) var committed: [InSyncMember] = []
+    /// Members that are expected to stop. When their link ends, they get no time for a new one.
+    package var stopping: [InSyncMember] = []
     /// The set that the log should have. Ascending.
     private var target: [InSyncMember] = []
     /// The set that the log was asked for last, while nobody knows what became of that.
@@ -188,6 +190,7 @@ package struct InSyncWatch: Sendable {
             // Another process of the node takes its place.
             if joining.contains(where: { $0.node == member.node }) { return false }
             if let since = absent[member] {
+                if stopping.contains(member), linked.contains(member) { return false }
                 let first = linked.contains(member) ? .zero : min(settings.lagLimit, Self.moveLimit)
                 // A link that has ended for its silence does not give the member its time anew.
                 let absence = since.duration(to: now)

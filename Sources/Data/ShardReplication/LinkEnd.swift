@@ -43,34 +43,45 @@ extension LinkEnd: CustomStringConvertible {
     package var description: String {
         switch self {
         case .disconnected(let reason): reason
-        case .silent(let time): "nothing came for \(time.wholeMilliseconds) ms"
+        case .silent(let time): "no data received for \(time.wholeMilliseconds) ms"
         case .outrun(let count, let duringCopy):
-            "the replica is too slow\(duringCopy ? " to be synchronised" : ""): it was \(count) "
-                + "bytes behind, more than the backlog holds"
-        case .notPrimary: "the node is not the primary of this shard, or does not know it yet"
+            """
+            the replica is too slow\(duringCopy ? " to finish a full sync" : ""): its lag of \
+            \(count) bytes exceeds the replication backlog
+            """
+        case .notPrimary:
+            "the node is not the primary of this shard, or has not learned of its promotion yet"
         case .primaryLostKeys:
-            "the primary has lost keys that this replica has; make the replica the primary by an "
-                + "unsafe failover, or stop it, move the folder 'keys' out of its data directory, "
-                + "and start it again"
+            """
+            the primary has lost keys that this replica still has; to keep them, promote the \
+            replica with an unsafe failover; to discard them, stop the replica, move the 'keys' \
+            directory out of its data directory, and restart it
+            """
         case .refused(let reason): "refused: \(reason)"
-        case .malformed(let reason): "malformed: \(reason)"
-        case .storesDiffer(let reason): "the stores differ: \(reason)"
+        case .malformed(let reason): "protocol error: \(reason)"
+        case .storesDiffer(let reason): "the data of the two nodes differs: \(reason)"
         case .diskFull(let count):
-            "the replica's disk is full or too slow: \(count) bytes wait for it; "
+            "the replica's disk is full or too slow: \(count) bytes are waiting to be written; "
                 + Self.spaceAdvice
-        case .outgrown: "the keys have outgrown the replica's disk; \(Self.spaceAdvice)"
+        case .outgrown: "the keys no longer fit on the replica's disk; \(Self.spaceAdvice)"
         case .noRoom(let count):
-            "the replica's disk has no room for a copy of \(count >> 20) MiB "
-                + "beside the files that are there; \(Self.spaceAdvice)"
+            """
+            the replica's disk has no room for a full sync of \(count >> 20) MiB in addition to \
+            its existing files; \(Self.spaceAdvice)
+            """
         case .noMemory:
-            "the keys do not fit into the target's --max-memory, of which a tenth stays free for "
-                + "its own clients; raise that limit, or move fewer slots"
-        case .roleChanged: "a node of the shard has another role now"
+            """
+            the keys do not fit into the target's --max-memory, of which 10 % is reserved for \
+            client writes; raise that limit, or move fewer slots
+            """
+        case .roleChanged: "a node of the shard has changed its role"
         }
     }
 
     private static var spaceAdvice: String {
-        "free some space on it, delete keys at the primary, or, while the primary is healthy, stop "
-            + "the replica, move the folder 'keys' off that disk, and start it again"
+        """
+        free some disk space, delete keys on the primary, or, while the primary is healthy, stop \
+        the replica, move the 'keys' directory off that disk, and restart it
+        """
     }
 }

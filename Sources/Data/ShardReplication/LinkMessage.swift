@@ -282,13 +282,15 @@ package struct BodyReader {
         _: Value.Type = Value.self
     ) throws(LinkEnd) -> Value {
         let count = MemoryLayout<Value>.size
-        guard rest.count >= count else { throw .malformed("a message ends early") }
+        guard rest.count >= count else { throw .malformed("truncated message") }
         defer { rest = UnsafeRawBufferPointer(rebasing: rest[count...]) }
         return Value(littleEndian: rest.loadUnaligned(as: Value.self))
     }
 
     package mutating func slot() throws(LinkEnd) -> HashSlot {
-        guard let slot = HashSlot(rawValue: try next()) else { throw .malformed("no such slot") }
+        guard let slot = HashSlot(rawValue: try next()) else {
+            throw .malformed("invalid slot number")
+        }
         return slot
     }
 
@@ -309,7 +311,7 @@ package struct BodyReader {
         let position =
             hasPosition ? HistoryPosition(history: try history(), offset: try next()) : nil
         guard let keyspace = KeyspaceKind(rawValue: rest.first ?? 0) else {
-            throw .refused("the replica has a keyspace that this version does not know")
+            throw .refused("the replica uses a keyspace that this version does not support")
         }
         return ReplicaRequest(
             node: node, boot: boot, shard: shard, since: since, position: position,
@@ -319,7 +321,7 @@ package struct BodyReader {
     mutating func histories() throws(LinkEnd) -> HistoryChain {
         let count = Int(try next(UInt8.self))
         guard count <= HistoryChain.formerLimit else {
-            throw .malformed("\(count) former histories")
+            throw .malformed("too many previous replication IDs (\(count))")
         }
         var former: [(History, UInt64)] = []
         for _ in 0..<count { former.append((try history(), try next())) }
@@ -397,7 +399,7 @@ package struct LinkInput: Sendable {
             Int(UInt32(littleEndian: $0.loadUnaligned(fromByteOffset: position, as: UInt32.self)))
         }
         guard count <= LinkMessage.bodyByteLimit else {
-            throw .malformed("a message of \(count) bytes")
+            throw .malformed("invalid message length of \(count) bytes")
         }
         guard start + count <= bytes.count else { return false }
         position = start + count

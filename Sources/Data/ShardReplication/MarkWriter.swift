@@ -92,7 +92,7 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
     private func publish() {
         let keptFrom = assignment.map { assignment -> UInt64 in
             guard let archived = assignment.archived else { return 0 }
-            if Mutant.keyLogNotKept.isPlanted { return store.offset }
+            if Mutant.appendOnlyLogNotKept.isPlanted { return store.offset }
             return min(archived.offset, store.histories?.commonEnd(with: archived.history) ?? 0)
         }
         store.log.withBacklog { [isOn] in

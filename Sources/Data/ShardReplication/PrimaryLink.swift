@@ -98,17 +98,21 @@ package struct PrimaryLink: Identifiable, Sendable {
             try begin(request, for: store)
         case .acknowledgement(let offset, let isComplete, let hasRoom) where phase != .greeting:
             guard offset <= sent else {
-                throw .malformed("\(offset) acknowledged of \(sent) bytes")
+                throw .malformed(
+                    "the replica acknowledged offset \(offset), but only \(sent) bytes were sent")
             }
             acknowledged = offset
             self.isComplete = isComplete
             self.hasRoom = hasRoom
         case .digest(let slot, let digest): digests.append((slot, digest))
         case .flushed(let offset) where awaitsFlush:
-            guard offset <= sent else { throw .malformed("\(offset) flushed of \(sent) bytes") }
+            guard offset <= sent else {
+                throw .malformed(
+                    "the replica fsynced offset \(offset), but only \(sent) bytes were sent")
+            }
             flushed = offset
             awaitsFlush = false
-        default: throw .malformed("a message that a replica does not send")
+        default: throw .malformed("unexpected message from the replica")
         }
     }
 
@@ -119,13 +123,15 @@ package struct PrimaryLink: Identifiable, Sendable {
             histories.current.since == request.since
         else { throw .notPrimary }
         guard store.followers?.contains(request.node) ?? true else {
-            throw .refused("the primary does not list the node as a replica, or not yet")
+            throw .refused("the primary does not currently list the node as a replica")
         }
         // A bootstrap attaches the replicas before it chooses the keyspace. A replica tries again.
         guard request.keyspace == store.keyspaceKind else {
             throw .refused(
-                "the primary has the keyspace '\(store.keyspaceKind)', and the replica "
-                    + "'\(request.keyspace)'; one of them has not applied the bootstrap yet")
+                """
+                the primary uses keyspace '\(store.keyspaceKind)', but the replica uses \
+                '\(request.keyspace)'; one of them has not applied the bootstrap yet
+                """)
         }
         let (start, end, mark) = store.log.withBacklog { ($0.start, $0.end, $0.marks.last) }
         if let position = request.position {

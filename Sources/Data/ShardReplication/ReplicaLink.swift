@@ -119,7 +119,9 @@ package struct ReplicaLink: Identifiable, Sendable {
             copiedBytes += bytes.count
             try unit.feed(bytes) { bytes throws(LinkEnd) in try store.apply(copy: bytes) }
         case (.complete, .copying):
-            guard unit.isEmpty, let histories else { throw .malformed("a copy without its end") }
+            guard unit.isEmpty, let histories else {
+                throw .malformed("the full sync is incomplete")
+            }
             store.endCopy(histories)
             phase = .following
             wantsAnswer = true
@@ -128,12 +130,14 @@ package struct ReplicaLink: Identifiable, Sendable {
             noteEnd(end, store, at: now)
             self.wantsAnswer = self.wantsAnswer || wantsAnswer
         case (.compare(let slot), .following):
-            guard unit.isEmpty else { throw .malformed("a question within a unit") }
+            guard unit.isEmpty else {
+                throw .malformed("unexpected request in the middle of a write")
+            }
             digests.append(store.keyspace.beginDigest(of: slot))
             if digests.count == 1 { continueDigests(in: store.keyspace) }
         case (.flush, .following): flush = (store.offset, store.journaled)
         case (.refusal(let reason), _): throw .refused(reason)
-        default: throw .malformed("a message that a primary does not send now")
+        default: throw .malformed("unexpected message from the primary")
         }
     }
 

@@ -18,20 +18,27 @@ struct Recovery {
 
 extension ReplicatedStore {
     static var loneDamageMessage: String {
-        "the key files were damaged, and the shard has no other member to repair them from; "
-            + "start the node once with --repair-keys to go on with the keys that are left, or "
-            + "move the folder 'keys' away and restore a backup"
+        """
+        the append-only log is damaged, and the shard has no other member to sync from; start the \
+        node once with --repair-keys to continue with the remaining keys, or move the 'keys' \
+        directory away and restore a backup
+        """
     }
 
     static var lateDamageMessage: String {
-        "the key files that this node needs to lead its shard are damaged; start it again, and the "
-            + "shard waits for another member that has the keys, or for a start with --repair-keys"
+        """
+        this node cannot act as primary, because its append-only log is damaged; restart the node; \
+        the shard then waits until another member with the keys is available, or this node is \
+        started with --repair-keys
+        """
     }
 
     var otherKeyspaceMessage: String {
-        "the cluster has the keyspace '\(keyspaceKind)', and the key files were written in the "
-            + "other one; move the folder 'keys' away, and put this cluster's own in its place or "
-            + "restore a backup"
+        """
+        the cluster uses keyspace '\(keyspaceKind)', but the append-only log was written with a \
+        different keyspace; replace the 'keys' directory with one from this cluster, or move it \
+        away and restore a backup
+        """
     }
 
     /// Empties the store and drops its journal, so that the files can be read again.
@@ -70,7 +77,7 @@ extension ReplicatedStore {
                 if let others { try others(body, failures) } else {
                     try execute(body, ignoring: failures)
                 }
-            guard count == body.count else { throw .malformed("a unit that is cut") }
+            guard count == body.count else { throw .malformed("truncated write record") }
             log.withBacklog { backlog in
                 if kind == .copy { backlog.append(copy: body) } else { _ = backlog.append(body) }
             }

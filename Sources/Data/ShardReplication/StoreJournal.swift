@@ -24,7 +24,7 @@ import Keyspace
 
 /// Gathers the records that are not written yet.
 package struct StoreJournal: Sendable {
-    /// The raw values are stored in the key log.
+    /// The raw values are stored in the append-only log.
     package enum Kind: UInt8, Sendable {
         case effects = 1
         case copy

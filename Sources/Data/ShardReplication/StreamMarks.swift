@@ -7,7 +7,7 @@ import Keyspace
 package struct StreamMarks: Sendable {
     /// Whether a unit that removes all keys gets a mark.
     var isOn = false
-    /// The key log keeps the stream from this offset on for the archive; `max`: none of it.
+    /// The append-only log keeps the stream from this offset on for the archive; `max`: none of it.
     package internal(set) var keptFrom = UInt64.max
     /// The stream's last mark. A base and a copy for a replica begin with it, so that each later
     /// primary has it.

@@ -86,7 +86,7 @@ extension MigrationAssignment.Move {
         self.init(
             job: job, slots: rest, target: target.id, targetSince: target.primarySince,
             node: target.primary, address: state.nodes[target.primary]?.address.resp ?? "",
-            options: options, isObstructed: state.jobs[job]?.obstacles.isEmpty == false)
+            options: options, isObstructed: state.jobs[job]?.blockers.isEmpty == false)
     }
 }
 

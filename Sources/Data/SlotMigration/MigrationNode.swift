@@ -185,7 +185,7 @@ public final class MigrationNode {
     }
 
     /// Reports that a connection has ended, or could not be opened. The source tries again; if that
-    /// keeps failing, the reason appears in `Job.obstacles`.
+    /// keeps failing, the reason appears in `Job.blockers`.
     public func closed(_ link: Link, reason: String, at now: Instant) {
         mover.closed(link, reason, at: now)
     }

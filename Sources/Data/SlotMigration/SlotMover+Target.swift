@@ -24,6 +24,7 @@ extension SlotMover {
             if byteCount > 0, byteCount > max(0, store.keyspace.roomForArrivals() ?? .max) {
                 throw .noMemory
             }
+            try checkDisk(for: byteCount)
         case .units(let bytes):
             try makeRoom(for: receivers.reduce(bytes.count) { $0 + $1.bufferedByteCount })
             try receivers[index].execute(bytes, in: store)
@@ -36,16 +37,17 @@ extension SlotMover {
         case .sample(let sample):
             // A later link may have taken the slot over, and brought newer keys.
             guard receivers[index].batch.contains(sample.slot) else {
-                throw .malformed("a sample of a slot that has not begun")
+                throw .malformed("received a checksum for a slot that is not being transferred")
             }
             guard store.keyspace.digest(of: sample.slot).digest == sample.digest else {
                 throw mismatch(
-                    "the keys of slot \(sample.slot) are not the same here", in: sample.slot)
+                    "the keys of slot \(sample.slot) differ between source and target",
+                    in: sample.slot)
             }
         case .complete(let finished): try finish(finished, from: index)
         case .heartbeat: break
         case .secured, .noMemory, .refusal:
-            throw .malformed("a message that a source does not send")
+            throw .malformed("unexpected message from the migration source")
         }
     }
 
@@ -54,13 +56,13 @@ extension SlotMover {
         guard let first = slots.ranges.first?.start,
             slots.subtracting(receivers[index].batch).isEmpty,
             receivers[index].isBetweenUnits
-        else { throw .malformed("the end of slots that have not begun") }
+        else { throw .malformed("unexpected end of a slot transfer") }
         let count = keyCount(in: slots)
         guard count == finished.keyCount else {
-            throw mismatch("\(count) of \(finished.keyCount) keys have come", in: first)
+            throw mismatch("received \(count) of \(finished.keyCount) keys", in: first)
         }
         guard store.keyspace.endArrival(in: slots, as: finished.pause) else {
-            throw .refused("some of the keys are not here any more")
+            throw .refused("the target no longer has some of the transferred keys")
         }
         receivers[index].finish(slots)
         takeovers.add(finished, at: store.offset)
@@ -73,36 +75,55 @@ extension SlotMover {
     }
 
     private func begin(_ slots: SlotSet, from index: Int) throws(LinkEnd) {
-        guard let offer = receivers[index].offer else { throw .malformed("no offer") }
+        guard let offer = receivers[index].offer else {
+            throw .malformed("the source sent data before the migration handshake")
+        }
         try checkMemory()
         // A former primary of the source may not know that the slots have moved. The store hears of
         // that from the threads of clients, which can be late.
         guard assignment?.slots.intersection(slots).isEmpty == true else {
-            throw .refused("this shard has some of these slots already")
+            throw .refused("the target shard already owns some of these slots")
         }
         // Only the log knows whether these are this shard's by now.
         guard !takeovers.overlap(slots) else {
-            throw .refused("the log has not decided yet about some of these slots")
+            throw .refused("an earlier ownership change of some of these slots is still pending")
         }
         for other in receivers.indices
         where other != index && !receivers[other].batch.intersection(slots).isEmpty {
             // The other link is lost, or that of a former primary of the source.
             guard let last = receivers[other].offer, last.source == offer.source,
                 last.sourceSince <= offer.sourceSince
-            else { throw .refused("another link brings some of these slots") }
+            else {
+                throw .refused(
+                    "some of these slots are already being received over another connection")
+            }
             store.keyspace.cancelArrival(in: receivers[other].batch)
             receivers[other].begin(SlotSet())
         }
         store.keyspace.cancelArrival(in: receivers[index].batch.subtracting(slots))
         receivers[index].begin(slots)
         guard store.keyspace.beginArrival(in: slots) else {
-            throw .refused("this node serves one of the slots, or does not lead its shard")
+            throw .refused("the target node already serves one of the slots, or is not a primary")
         }
     }
 
     /// Clients' writes would be refused as soon as this node serves the slots.
     private func checkMemory() throws(LinkEnd) {
         guard store.keyspace.makeRoom(for: 0) != .exhausted else { throw .noMemory }
+    }
+
+    /// Arriving keys are written to the log, and the next rewrite needs room for all keys. A tenth
+    /// more stays free for this node's own clients. The source retries until there is room.
+    private func checkDisk(for byteCount: UInt64) throws(LinkEnd) {
+        guard byteCount > 0, let disk = store.disk else { return }
+        // The limit keeps a peer's number from overflowing the sums.
+        let arriving = min(Int(clamping: byteCount), Int.max / 4)
+        let rewritten = store.keyspace.copyByteCount + arriving
+        guard disk.hasRoom(for: arriving + rewritten + rewritten / 10) else {
+            throw .refused(
+                "the target's disk has no room for the keys; free some space on it, or cancel "
+                    + "the operation")
+        }
     }
 
     /// Arriving keys leave a part of the memory to this node's own clients.

@@ -47,7 +47,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     private var lastLink: LinkID = 0
     /// Failures in a row, and when the next link may be opened. Other targets need not wait.
     private var delays: [ShardID: (since: Revision, failures: Int, next: Instant)] = [:]
-    private var obstacles = MoveObstacles(reportedBefore: nil)
+    private var blockers = MoveBlockers(reportedBefore: nil)
     /// Since when each attempt has failed for lack of memory at a target.
     private var fullSince: [ShardID: Instant] = [:]
     private var lastHeartbeat = Instant.zero
@@ -111,7 +111,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             || assignment?.since != self.assignment?.since
         {
             endAll(at: now)
-            obstacles = MoveObstacles(reportedBefore: assignment)
+            blockers = MoveBlockers(reportedBefore: assignment)
             known = SlotSet()
         }
         // The former primary may have died before it dropped their keys.
@@ -191,7 +191,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         guard assignment?.slots.intersection(portion).isEmpty ?? true else {
             // Without a move, an operator has stopped it.
             return endSender(
-                move == nil ? .roleChanged : .refused("the slots did not change hands in time"),
+                move == nil ? .roleChanged : .refused("the transfer of slot ownership timed out"),
                 at: now)
         }
         lastFailure = nil
@@ -201,7 +201,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             delays[target] = nil
             fullSince[target] = nil
         }
-        if let job = sender?.move.job { actions += obstacles.end(of: job) }
+        if let job = sender?.move.job { actions += blockers.end(of: job) }
         guard let move, move.node == sender?.move.node,
             move.targetSince == sender?.move.targetSince
         else { return endSender(.roleChanged, at: now) }
@@ -269,7 +269,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         case .pauseSlots:
             // The pause may still be committed. It is ended then, because it has no sender.
             if case .pausing = sender?.phase {
-                endSender(.refused("the log does not pause the slots"), at: now)
+                endSender(
+                    .refused("the cluster did not commit the pause of the slots in time"), at: now)
             }
         case .moveSlots(let pause):
             guard let slots = takeovers.proposalEnded(pause, isDecided: isDecided) else { return }
@@ -322,7 +323,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             // The job may have got these options in the middle of a smaller batch.
             guard sender.batch == sender.move.slots else { return beginBatch(of: sender.move) }
             self.sender?.awaitCutOver()
-            actions += obstacles.end(of: sender.move.job)
+            actions += blockers.end(of: sender.move.job)
             return reportPhase("ready", of: sender.move)
         }
         let portion = portion(of: sender.batch, sender.move.options)
@@ -441,10 +442,10 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         if let since = fullSince[move.target], since.duration(to: now) >= settings.memoryTimeout {
             delays[move.target] = nil
             fullSince[move.target] = nil
-            let advice = "the slots that have not moved stay where they are"
+            let advice = "the remaining slots stay on the source shard"
             actions.append(.fail(move.job, .notReady("\(reason); \(advice)")))
         } else {
-            actions += obstacles.report(reason.description, of: move)
+            actions += blockers.report(reason.description, of: move)
         }
     }
 
@@ -463,7 +464,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         leftBehind.drop(from: store.keyspace, after: settings.keepTime, at: now)
         dropArrivalsIfFull(at: now)
         giveWay(at: now)
-        actions += obstacles.watch(sender, timeout: settings.reportedWait, at: now)
+        actions += blockers.watch(sender, timeout: settings.reportedWait, at: now)
         if let sender, sender.heard.duration(to: now) > settings.silenceLimit {
             endSender(.silent(settings.silenceLimit), at: now)
         }

@@ -180,7 +180,7 @@ package struct SlotSender: Identifiable, Sendable {
             case .heartbeat?, nil: break
             case .noMemory?: throw .noMemory
             case .refusal(let reason)?: throw .refused(reason)
-            default: throw .malformed("a message that a target does not send")
+            default: throw .malformed("unexpected message from the migration target")
             }
         }) {}
         self.input = input
@@ -281,7 +281,7 @@ package struct SlotSender: Identifiable, Sendable {
         switch phase {
         case .copying, .securing, .ready: begin(batch, byteCount: 0, at: end)
         case .pausing, .draining, .finishing, .complete:
-            throw .disconnected("all keys were removed while the slots changed hands")
+            throw .disconnected("all keys were flushed while slot ownership was being transferred")
         }
     }
 

@@ -2,13 +2,13 @@
 public enum AccessChange: Hashable, Sendable {
     /// Adds or replaces users, all or none. The ``User/revision`` of each is the one that the
     /// proposer saw, and the entry is refused if the user has changed since.
-    case putUsers([User])
+    case setUsers([User])
     /// Removes those of the users that exist, with their tokens.
-    case removeUsers([String])
+    case deleteUsers([String])
     /// Adds a token. The same request with another secret changes nothing.
-    case addToken(Token)
+    case createToken(Token)
     /// Removes the token, if it still has this revision.
-    case removeToken(String, revision: Revision)
+    case deleteToken(String, revision: Revision)
     /// Takes over the users and tokens of a backup. They replace those of the same name.
     case restore([User], [Token])
 }
@@ -42,10 +42,10 @@ public struct AccessState: Hashable, Sendable {
         var next = self
         do throws(ClusterError) {
             switch change {
-            case .putUsers(let users): for user in users { try next.put(user, index) }
-            case .removeUsers(let names): try next.removeUsers(Set(names))
-            case .addToken(let token): try next.add(token, index)
-            case .removeToken(let name, let revision): try next.removeToken(name, revision)
+            case .setUsers(let users): for user in users { try next.put(user, index) }
+            case .deleteUsers(let names): try next.deleteUsers(Set(names))
+            case .createToken(let token): try next.add(token, index)
+            case .deleteToken(let name, let revision): try next.deleteToken(name, revision)
             case .restore(let users, let tokens): try next.restore(users, tokens, index)
             }
         } catch {
@@ -74,7 +74,7 @@ public struct AccessState: Hashable, Sendable {
         users[new.name] = new
     }
 
-    private mutating func removeUsers(_ names: Set<String>) throws(ClusterError) {
+    private mutating func deleteUsers(_ names: Set<String>) throws(ClusterError) {
         guard !names.contains(User.defaultName) else { throw .defaultUserStays }
         users.removeAll { names.contains($0.name) }
         if Mutant.tokensOutliveUser.isPlanted { return }
@@ -95,7 +95,7 @@ public struct AccessState: Hashable, Sendable {
         tokens[new.name] = new
     }
 
-    private mutating func removeToken(_ name: String, _ revision: Revision) throws(ClusterError) {
+    private mutating func deleteToken(_ name: String, _ revision: Revision) throws(ClusterError) {
         guard let known = tokens[name] else { return }
         guard known.revision == revision else {
             throw .preconditionFailed(expected: revision, actual: known.revision)
@@ -117,7 +117,7 @@ public struct AccessState: Hashable, Sendable {
     }
 
     private static func full(_ limit: Int, _ things: String) -> ClusterError {
-        let message = "the cluster has \(limit) \(things), as many as it takes; delete some"
+        let message = "the cluster has reached its limit of \(limit) \(things); delete some first"
         return .blocked([Blocker(code: .limitReached, subject: "cluster:-", message: message)])
     }
 }

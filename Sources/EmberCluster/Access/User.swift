@@ -88,7 +88,7 @@ public struct User: Identifiable, Hashable, Sendable {
     /// Why no user can have this name, as a clause; nil if one can.
     public static func problem(ofName name: String) -> String? {
         guard isWellFormed(name: name) else {
-            return "a name has 1 to \(nameByteLimit) printable ASCII characters, and no space"
+            return "a name must be 1 to \(nameByteLimit) printable ASCII characters, without spaces"
         }
         // The audit calls the node itself "node".
         return [bootstrapName, importName, "node"].contains(name)
@@ -107,11 +107,12 @@ public struct User: Identifiable, Hashable, Sendable {
             return .invalidArgument(pointer: "name", message: problem)
         }
         if passwordHashes.count > Self.passwordLimit {
-            let message = "a user has at most \(Self.passwordLimit) passwords; remove some"
+            let message =
+                "a user can have at most \(Self.passwordLimit) passwords; remove some first"
             return .invalidArgument(pointer: "/passwords", message: message)
         }
         if rules.reduce(0, { $0 + $1.utf8.count + 1 }) > Self.ruleByteLimit {
-            let message = "the rules of a user have at most \(Self.ruleByteLimit) bytes"
+            let message = "the ACL rules of a user must not exceed \(Self.ruleByteLimit) bytes"
             return .invalidArgument(pointer: "/rules", message: message)
         }
         return nil
@@ -143,7 +144,7 @@ public struct Token: Identifiable, Hashable, Sendable {
     /// Tokens in a cluster, expired ones included.
     public static let countLimit = 4_096
 
-    /// Creates a token for ``AccessChange/addToken(_:)``.
+    /// Creates a token for ``AccessChange/createToken(_:)``.
     public init(
         name: String, user: String, role: AccessRole, hash: SecretHash, createdAt: Int64,
         createdBy: String, expiresAt: Int64?

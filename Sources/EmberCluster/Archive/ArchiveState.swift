@@ -52,7 +52,7 @@ package struct ArchiveState: Hashable, Sendable {
 
 /// The facts of the last recorded manifest that every node needs.
 package struct ArchiveSummary: Hashable, Sendable {
-    /// The end of a shard's stream in the archive. Members keep their key log from here on.
+    /// The end of a shard's stream in the archive. Members keep their append-only log from here on.
     package struct Position: Identifiable, Hashable, Sendable {
         package let history: History
         package let offset: UInt64
@@ -129,14 +129,14 @@ package struct ArchiveTrouble: Hashable, Sendable {
 }
 
 /// Something that the next manifest must take over from the log.
-package enum ArchiveRequest: Hashable, Sendable {
+package enum CatalogRequest: Hashable, Sendable {
     /// Slots have changed hands, or were opened or closed.
     case tenures([Tenure])
     /// The tenures of all slots. Earlier changes may be missing, so the archive has a gap.
     case restart([Tenure])
-    case addPoint(RestorePoint)
-    case removePoint(String)
-    case removeBackup(JobID)
+    case createPoint(RestorePoint)
+    case deletePoint(String)
+    case deleteBackup(JobID)
     /// Retention has given up the times that begin with this backup, and perhaps the backup itself.
     /// Usually only the next manifest says that, but a full location takes no manifest.
     case expire(JobID, keepsBackup: Bool)
@@ -144,8 +144,8 @@ package enum ArchiveRequest: Hashable, Sendable {
     /// Whether objects may be deleted for it before a manifest has it.
     var freesObjects: Bool {
         switch self {
-        case .removeBackup, .expire: true
-        case .tenures, .restart, .addPoint, .removePoint: false
+        case .deleteBackup, .expire: true
+        case .tenures, .restart, .createPoint, .deletePoint: false
         }
     }
 }
@@ -153,9 +153,9 @@ package enum ArchiveRequest: Hashable, Sendable {
 /// A request with the index of its entry.
 package struct PendingRequest: Hashable, Sendable {
     package let index: Revision
-    package let request: ArchiveRequest
+    package let request: CatalogRequest
 
-    package init(_ request: ArchiveRequest, at index: Revision) {
+    package init(_ request: CatalogRequest, at index: Revision) {
         self.index = index
         self.request = request
     }
@@ -172,9 +172,9 @@ public struct ArchiveChange: Hashable, Sendable {
         /// were found damaged or backups were deleted.
         case revise(ArchiveSummary, by: UInt64)
         case report(ArchiveTrouble?)
-        case request(ArchiveRequest)
-        case putSchedule(BackupSchedule)
-        case removeSchedule(String)
+        case request(CatalogRequest)
+        case setSchedule(BackupSchedule)
+        case deleteSchedule(String)
         /// Turns the archive off. The next leader with a location goes on with what it finds there.
         case reset
         /// Ends the finding about this subject.
@@ -192,15 +192,15 @@ public struct ArchiveChange: Hashable, Sendable {
         case .record: "record_manifest"
         case .revise: "revise_archive_summary"
         case .report: "report_archive"
-        case .request(.tenures), .request(.restart): "note_tenures"
-        case .request(.addPoint): "add_restore_point"
-        case .request(.removePoint): "remove_restore_point"
-        case .request(.removeBackup): "remove_backup"
+        case .request(.tenures), .request(.restart): "record_tenures"
+        case .request(.createPoint): "create_restore_point"
+        case .request(.deletePoint): "delete_restore_point"
+        case .request(.deleteBackup): "delete_backup"
         case .request(.expire): "expire_backup"
-        case .putSchedule: "put_backup_schedule"
-        case .removeSchedule: "remove_backup_schedule"
+        case .setSchedule: "set_backup_schedule"
+        case .deleteSchedule: "delete_backup_schedule"
         case .reset: "reset_archive"
-        case .dismiss: "dismiss_problem"
+        case .dismiss: "dismiss_finding"
         }
     }
 }

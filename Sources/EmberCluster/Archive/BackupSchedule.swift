@@ -30,7 +30,7 @@ package struct BackupSchedule: Identifiable, Hashable, Sendable {
     package var refusal: ClusterError? {
         guard ArchiveState.isName(id) else {
             return .invalidArgument(
-                pointer: "name", message: "must have 1 to 64 letters, digits, '.', '-' and '_'")
+                pointer: "name", message: "must be 1 to 64 letters, digits, '.', '-' or '_'")
         }
         guard (1...Self.keepCountLimit).contains(keepCount) else {
             return .invalidArgument(
@@ -40,7 +40,10 @@ package struct BackupSchedule: Identifiable, Hashable, Sendable {
             return .invalidArgument(pointer: "/keep_ms", message: "must be at most ten years")
         }
         do { _ = try CronLine(cron) } catch { return error }
-        return dueAt == nil ? .invalidArgument(pointer: "/cron", message: "is never due") : nil
+        return dueAt == nil
+            ? .invalidArgument(
+                pointer: "/cron",
+                message: "does not match any date, so the schedule would never run") : nil
     }
 }
 
@@ -68,15 +71,19 @@ package struct CronLine: Hashable, Sendable {
         let words = (Self.aliases[text] ?? text).split(separator: " ")
         guard words.count == Self.fields.count, text.utf8.count <= Self.byteLimit else {
             throw .invalidArgument(
-                pointer: "/cron", message: "needs five fields, as in '30 2 * * *', or '@daily'")
+                pointer: "/cron",
+                message:
+                    "must be a cron expression with five fields, such as '30 2 * * *', or '@daily'")
         }
         takesEitherDay = !words[2].hasPrefix("*") && !words[4].hasPrefix("*")
         for (word, (name, range)) in zip(words, Self.fields) {
             guard let mask = Self.mask(of: word, in: range) else {
                 throw .invalidArgument(
                     pointer: "/cron",
-                    message: "the \(name) takes '*' and numbers from \(range.lowerBound) to "
-                        + "\(range.upperBound), as in '1,3-5' or '*/2'")
+                    message: """
+                        the \(name) field accepts '*' and numbers from \(range.lowerBound) to \
+                        \(range.upperBound), such as '1,3-5' or '*/2'
+                        """)
             }
             masks.append(mask)
         }

@@ -21,12 +21,12 @@ extension ClusterState {
         case .revise(let summary, _): archive.summary.revise(to: summary)
         case .report(let trouble): archive.trouble = archive.isOn ? trouble : nil
         case .request(let request): archive.pending.append(PendingRequest(request, at: index))
-        case .putSchedule(var schedule):
+        case .setSchedule(var schedule):
             if let known = archive.schedules[schedule.id], known.cron == schedule.cron {
                 schedule.coveredUntil = known.coveredUntil
             }
             archive.schedules[schedule.id] = schedule
-        case .removeSchedule(let name): archive.schedules[name] = nil
+        case .deleteSchedule(let name): archive.schedules[name] = nil
         case .dismiss(let subject) where subject == archive.furtherFlushes?.subject:
             archive.furtherFlushes = nil
         case .dismiss(let subject):
@@ -47,21 +47,27 @@ extension ClusterState {
 
     private func refusal(of step: ArchiveChange.Step) -> ClusterError? {
         switch step {
-        case .claim, .report, .removeSchedule, .reset, .dismiss: return nil
+        case .claim, .report, .deleteSchedule, .reset, .dismiss: return nil
         case .record(let summary, _, let writer):
             let isNext =
                 archive.writers.last == writer && summary.manifest > archive.summary.manifest
-            return isNext ? nil : .notReady("another leader writes the manifests now")
+            return isNext
+                ? nil
+                : .notReady(
+                    "a newer leader has taken over writing the archive's manifests")
         case .revise(let summary, let writer):
             let isLast =
                 archive.writers.last == writer && summary.manifest == archive.summary.manifest
-            return isLast ? nil : .notReady("another leader writes the manifests now")
+            return isLast
+                ? nil
+                : .notReady(
+                    "a newer leader has taken over writing the archive's manifests")
         case .request(let request):
             guard archive.isOn else { return .archiveIsOff }
             guard archive.pending.count < ArchiveState.pendingLimit else { return .overloaded }
             guard request.freesObjects else { return nil }
             return archiveJobs.first { $0.order.reading != nil }.map { .conflictingJob($0.id) }
-        case .putSchedule(let schedule):
+        case .setSchedule(let schedule):
             let isFull =
                 archive.schedules[schedule.id] == nil
                 && archive.schedules.count >= BackupSchedule.countLimit
@@ -139,5 +145,6 @@ extension ClusterError {
         "the cluster has no archive; start all nodes with the same --archive-url")
 
     fileprivate static let tooManySchedules = ClusterError.invalidArgument(
-        pointer: "", message: "a cluster has at most \(BackupSchedule.countLimit) schedules")
+        pointer: "",
+        message: "a cluster can have at most \(BackupSchedule.countLimit) backup schedules")
 }

@@ -108,7 +108,7 @@ extension ArchiveState {
     }
 
     /// - Parameter restore: Has succeeded.
-    mutating func noteUndoneFlushes(by restore: RestoreOrder) {
+    mutating func noteUndoneFlushes(by restore: RestoreRequest) {
         for index in flushes.indices where flushes[index].flushes.allSatisfy(restore.undoes) {
             flushes[index].isUndone = true
         }
@@ -153,7 +153,7 @@ extension ArchiveState {
     }
 }
 
-extension RestoreOrder {
+extension RestoreRequest {
     /// Whether it takes all the keys that the flush has removed, as they were just before.
     fileprivate func undoes(_ flush: KeyFlush) -> Bool {
         let takesAllKeys =

@@ -10,7 +10,7 @@ extension ClusterCommand {
         case .found, .raiseLevel: .oldest
         case .form, .addNode, .updateNode, .removeNode, .assignSlots, .unassignSlots, .releaseSlots,
             .bumpEpoch, .seal, .unseal, .advanceJob, .endJob, .labelNode, .preferVoting,
-            .readmitNode, .admitProcess, .admitNode, .withdrawNode, .arriveNode, .obstructJob,
+            .readmitNode, .admitProcess, .admitNode, .cancelJoin, .arriveNode, .blockJob,
             .replicate, .setInSync, .failOver, .describeNode, .automate, .pauseSlots, .moveSlots,
             .resumeSlots, .openSlot, .closeSlot, .changeAccess, .changeFunctions, .audit,
             .announceTLS, .formation, .expireLeases, .rejoinNode, .changeArchive:
@@ -31,7 +31,9 @@ extension ClusterError {
     /// The cluster is below the level that a change needs.
     package static func needs(_ level: FeatureLevel) -> ClusterError {
         .unsupported(
-            "this needs feature level \(level) on all nodes; raise the cluster's with "
-                + "PUT /v1/cluster/feature_level")
+            """
+            this request requires feature level \(level); upgrade all nodes, then raise the level \
+            with PUT /v1/cluster/feature_level
+            """)
     }
 }

@@ -62,11 +62,11 @@ public enum ClusterCommand: Hashable, Sendable {
     /// Admits a sealed node. It becomes a member when it reports its arrival.
     case admitNode(NodeAdmission)
     /// The node has cancelled its join before it arrived.
-    case withdrawNode(NodeID, nonce: UInt64)
+    case cancelJoin(NodeID, nonce: UInt64)
     /// The admitted node reports that it is a member now.
     case arriveNode(NodeID, nonce: UInt64)
-    /// The current obstacles of a job; empty when the job can continue.
-    case obstructJob(JobID, [JobObstacle])
+    /// The current blockers of a job; empty when the job can continue.
+    case blockJob(JobID, [JobBlocker])
     /// The first entry of a cluster of one: its founder, with an empty shard.
     ///
     /// `lease` is the first ``ClusterSettings/leaseLength``; nil for the default.

@@ -71,10 +71,10 @@ extension ClusterState {
             return outcome
         case .audit(let records): return addToAudit(records, index)
         case .admitNode(let admission): return admit(admission, index)
-        case .withdrawNode(let id, let nonce): return withdraw(id, nonce, index)
+        case .cancelJoin(let id, let nonce): return withdraw(id, nonce, index)
         case .arriveNode(let id, let nonce): return arrive(id, nonce)
-        case .obstructJob(let id, let obstacles):
-            return set(\.obstacles, of: id, to: obstacles, index)
+        case .blockJob(let id, let blockers):
+            return set(\.blockers, of: id, to: blockers, index)
         case .found(let founder, let address, let level, let lease):
             guard nodes.isEmpty else { return .unchanged }
             featureLevel = level
@@ -172,7 +172,8 @@ extension ClusterState {
             blockers.append(
                 Blocker(
                     code: .lastNode, subject: "node:\(node.id)",
-                    message: "it is the only node of the cluster; stop the process instead"))
+                    message:
+                        "the only node of the cluster cannot be removed; stop the process instead"))
         }
         // A node that has not arrived serves nothing in this cluster.
         guard arrivals[node.id] == nil, let shard = shards[node.shard], shard.primary == node.id
@@ -182,13 +183,16 @@ extension ClusterState {
             // With replicas, the advice is that of the next blocker.
             let advice =
                 hasDatabases
-                ? "; give it a replica first, and then use POST /v1/drains"
+                ? "; add a replica first, then drain the node with POST /v1/drains"
                 : "; move them first, with POST /v1/drains"
             blockers.append(
                 Blocker(
                     code: .servesSlots, subject: "node:\(node.id)",
-                    message: "it serves \(hasDatabases ? "all databases" : "\(served.count) slots")"
-                        + (shard.replicas.isEmpty ? advice : "")))
+                    message: """
+                        the node still serves \
+                        \(hasDatabases ? "all databases" : "\(served.count) slots")
+                        """
+                            + (shard.replicas.isEmpty ? advice : "")))
         }
         if let blocker = blockerOfReplicas(in: shard.id) { blockers.append(blocker) }
         if let blocker = blockerOfOpenSlots(in: shard.id) { blockers.append(blocker) }
@@ -291,11 +295,11 @@ extension ClusterCommand {
     /// A sealed cluster has given its slots away in promise: only the join itself goes on.
     fileprivate var isAllowedWhileSealed: Bool {
         switch self {
-        case .seal, .unseal, .form, .found, .advanceJob, .endJob, .obstructJob, .releaseSlots,
+        case .seal, .unseal, .form, .found, .advanceJob, .endJob, .blockJob, .releaseSlots,
             .updateNode, .admitProcess:
             true
         case .addNode, .removeNode, .assignSlots, .unassignSlots, .bumpEpoch, .createJob,
-            .labelNode, .preferVoting, .readmitNode, .admitNode, .withdrawNode, .arriveNode,
+            .labelNode, .preferVoting, .readmitNode, .admitNode, .cancelJoin, .arriveNode,
             .announceTLS, .formation, .raiseLevel, .replicate, .setInSync, .failOver, .configure,
             .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .updateJob, .openSlot,
             .closeSlot, .changeAccess, .audit, .changeFunctions, .expireLeases, .rejoinNode,

@@ -51,18 +51,24 @@ extension ClusterState {
         guard changed.keyspace == settings.keyspace else {
             return hasHadSlots
                 ? .fixedKeyspace(settings.keyspace)
-                : .unsupported("choose the keyspace with POST /v1/cluster/bootstrap")
+                : .unsupported("the keyspace can only be chosen with POST /v1/cluster/bootstrap")
         }
         guard hasHadSlots, changed.databaseCount != settings.databaseCount else { return nil }
         guard hasDatabases else {
             return .invalidArgument(
                 pointer: "/databases",
-                message: "cannot change in the keyspace slots, which has only database 0")
+                message: """
+                    cannot be changed in a sharded cluster (keyspace slots), which has only \
+                    database 0
+                    """)
         }
         guard changed.databaseCount < settings.databaseCount else { return nil }
         return .invalidArgument(
             pointer: "/databases",
-            message: "can only rise from \(settings.databaseCount), because each may have keys")
+            message: """
+                cannot be lowered from \(settings.databaseCount), because the removed databases \
+                might contain keys
+                """)
     }
 }
 
@@ -72,26 +78,34 @@ extension ClusterSpec {
         if let shardCount, shardCount > 1 { return .oneShard }
         guard loadMode == .auto else { return nil }
         return .unsupported(
-            "the keyspace databases has one shard, so there is no load to balance; set "
-                + "modes.load of the spec to off")
+            """
+            load balancing is not available with keyspace 'databases', which has only one shard; \
+            set modes.load in the spec to off
+            """)
     }
 }
 
 extension ClusterError {
     /// The refusal of whatever moves slots in the keyspace `databases`.
     package static let oneShard = ClusterError.unsupported(
-        "in the keyspace databases one shard has all keys, and they stay there; to grow, restore "
-            + "a backup of database 0 into a cluster with the keyspace slots")
+        """
+        a cluster with keyspace 'databases' keeps all keys on one shard; to scale out, restore a \
+        backup of database 0 into a cluster with keyspace 'slots'
+        """)
 
     /// The refusal of a join in which a cluster with databases meets more than a blank node.
     package static let joinsDatabases = ClusterError.unsupported(
-        "a cluster with the keyspace databases joins no other, and takes in only single nodes "
-            + "that have never had slots or keys; start the new node with an empty data "
-            + "directory, and add it through a member of that cluster")
+        """
+        a cluster with keyspace 'databases' cannot join another cluster, and accepts only single \
+        nodes that never had slots or keys; start the new node with an empty data directory, and \
+        add it through a member of that cluster
+        """)
 
     fileprivate static func fixedKeyspace(_ keyspace: KeyspaceKind) -> ClusterError {
         .unsupported(
-            "the cluster has the keyspace \(keyspace), which cannot change; form another cluster "
-                + "of nodes with empty data directories, and restore a backup there")
+            """
+            the cluster uses keyspace '\(keyspace)', which cannot be changed; create a new cluster \
+            from nodes with empty data directories, and restore a backup into it
+            """)
     }
 }

@@ -66,7 +66,10 @@ extension ClusterState {
         let members = groups.joined()
         guard (1...HashSlot.count).contains(groups.count), groups.allSatisfy({ !$0.isEmpty }),
             Set(members).count == members.count
-        else { return .refused(.invalidArgument(pointer: "", message: "these are no shards")) }
+        else {
+            return .refused(
+                .invalidArgument(pointer: "", message: "the nodes do not form valid shards"))
+        }
         var next = self
         var assignments: [SlotAssignment] = []
         for (group, range) in zip(groups, BootstrapManifest.evenSplit(over: groups.count)) {
@@ -112,5 +115,5 @@ extension ClusterState {
 
 extension ClusterError {
     fileprivate static let notBlank = ClusterError.notReady(
-        "the node has a cluster, or has promised a later attempt")
+        "the node already belongs to a cluster, or has accepted a newer attempt to form one")
 }

@@ -52,7 +52,8 @@ extension ClusterState {
         // The leader refuses older binaries itself. This admission was proposed before the level
         // rose, so the joiner asks again.
         guard nodes[admission.id] != nil || admission.level >= featureLevel.number else {
-            return .refused(.notReady("the feature level of the cluster has just risen"))
+            return .refused(
+                .notReady("the cluster's feature level was raised during the join; try again"))
         }
         let outcome = add(admission, as: ShardID(madeAt: index, in: id), index)
         guard outcome == .changed else { return outcome }

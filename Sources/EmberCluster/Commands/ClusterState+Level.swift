@@ -4,7 +4,9 @@ extension ClusterState {
     mutating func raise(to level: FeatureLevel, seen: Revision, _ index: Revision) -> ApplyOutcome {
         guard level > featureLevel else { return .unchanged }
         guard nodes.allSatisfy({ $0.raftID <= seen }) else {
-            return .refused(.notReady("a node was admitted while the others were asked"))
+            return .refused(
+                .notReady(
+                    "a node joined while the versions of the nodes were being checked; try again"))
         }
         featureLevel = level
         // Nodes outside the Raft group fetch entries when the revision moves.

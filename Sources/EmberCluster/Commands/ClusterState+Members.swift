@@ -11,7 +11,7 @@ extension ClusterState {
         let limit = ClusterNode.zoneByteLimit
         guard let label, label.utf8.count > limit else { return nil }
         return .invalidArgument(
-            pointer: "/\(name)", message: "a \(name) has at most \(limit) bytes")
+            pointer: "/\(name)", message: "a \(name) must not exceed \(limit) bytes")
     }
 
     mutating func describe(
@@ -40,7 +40,8 @@ extension ClusterState {
                 .blocked([
                     Blocker(
                         code: .lastNode, subject: "node:\(id)",
-                        message: "no other node may vote; allow another one first")
+                        message:
+                            "no other node is allowed to vote; allow another node to vote first")
                 ]))
         }
         return change(id, index) { $0.voting = preference }
@@ -63,10 +64,10 @@ extension ClusterState {
         let named = processes[process.id]
         if named == process { return .unchanged }
         guard named?.boot ?? .none == former else {
-            return .refused(.notReady("another process is the node"))
+            return .refused(.notReady("another process has started with this node ID"))
         }
         if former != .none, needsFailover(toRestart: node) {
-            return .refused(.notReady("the members of its shard choose their primary"))
+            return .refused(.notReady("the node's shard is still choosing its primary"))
         }
         processes[process.id] = process
         shards.update(node.shard) { shard in

@@ -49,10 +49,12 @@ extension ClusterState {
     // MARK: Handing slots over
 
     mutating func pauseSlots(_ pause: SlotPause, _ index: Revision) -> ApplyOutcome {
-        guard isCurrent(pause) else { return .refused(.notReady("the migration has changed")) }
+        guard isCurrent(pause) else {
+            return .refused(.notReady("the migration changed while the request was in progress"))
+        }
         let others = pausedSlots.reduce(SlotSet()) { $0.union($1.move.slots) }
         if let slot = others.intersection(pause.move.slots).ranges.first?.start {
-            return .refused(.notReady("slot \(slot) is being handed over"))
+            return .refused(.notReady("slot \(slot) is being handed over to another shard"))
         }
         var pause = pause
         pause.id = index
@@ -65,7 +67,7 @@ extension ClusterState {
     /// it has heard of this or not.
     mutating func moveSlots(_ id: Revision, _ index: Revision) -> ApplyOutcome {
         guard let pause = pausedSlots[id] else {
-            return .refused(.notReady("the slots are not paused any more"))
+            return .refused(.notReady("the slots are no longer paused for the migration"))
         }
         pausedSlots[id] = nil
         let move = pause.move

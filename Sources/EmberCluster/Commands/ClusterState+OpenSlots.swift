@@ -11,7 +11,8 @@ extension ClusterState {
             let move = plan.moves.first, let slot = move.slots.ranges.first?.start,
             !job.status.isEnded
         else {
-            return .refused(.invalidArgument(pointer: "/slots", message: "a job opens one slot"))
+            return .refused(
+                .invalidArgument(pointer: "/slots", message: "must contain exactly one slot"))
         }
         if let open = openSlots[slot] {
             let isRepeat = open.source == move.source && open.target == move.target
@@ -21,7 +22,7 @@ extension ClusterState {
         // A join that is cancelled takes the node's shard with it.
         let primaries = [move.source, move.target].compactMap { shards[$0]?.primary }
         guard primaries.allSatisfy({ arrivals[$0] == nil }) else {
-            return .refused(.notReady("one of the nodes has not arrived in the cluster yet"))
+            return .refused(.notReady("one of the nodes has not finished joining the cluster"))
         }
         let outcome = create(job, index)
         guard case .job(let id) = outcome else { return outcome }
@@ -50,7 +51,14 @@ extension ClusterState {
     mutating func closeSlot(_ closing: SlotClosing, _ index: Revision) -> ApplyOutcome {
         guard let open = openSlots[closing.slot], open.opening == closing.opening,
             allows(closing.outcome, for: open)
-        else { return .refused(.notReady("slot \(closing.slot) has changed")) }
+        else {
+            return .refused(
+                .notReady(
+                    """
+                    the migration state of slot \(closing.slot) changed while the request was in \
+                    progress
+                    """))
+        }
         openSlots[open.slot] = nil
         automation.memory.slotClosedAt = closing.time
         revision = index
@@ -93,8 +101,10 @@ extension ClusterState {
         openSlots.first { $0.target == shard }.map { open in
             Blocker(
                 code: .servesSlots, subject: "shard:\(shard)",
-                message: "it imports slot \(open.slot); finish that, or cancel operation "
-                    + "\(open.job)")
+                message: """
+                    the node is importing slot \(open.slot); finish the migration, or cancel \
+                    operation \(open.job)
+                    """)
         }
     }
 }
@@ -103,14 +113,23 @@ extension OpenSlot {
     /// The refusal of a change that needs the slot closed.
     package var conflict: ClusterError {
         isReturning
-            ? .notReady("the keys of slot \(slot) are on their way back, by operation \(job)")
+            ? .notReady(
+                """
+                the keys of slot \(slot) are being moved back to the source shard by operation \
+                \(job)
+                """)
             : .conflictingJob(job)
     }
 }
 
 extension ClusterError {
-    /// The record of a job has it, and a shard that comes back finds it there.
+    /// The error of a migration that was ended by force. A shard that comes back compares it with
+    /// the stored record of the job, so the text is part of the data format and must not change.
     static func loss(of slot: HashSlot, at shard: ShardID) -> ClusterError {
-        .unsupported("slot \(slot) was closed by force; its keys at shard \(shard) are lost")
+        .unsupported(
+            """
+            the migration of slot \(slot) was ended by force; the slot's keys on shard \(shard) \
+            are lost
+            """)
     }
 }

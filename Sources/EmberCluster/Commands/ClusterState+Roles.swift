@@ -62,10 +62,10 @@ extension ClusterState {
         }
         // A join that is cancelled takes the node's shard with it.
         guard arrivals[node.id] == nil, arrivals[shard.primary] == nil else {
-            return .notReady("one of the nodes has not arrived in the cluster yet")
+            return .notReady("one of the nodes has not finished joining the cluster")
         }
         guard shard.replicas.count < Shard.replicaLimit else {
-            return .unsupported("a shard has at most \(Shard.replicaLimit) replicas")
+            return .unsupported("a shard can have at most \(Shard.replicaLimit) replicas")
         }
         let blockers = replicationBlockers(of: node)
         return blockers.isEmpty ? nil : .blocked(blockers)
@@ -80,7 +80,10 @@ extension ClusterState {
             blockers.append(
                 Blocker(
                     code: .servesSlots, subject: "node:\(node.id)",
-                    message: "it serves \(served.count) slots; a replica has none of its own"))
+                    message: """
+                        the node serves \(served.count) slots and cannot become a replica; move \
+                        the slots first
+                        """))
         }
         if let blocker = blockerOfReplicas(in: own.id) { blockers.append(blocker) }
         if let blocker = blockerOfOpenSlots(in: own.id) { blockers.append(blocker) }
@@ -90,12 +93,12 @@ extension ClusterState {
     /// Why the primary cannot leave the shard; nil without replicas.
     package func blockerOfReplicas(in id: ShardID) -> Blocker? {
         guard let count = shards[id]?.replicas.count, count > 0 else { return nil }
-        let left = count == 1 ? "its replica" : "its \(count) replicas"
+        let left = count == 1 ? "the node's replica" : "the node's \(count) replicas"
         let advice =
             slots.slots(of: id).isEmpty
             ? "remove \(left) first, or move \(count == 1 ? "it" : "them") to another shard"
             : "make a replica the primary first, with POST /v1/failovers"
-                + clusterAdvice(", or CLUSTER FAILOVER at the replica")
+                + clusterAdvice(", or CLUSTER FAILOVER on the replica")
         return Blocker(
             code: .hasReplicas, subject: "shard:\(id)",
             message: "\(left) would be left without a primary; \(advice)")
@@ -187,10 +190,10 @@ extension ClusterState {
         let named = processes[successor.id]?.boot ?? .none
         // The process has been replaced since the leader heard of it.
         if successor.boot.isOutdated(by: named) {
-            return .notReady("another process is the node")
+            return .notReady("the node has restarted since the failover began")
         }
         if successor.id == shard.primary, successor.boot == named {
-            return .notReady("the node is the primary")
+            return .notReady("the node is already the primary")
         }
         guard shard.canHaveInSync(failover.inSync),
             failover.inSync.contains(InSyncMember(node: successor.id, boot: successor.boot))
@@ -240,5 +243,6 @@ extension Shard {
 
 extension ClusterError {
     fileprivate static let wrongInSyncSet = ClusterError.invalidArgument(
-        pointer: "/in_sync", message: "the in-sync set does not fit the shard")
+        pointer: "/in_sync",
+        message: "the list of in-sync replicas does not match the members of the shard")
 }

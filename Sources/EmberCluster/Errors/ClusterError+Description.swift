@@ -6,44 +6,54 @@ extension ClusterError: CustomStringConvertible {
             pointer.isEmpty ? message : "\(pointer): \(message)"
         case .unknownNode(let id): "there is no node \(id)"
         case .unknownShard(let id): "there is no shard \(id)"
-        case .unknownJob(let id): "there is no operation \(id); ended ones are kept for a while"
+        case .unknownJob(let id):
+            "there is no operation \(id); finished operations are kept only for a limited time"
         case .slotBusy(let slot, let owner): "slot \(slot) belongs to shard \(owner)"
         case .slotUnassigned(let slot): "slot \(slot) has no owner; assign it first"
         case .slotQuarantined(let slot, let shard):
-            "slot \(slot) was just taken from shard \(shard), which may still serve it"
+            """
+            slot \(slot) was just removed from shard \(shard), which may still be serving it; try \
+            again shortly
+            """
         case .blocked(let blockers): blockers.map(\.message).joined(separator: "; ")
         // Only `If-Match: *` fails with equal revisions.
         case .preconditionFailed(expected: 0, actual: 0):
-            "it does not exist, and If-Match: * asks that it does; to create it, leave that out"
+            "the resource does not exist; to create it, omit the header If-Match: *"
         case .preconditionFailed(let expected, let actual):
-            "it was expected to be at \(expected) and is at \(actual); read it again"
+            "the resource is at revision \(actual), not \(expected); fetch it again and retry"
         case .otherPrimary(let id): "the shard's primary is node \(id), not the expected one"
         case .idempotencyKeyReused(let key):
-            "the key '\(key)' was used before with another request"
-        case .conflictingJob(let id): "operation \(id) is under way; wait for it, or cancel it"
+            "the idempotency key '\(key)' was already used for a different request"
+        case .conflictingJob(let id):
+            "operation \(id) is in progress; wait for it to finish, or cancel it"
         case .alreadyFormed(let id):
-            "operation \(id) has formed this cluster from another manifest"
-        case .jobEnded(let id): "operation \(id) has ended"
-        case .joinRefused(let refusal): "the join is refused: \(refusal)"
-        case .joining(let target): "this node is on its way into cluster \(target)"
-        case .notJoining: "this node is not on its way into another cluster"
-        case .unreachable(let address): "there is no answer from \(address)"
+            "this cluster was already bootstrapped with different parameters, by operation \(id)"
+        case .jobEnded(let id): "operation \(id) has already ended"
+        case .joinRefused(let refusal): "the node cannot join: \(refusal)"
+        case .joining(let target): "this node is joining cluster \(target)"
+        case .notJoining: "this node is not joining another cluster"
+        case .unreachable(let address): "no response from \(address)"
         case .notReached(let bus, let failure):
             "the node cannot be reached: \(failure.explanation(of: bus))"
-        case .noLeader: "no leader is known here, so nothing can be decided now"
+        case .noLeader:
+            """
+            this node knows of no cluster leader, so it cannot accept changes; check that a \
+            majority of the voters is reachable
+            """
         case .outcomeUnknown:
-            "the change was handed in, but not confirmed in time; it may still take effect"
-        case .overloaded: "more changes are under way than the log takes"
+            "the change was submitted but not confirmed in time; it may still take effect"
+        case .overloaded: "too many cluster changes are in progress; try again later"
         case .notReady(let reason): "not ready: \(reason)"
         case .unsupported(let message): message
         case .unauthenticated: "the credentials have been revoked, or have expired"
-        case .forbidden(let role): "this needs the role \(role.name)"
+        case .forbidden(let role): "this request requires the role \(role.name)"
         case .unknownUser(let name): "there is no user '\(name)'"
         case .tokenExists(let name):
-            "there is another token with the name '\(name)'; delete it, or choose another name"
+            "a token named '\(name)' already exists; delete it, or choose another name"
         case .unknownLibrary(let name): "there is no library '\(name)'"
-        case .libraryExists(let name): "there is another library with the name '\(name)'"
-        case .functionExists(let name): "another library has a function with the name '\(name)'"
+        case .libraryExists(let name): "a library named '\(name)' already exists"
+        case .functionExists(let name):
+            "a function named '\(name)' already exists in another library"
         case .internal(let message): "internal error: \(message)"
         }
     }

@@ -93,7 +93,7 @@ public enum ClusterError: Error, Hashable, Sendable {
 
 /// One reason why a guard refuses a change.
 public struct Blocker: Hashable, Sendable {
-    /// The kind of obstacle. The raw value is its name in the REST API.
+    /// The kind of blocker. The raw value is its name in the REST API.
     public enum Code: String, Hashable, Sendable, CaseIterable {
         /// The node still serves slots as primary.
         case servesSlots = "serves_slots"
@@ -134,13 +134,13 @@ public struct Blocker: Hashable, Sendable {
         /// A restore point has the name. It never enters the log.
         case nameTaken = "name_taken"
 
-        /// The names that a client can give to make a change in spite of its harm.
+        /// The names that a client can give to make a change in spite of its risk.
         public static let overrides: [Code] = [.stopsWrites, .losesKeys, .noMemory, .stopsServing]
     }
 
     /// For programs; it does not change between releases.
     public let code: Code
-    /// The obstacle, as `node:<id>` or `shard:<id>`.
+    /// The blocker, as `node:<id>` or `shard:<id>`.
     public let subject: String
     /// For people: what is in the way, and often the request that removes it.
     public let message: String

@@ -60,38 +60,50 @@ extension JoinRefusal: CustomStringConvertible {
     public var description: String {
         switch self {
         case .overlap(let ranges):
-            "both sides own slots "
+            "both clusters own slots "
                 + ranges.prefix(8).map(\.description).joined(separator: " ")
                 + (ranges.count > 8 ? " and more" : "")
         case .bothHaveSeveralNodes:
-            "both clusters have several nodes, and such clusters never merge"
+            "both clusters have more than one node, so they cannot be merged"
         case .apart(let here, let there) where here.nodeCount > 1:
-            "there are two clusters now, that of \(here) and that of \(there), and clusters of "
-                + "several nodes never merge; send CLUSTER RESET to each node of one of them, then "
-                + "join these nodes to the other"
+            """
+            the nodes have formed two clusters, one with \(here) and one with \(there), which \
+            cannot be merged; send CLUSTER RESET to each node of one cluster, then add those nodes \
+            to the other
+            """
         case .apart(_, let there):
-            "the other node is in the cluster of \(there); join this node to that cluster, or "
-                + "send CLUSTER RESET to the other node first"
-        case .sealed(let target): "the other node is on its way into cluster \(target)"
-        case .duplicateNode(let id): "a node with the id \(id) is a member already"
-        case .full(let limit): "the cluster has \(limit) nodes, as many as it takes"
+            """
+            the other node is already in a cluster with \(there); add this node to that cluster, \
+            or send CLUSTER RESET to the other node first
+            """
+        case .sealed(let target): "the other node is already joining cluster \(target)"
+        case .duplicateNode(let id): "a node with ID \(id) is already a member"
+        case .full(let limit): "the cluster has reached its limit of \(limit) nodes"
         case .version(let version):
-            "the cluster has feature level \(version), which the joining node does not know; "
-                + "install the cluster's release of ember-node there"
+            """
+            the cluster has feature level \(version), which the joining node does not support; \
+            install the cluster's version of ember-node on that node
+            """
         case .memberElsewhere(let id, let address):
-            "the id \(id) is that of the member at \(address)"
+            "node ID \(id) is already used by the member at \(address)"
         case .addressTaken(let id, let address):
-            "\(address) is the address of member \(id); remove that one first, or say "
-                + "take_over_address"
+            """
+            \(address) is the address of member \(id); remove that member first, or set \
+            take_over_address
+            """
         case .discardsUsers:
-            "the joining node has users or passwords of its own, which it would lose; delete "
-                + "them there, or let the other nodes join this one"
+            """
+            the joining node would lose its own users or passwords; delete them on that node, or \
+            add the other nodes to its cluster instead
+            """
         case .discardsFunctions:
-            "the joining node has function libraries of its own, which it would lose; send "
-                + "FUNCTION FLUSH to it, or load the same libraries on both sides"
-        case .removed: "the node was removed again before the join had ended"
-        case .withdrawn: "the joining node, or its operator, has taken the join back"
-        case .leaderless: "the cluster that is to take the node in has no leader now"
+            """
+            the joining node would lose its own function libraries; send FUNCTION FLUSH to it, or \
+            load the same libraries on the node and the cluster
+            """
+        case .removed: "the node was removed before the join finished"
+        case .withdrawn: "the join was cancelled by the joining node or by an operator"
+        case .leaderless: "the cluster being joined has no leader"
         }
     }
 }

@@ -21,14 +21,17 @@ public enum ReachFailure: UInt8, Error, Hashable, Sendable, CaseIterable {
     /// - Parameter bus: `host:port` that was tried.
     package func explanation(of bus: String) -> String {
         switch self {
-        case .refused: "nothing listens on \(bus) (bus)"
-        case .unknownHost: "the host name of \(bus) (bus) has no address"
-        case .timedOut: "\(bus) (bus) does not answer"
-        case .noRoute: "there is no way from here to \(bus) (bus)"
-        case .closed: "\(bus) ends the connection; is it the bus port of a node?"
+        case .refused: "connection refused by \(bus) (cluster bus)"
+        case .unknownHost: "cannot resolve the host name of \(bus) (cluster bus)"
+        case .timedOut: "connection to \(bus) (cluster bus) timed out"
+        case .noRoute: "no route to \(bus) (cluster bus)"
+        case .closed:
+            "\(bus) closed the connection; check that this is the cluster bus port of a node"
         case .unanswered:
-            "\(bus) (bus) takes connections, but no answer comes back; is that a node, and can it "
-                + "reach the address that the asking node announces?"
+            """
+            \(bus) (cluster bus) accepts connections but does not respond; check that it is an \
+            ember-node and can reach the address that the connecting node announces
+            """
         }
     }
 }

@@ -132,7 +132,7 @@ public struct FunctionTable: Hashable, Sendable {
             (libraries.reduce(0) { $0 + $1.byteCount }, Self.byteLimit, "bytes of libraries"),
         ]
         for (count, limit, unit) in sizes where count > limit {
-            let message = "the cluster takes at most \(limit) \(unit); delete a library"
+            let message = "the cluster can store at most \(limit) \(unit); delete a library first"
             throw .blocked([Blocker(code: .limitReached, subject: "cluster:-", message: message)])
         }
     }

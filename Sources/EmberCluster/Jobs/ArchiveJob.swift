@@ -2,12 +2,12 @@
 // and the log keeps the slots that are left, as it does for a key job.
 
 /// A job that writes a backup to the archive, or reads from there (DESIGN D28).
-public struct ArchiveOrder: Hashable, Sendable {
+public struct ArchiveRequest: Hashable, Sendable {
     package enum Action: Hashable, Sendable {
-        case backup(BackupOrder)
+        case backup(BackupRequest)
         /// Reads every byte of a backup, or replays a moment.
         case verify(ArchiveReading)
-        case restore(RestoreOrder)
+        case restore(RestoreRequest)
     }
 
     package let action: Action
@@ -23,7 +23,9 @@ public struct ArchiveOrder: Hashable, Sendable {
         }
     }
 
-    package var backup: BackupOrder? { if case .backup(let order) = action { order } else { nil } }
+    package var backup: BackupRequest? {
+        if case .backup(let order) = action { order } else { nil }
+    }
 
     /// The backup of which a verification reads every byte. The replay of a moment does not count,
     /// because it skips the slots that have moved or have begun empty since the backup.
@@ -35,7 +37,7 @@ public struct ArchiveOrder: Hashable, Sendable {
     /// The slots of this cluster that the job works on.
     package var slots: SlotSet { restore?.slots ?? .all }
 
-    package var restore: RestoreOrder? {
+    package var restore: RestoreRequest? {
         if case .restore(let order) = action { order } else { nil }
     }
 }
@@ -50,7 +52,7 @@ package enum BackupOrigin: Hashable, Sendable {
 }
 
 /// The options of a backup.
-package struct BackupOrder: Hashable, Sendable {
+package struct BackupRequest: Hashable, Sendable {
     package var origin = BackupOrigin.request
     /// Whether slots without an owner are left out. Otherwise the job waits for them.
     package var allowsUnassigned = false
@@ -77,7 +79,7 @@ package struct ArchiveReading: Hashable, Sendable {
 }
 
 /// The options of a restore.
-package struct RestoreOrder: Hashable, Sendable {
+package struct RestoreRequest: Hashable, Sendable {
     /// The rule for a key that the cluster has already. The raw values are in the log.
     package enum Conflict: UInt8, Hashable, Sendable, CaseIterable {
         /// The cluster was empty at the start. Keys that clients write meanwhile are kept.
@@ -175,7 +177,7 @@ package struct ArchiveCounts: Hashable, Sendable {
     }
 }
 
-/// The present state of a job of the archive, beside its order.
+/// The present state of a job of the archive, beside its request.
 package struct ArchiveJobRecord: Identifiable, Hashable, Sendable {
     package let id: JobID
     /// The last manifest at its start. The folder of a backup is named after it.
@@ -216,7 +218,7 @@ package struct ArchiveJobRecord: Identifiable, Hashable, Sendable {
 /// A running job of the archive.
 package struct ArchiveJob: Sendable {
     package let job: Job
-    package let order: ArchiveOrder
+    package let order: ArchiveRequest
     package let record: ArchiveJobRecord
     /// The slots that the present phase waits for.
     package let remaining: SlotSet
@@ -242,7 +244,7 @@ public struct ArchiveJobStep: Hashable, Sendable {
     package init(_ kind: Kind) { self.kind = kind }
 }
 
-extension ArchiveOrder: JobOrder {
+extension ArchiveRequest: JobRequest {
     /// The primaries work on one after the other.
     private static let runningLimit = 4
 
@@ -356,7 +358,7 @@ extension ArchiveJobStep: JobUpdate {
         }
         guard record != job.record else { return .unchanged }
         state.jobRecords.archiveJobs[id] = record
-        state.jobs.update(id) { $0.obstacles = [] }
+        state.jobs.update(id) { $0.blockers = [] }
         return .changed
     }
 }
@@ -386,7 +388,7 @@ extension Job {
 
 extension ClusterState {
     /// The jobs of the archive that have ended, in the order of their ends.
-    package var endedArchiveJobs: [(job: Job, order: ArchiveOrder)] {
+    package var endedArchiveJobs: [(job: Job, order: ArchiveRequest)] {
         jobRecords.archiveJobs.compactMap { record in
             guard let job = jobs[record.id], job.status.isEnded, case .archive(let order) = job.kind
             else { return nil }

@@ -175,7 +175,7 @@ extension BootstrapManifest {
     }
 }
 
-extension BootstrapManifest: JobOrder {
+extension BootstrapManifest: JobRequest {
     package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .operator }
     package var outlivesCluster: Bool { true }
@@ -191,7 +191,7 @@ extension BootstrapManifest: JobOrder {
     }
 }
 
-extension JoinTarget: JobOrder {
+extension JoinTarget: JobRequest {
     package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .operator }
     package var outlivesCluster: Bool { replicaOf == nil }
@@ -208,7 +208,7 @@ extension JoinTarget: JobOrder {
 
 extension ClusterState {
     /// Why a join must not make the member a replica. It takes none from another shard, because
-    /// nobody would review that harm when the entry is made.
+    /// nobody would review that risk when the entry is made.
     package func refusal(ofAttaching node: NodeID, to shard: ShardID) -> ClusterError? {
         guard nodes[node]?.shard != shard, role(of: node) == .replica else { return nil }
         return .unsupported(

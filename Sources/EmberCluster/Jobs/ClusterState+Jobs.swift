@@ -67,7 +67,7 @@ extension ClusterState {
         // A failover may have come between the leader's check and its entry.
         if status == .succeeded, order.hasWorkLeft(id, in: self) { return .unchanged }
         job.status = status
-        job.obstacles = []
+        job.blockers = []
         // A failed job keeps the phase that it failed in.
         if status == .succeeded { job.phase = "done" }
         job.endedAt = time

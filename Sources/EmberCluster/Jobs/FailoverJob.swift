@@ -1,5 +1,5 @@
 /// An operator wants another primary for a shard.
-public struct FailoverOrder: Hashable, Sendable {
+public struct FailoverRequest: Hashable, Sendable {
     /// It must have a replica. It has at most one such job at a time.
     public let shard: ShardID
     /// Nil for the member that is best suited.
@@ -10,21 +10,21 @@ public struct FailoverOrder: Hashable, Sendable {
     /// another one.
     public var expectedPrimary: NodeID?
 
-    /// Creates the order for ``Job/Kind/failover(_:)``. A named successor must be a replica of the
-    /// shard.
+    /// Creates the request for ``Job/Kind/failover(_:)``. A named successor must be a replica of
+    /// the shard.
     public init(shard: ShardID, successor: NodeID? = nil, mode: FailoverAccount.Mode) {
         self.shard = shard
         self.successor = successor
         self.mode = mode
     }
 
-    /// Why the order is not meant for the shard's present primary; nil when it is.
+    /// Why the request is not meant for the shard's present primary; nil when it is.
     package func mismatch(with shard: Shard) -> ClusterError? {
         expectedPrimary ?? shard.primary == shard.primary ? nil : .otherPrimary(shard.primary)
     }
 }
 
-extension FailoverOrder: JobOrder {
+extension FailoverRequest: JobRequest {
     package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .operator }
 
@@ -35,8 +35,8 @@ extension FailoverOrder: JobOrder {
         guard !shard.replicas.isEmpty else {
             return .invalidArgument(
                 pointer: "",
-                message: "the shard has no replica; give it one with PUT "
-                    + "/v1/nodes/{id}/replication" + state.clusterAdvice(" or CLUSTER REPLICATE"))
+                message: "the shard has no replica; add one with PUT /v1/nodes/{id}/replication"
+                    + state.clusterAdvice(" or CLUSTER REPLICATE"))
         }
         guard let successor else { return nil }
         if shard.replicas.contains(successor) {
@@ -44,7 +44,7 @@ extension FailoverOrder: JobOrder {
             return mode == .graceful ? state.conflict(withMaintenanceOf: [successor]) : nil
         }
         return .invalidArgument(
-            pointer: "/target_node_id", message: "node \(successor) is no replica of the shard")
+            pointer: "/target_node_id", message: "node \(successor) is not a replica of the shard")
     }
 
     package func isExcluded(by other: Job) -> Bool {

@@ -1,7 +1,7 @@
 /// The keys of a Redis or Valkey server, or of an RDB file, that a job takes over.
 ///
 /// The password of the server is not part of it, because it must not get into the log.
-public struct ImportOrder: Hashable, Sendable {
+public struct ImportRequest: Hashable, Sendable {
     /// Where the keys come from.
     public enum Source: Hashable, Sendable {
         /// A server, or any node of a cluster. All primaries of the cluster are sources then.
@@ -56,8 +56,8 @@ public struct ImportOrder: Hashable, Sendable {
     /// The same, when the former process may have held the writers of the source back.
     package static let resumeAfterCutOverPhase = "resuming after a cut-over"
 
-    /// Creates the order for ``Job/Kind/keyImport(_:)``. By default the cluster must be empty, and
-    /// every key must be of a supported type.
+    /// Creates the request for ``Job/Kind/keyImport(_:)``. By default the cluster must be empty,
+    /// and every key must be of a supported type.
     public init(
         from source: Source, by node: NodeID, boot: Boot, merges: Bool = false,
         isPartial: Bool = false, usesTLS: Bool = false
@@ -144,7 +144,7 @@ public struct ImportSentinels: Hashable, Sendable {
     public let name: String
     /// 1 to ``addressLimit``.
     public let addresses: [Address]
-    /// Whether the sentinels are reached with TLS. ``ImportOrder/usesTLS`` is for the primary.
+    /// Whether the sentinels are reached with TLS. ``ImportRequest/usesTLS`` is for the primary.
     public let usesTLS: Bool
 
     /// Each of them is asked once a second.
@@ -176,8 +176,8 @@ package struct ImportAccess: Hashable, Sendable, CustomStringConvertible {
     package let job: JobID
     package let username: String?
     package let password: String?
-    /// Nodes of the source, primaries first. The one that the order names may be gone.
-    package let nodes: [ImportOrder.Source]
+    /// Nodes of the source, primaries first. The one that the request names may be gone.
+    package let nodes: [ImportRequest.Source]
     /// The replication ID of a stand-alone source. It shows which replica has taken its place.
     package let history: String?
     /// For the login at the sentinels. The user counts only with a password.
@@ -188,7 +188,7 @@ package struct ImportAccess: Hashable, Sendable, CustomStringConvertible {
     package static let nodeLimit = 16
 
     package init(
-        of job: JobID, username: String?, password: String?, nodes: [ImportOrder.Source],
+        of job: JobID, username: String?, password: String?, nodes: [ImportRequest.Source],
         history: String? = nil
     ) {
         self.job = job
@@ -203,7 +203,7 @@ package struct ImportAccess: Hashable, Sendable, CustomStringConvertible {
 
 extension Job {
     /// Nil unless the job is an import.
-    package var importOrder: ImportOrder? {
+    package var importRequest: ImportRequest? {
         if case .keyImport(let order) = kind { order } else { nil }
     }
 
@@ -212,7 +212,7 @@ extension Job {
     package var hasBegun: Bool { phase != "queued" }
 }
 
-extension ImportOrder.Source: CustomStringConvertible {
+extension ImportRequest.Source: CustomStringConvertible {
     /// `host:port`, or the name of the file, the upload or the watched primary.
     public var description: String {
         switch self {
@@ -224,7 +224,7 @@ extension ImportOrder.Source: CustomStringConvertible {
     }
 }
 
-extension ImportOrder: JobOrder {
+extension ImportRequest: JobRequest {
     package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .admin }
 
@@ -233,7 +233,7 @@ extension ImportOrder: JobOrder {
     }
 
     package func isExcluded(by other: Job) -> Bool {
-        other.status == .running && other.importOrder != nil
+        other.status == .running && other.importRequest != nil
     }
 }
 
@@ -286,7 +286,7 @@ extension ClusterState {
             order.boot == boot
         else { return .unchanged }
         // A cancellation is not taken back.
-        let isCancelling = job.phase == ImportOrder.cancelPhase
+        let isCancelling = job.phase == ImportRequest.cancelPhase
         switch step {
         case .advance(let phase):
             return isCancelling ? .unchanged : set(\.phase, of: id, to: phase, index)
@@ -296,14 +296,15 @@ extension ClusterState {
             guard !isCancelling, job.hasBegun, node != runner || newBoot != boot else {
                 return .unchanged
             }
-            let moved = ImportOrder(
+            let moved = ImportRequest(
                 from: order.source, by: node, boot: newBoot, merges: order.merges,
                 isPartial: order.isPartial, usesTLS: order.usesTLS)
-            let isHolding = [ImportOrder.cutOverPhase, ImportOrder.resumeAfterCutOverPhase]
+            let isHolding = [ImportRequest.cutOverPhase, ImportRequest.resumeAfterCutOverPhase]
                 .contains(job.phase)
             jobs[id] = Job(
                 id: id, kind: .keyImport(moved),
-                phase: isHolding ? ImportOrder.resumeAfterCutOverPhase : ImportOrder.resumePhase,
+                phase: isHolding
+                    ? ImportRequest.resumeAfterCutOverPhase : ImportRequest.resumePhase,
                 createdAt: job.createdAt, createdBy: job.createdBy,
                 idempotencyKey: job.idempotencyKey, revision: index)
             return .changed

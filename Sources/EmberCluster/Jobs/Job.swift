@@ -77,8 +77,8 @@ public struct Job: Identifiable, Hashable, Sendable {
     public let createdBy: String
     /// The caller's `Idempotency-Key`, committed with the job that it made.
     public let idempotencyKey: String?
-    /// The current obstacles; empty when the job can continue or has ended.
-    public var obstacles: [JobObstacle]
+    /// The current blockers; empty when the job can continue or has ended.
+    public var blockers: [JobBlocker]
     /// Revision of the last change to this record.
     public var revision: Revision
     /// Only for the record.
@@ -88,7 +88,7 @@ public struct Job: Identifiable, Hashable, Sendable {
     public init(
         id: JobID, kind: Kind, status: Status = .running, phase: String = "queued",
         createdAt: Int64, endedAt: Int64? = nil, createdBy: String,
-        idempotencyKey: String? = nil, obstacles: [JobObstacle] = [], revision: Revision = 0
+        idempotencyKey: String? = nil, blockers: [JobBlocker] = [], revision: Revision = 0
     ) {
         self.id = id
         self.kind = kind
@@ -98,22 +98,22 @@ public struct Job: Identifiable, Hashable, Sendable {
         self.endedAt = endedAt
         self.createdBy = createdBy
         self.idempotencyKey = idempotencyKey
-        self.obstacles = obstacles
+        self.blockers = blockers
         self.revision = revision
     }
 }
 
 /// One node that a job waits for, and why.
-public struct JobObstacle: Hashable, Sendable {
+public struct JobBlocker: Hashable, Sendable {
     /// `host:port` of the RESP listener, as the job names it.
     public let address: String
     /// The error of the last attempt.
     public let reason: ClusterError
 
-    /// Maximum number of obstacles in a job's record. So many are enough to find the cause.
+    /// Maximum number of blockers in a job's record. So many are enough to find the cause.
     public static let countLimit = 16
 
-    /// Creates an entry for ``ClusterCommand/obstructJob(_:_:)``.
+    /// Creates an entry for ``ClusterCommand/blockJob(_:_:)``.
     public init(address: String, reason: ClusterError) {
         self.address = address
         self.reason = reason

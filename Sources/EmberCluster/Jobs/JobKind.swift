@@ -1,5 +1,5 @@
 // The kinds of jobs. This file lists them, and each has a file of its own beside it. The code that
-// all jobs share asks a kind through ``JobOrder`` and ``JobUpdate``.
+// all jobs share asks a kind through ``JobRequest`` and ``JobUpdate``.
 
 extension Job {
     /// What a job does, with its parameters.
@@ -9,24 +9,24 @@ extension Job {
         /// Take one node in.
         case join(JoinTarget)
         /// Give a shard another primary.
-        case failover(FailoverOrder)
+        case failover(FailoverRequest)
         /// Move slots to other shards, with their keys.
         case migration(MigrationPlan)
         /// Take over the keys of a Redis or Valkey server.
-        case keyImport(ImportOrder)
+        case keyImport(ImportRequest)
         /// Count, analyze, delete or expire the keys that match a pattern.
-        case keyJob(KeyJobOrder)
+        case keyJob(KeyJobRequest)
         /// Give a shard a replica, or take a member from it.
         case membership(MemberChange)
         /// Take the steps that bring the cluster to its spec.
-        case plan(PlanOrder)
+        case plan(PlanRequest)
         /// Let a client stop some nodes, as soon as that does no harm.
-        case maintenance(MaintenanceOrder)
+        case maintenance(MaintenanceRequest)
         /// Write a backup to the archive, verify one, or restore keys from there.
-        case archive(ArchiveOrder)
+        case archive(ArchiveRequest)
 
         /// The parameters, which know the rules of their kind.
-        package var order: any JobOrder {
+        package var order: any JobRequest {
             switch self {
             case .bootstrap(let order): order
             case .join(let order): order
@@ -92,7 +92,7 @@ public struct JobRecords: Hashable, Sendable {
 package typealias AuditFields = [(name: String, value: Any?)]
 
 /// The rules of one kind of job.
-package protocol JobOrder: Sendable {
+package protocol JobRequest: Sendable {
     /// The lowest level of a cluster whose log may have the job.
     var level: FeatureLevel { get }
     /// The role of a client that may start the job.
@@ -121,7 +121,7 @@ package protocol JobOrder: Sendable {
     func didEnd(in state: inout ClusterState)
 }
 
-extension JobOrder {
+extension JobRequest {
     package var auditFields: AuditFields { [] }
     package var outlivesCluster: Bool { false }
     package func refusal(in state: ClusterState) -> ClusterError? { nil }

@@ -3,7 +3,7 @@
 
 /// A job that visits all keys of the cluster or of one database, and acts on those that match
 /// (DESIGN D25).
-public struct KeyJobOrder: Hashable, Sendable {
+public struct KeyJobRequest: Hashable, Sendable {
     package enum Action: Hashable, Sendable {
         /// Counts the keys, and changes nothing.
         case count
@@ -91,7 +91,7 @@ public struct KeyJobOrder: Hashable, Sendable {
     }
 }
 
-extension KeyJobOrder.Action {
+extension KeyJobRequest.Action {
     package var name: String {
         switch self {
         case .count: "count"
@@ -104,12 +104,12 @@ extension KeyJobOrder.Action {
 
 extension Job.Kind {
     /// Nil unless this is a key job.
-    package var keyJobOrder: KeyJobOrder? {
+    package var keyJobRequest: KeyJobRequest? {
         if case .keyJob(let order) = self { order } else { nil }
     }
 }
 
-extension KeyJobOrder: JobOrder {
+extension KeyJobRequest: JobRequest {
     package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .admin }
 
@@ -124,15 +124,15 @@ extension KeyJobOrder: JobOrder {
         ]
     }
 
-    /// An equal job is no obstacle: it may have passed keys that were written before this request.
+    /// An equal job is no blocker: it may have passed keys that were written before this request.
     package func refusal(in state: ClusterState) -> ClusterError? {
         // Without a database, the job would visit them all.
         let found = Result { try state.settings.database(numbered: database?.index) }
         guard case .success(database) = found else {
             return .invalidArgument(
-                pointer: "/database", message: "does not fit the keyspace of this cluster")
+                pointer: "/database", message: "is not valid for the keyspace of this cluster")
         }
-        let running = state.jobs.filter { !$0.status.isEnded && $0.kind.keyJobOrder != nil }
+        let running = state.jobs.filter { !$0.status.isEnded && $0.kind.keyJobRequest != nil }
         return running.count < ClusterState.runningKeyJobLimit
             ? nil : .conflictingJob(running[0].id)
     }
@@ -211,7 +211,7 @@ package struct KeyJobResult: Hashable, Sendable {
     }
 }
 
-/// The present state of a key job, beside its order.
+/// The present state of a key job, beside its request.
 package struct KeyJobRecord: Identifiable, Hashable, Sendable {
     package let id: JobID
     /// No primary has finished these slots yet, or its work may have been lost.
@@ -319,7 +319,7 @@ extension ClusterState {
     fileprivate mutating func steerKeyJob(_ id: JobID, _ step: KeyJobStep, _ index: Revision)
         -> ApplyOutcome
     {
-        guard let job = jobs[id], let order = job.kind.keyJobOrder,
+        guard let job = jobs[id], let order = job.kind.keyJobRequest,
             var record = jobRecords.keyJobs[id]
         else {
             return .refused(.unknownJob(id.description))
@@ -337,7 +337,7 @@ extension ClusterState {
     }
 
     private mutating func take(
-        _ report: KeyJobReport, for job: Job, _ order: KeyJobOrder
+        _ report: KeyJobReport, for job: Job, _ order: KeyJobRequest
     ) -> ApplyOutcome {
         guard var record = jobRecords.keyJobs[job.id], record.keepsNames else { return .unchanged }
         let isCurrent =

@@ -39,22 +39,22 @@ package struct MaintenanceRecord: Identifiable, Hashable, Sendable {
 /// One maintenance, as a state shows it (DESIGN D27).
 package struct Maintenance: Identifiable, Hashable, Sendable {
     /// The raw value is its name in the REST API.
-    package enum Status: String, Hashable, Sendable, CaseIterable {
+    package enum State: String, Hashable, Sendable, CaseIterable {
         case waiting, granted, ended, expired, cancelled
     }
 
     package let job: Job
-    package let order: MaintenanceOrder
+    package let order: MaintenanceRequest
     package let record: MaintenanceRecord
     /// The nodes of its grant, or else those that its scope has now. Ascending.
     package let nodes: [NodeID]
 
     package var id: JobID { job.id }
-    /// The owner of the order, or else the client that has asked.
+    /// The owner of the request, or else the client that has asked.
     package var owner: String { order.owner.isEmpty ? job.createdBy : order.owner }
     package var isOpen: Bool { job.status == .running }
 
-    package var status: Status {
+    package var status: State {
         switch job.status {
         case .running: record.grant == nil ? .waiting : .granted
         case .succeeded: .ended
@@ -82,7 +82,7 @@ extension ClusterState {
     }
 
     /// Ascending.
-    package func members(in scope: MaintenanceOrder.Scope) -> [NodeID] {
+    package func members(in scope: MaintenanceRequest.Scope) -> [NodeID] {
         if case .nodes(let ids) = scope { return ids.filter { nodes[$0] != nil } }
         return nodes.filter(scope.contains).map(\.id)
     }
@@ -104,7 +104,7 @@ extension ClusterState {
     }
 
     /// The open maintenance that a request with this order repeats.
-    package func openMaintenance(of order: MaintenanceOrder) -> Maintenance? {
+    package func openMaintenance(of order: MaintenanceRequest) -> Maintenance? {
         openMaintenances.first { order.isExcluded(by: $0.job) }
     }
 
@@ -119,7 +119,7 @@ extension ClusterState {
 
     /// The nodes of all open maintenances: granted for those that may be stopped now, or else
     /// waiting.
-    package var maintenanceStatuses: [NodeID: Maintenance.Status] {
+    package var maintenanceStates: [NodeID: Maintenance.State] {
         let pairs = openMaintenances.flatMap { open in open.nodes.map { ($0, open.status) } }
         return Dictionary(pairs) { $0 == .granted ? $0 : $1 }
     }
@@ -132,7 +132,7 @@ extension ClusterState {
 
     /// The import that would fail, or begin again, if the node stopped.
     package func runningImport(on node: NodeID) -> Job? {
-        jobs.first { $0.status == .running && $0.importOrder?.node == node }
+        jobs.first { $0.status == .running && $0.importRequest?.node == node }
     }
 
     /// The job that is giving the shard another primary.

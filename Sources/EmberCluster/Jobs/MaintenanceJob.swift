@@ -1,7 +1,7 @@
 /// A client asks for leave to stop some nodes (DESIGN D27). Its job waits, is granted, and ends.
 ///
 /// The job succeeds when the maintenance is over, and fails when it has expired.
-public struct MaintenanceOrder: Hashable, Sendable {
+public struct MaintenanceRequest: Hashable, Sendable {
     /// The nodes to stop.
     public enum Scope: Hashable, Sendable {
         /// Ascending, and not empty.
@@ -21,7 +21,7 @@ public struct MaintenanceOrder: Hashable, Sendable {
         }
     }
 
-    /// The harm that the client accepts. Each case includes the ones before it.
+    /// The risk that the client accepts. Each case includes the ones before it.
     public enum Tolerance: UInt8, Hashable, Comparable, Sendable, CaseIterable {
         /// All slots are served and take writes.
         case none = 0
@@ -30,7 +30,7 @@ public struct MaintenanceOrder: Hashable, Sendable {
         /// A shard may be without a primary, and the cluster without a quorum.
         case outage = 2
 
-        /// The harm that these overrides accept.
+        /// The risk that these overrides accept.
         public init(overriding codes: Set<Blocker.Code>) {
             self =
                 codes.contains(.stopsServing)
@@ -71,7 +71,7 @@ public struct MaintenanceOrder: Hashable, Sendable {
     /// Those of admins are counted separately, so that an operator cannot lock the admins out.
     public static let openLimit = 256
 
-    /// Creates the order for ``Job/Kind/maintenance(_:)``, with the defaults.
+    /// Creates the request for ``Job/Kind/maintenance(_:)``, with the defaults.
     public init(_ scope: Scope) {
         if case .nodes(let ids) = scope {
             self.scope = .nodes(Set(ids).sorted())
@@ -81,7 +81,7 @@ public struct MaintenanceOrder: Hashable, Sendable {
     }
 }
 
-extension MaintenanceOrder: JobOrder {
+extension MaintenanceRequest: JobRequest {
     package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .operator }
 
@@ -117,7 +117,8 @@ extension MaintenanceOrder: JobOrder {
         guard open.count >= Self.openLimit, state.openMaintenance(of: self) == nil else {
             return nil
         }
-        let message = "\(open.count) maintenances are open; end some, or ask again later"
+        let message =
+            "too many maintenance windows are open (\(open.count)); end some, or try again later"
         return .blocked([
             Blocker(code: .limitReached, subject: "cluster:\(state.id)", message: message)
         ])
@@ -163,7 +164,7 @@ extension MaintenanceOrder: JobOrder {
     }
 }
 
-extension MaintenanceOrder.Scope {
+extension MaintenanceRequest.Scope {
     fileprivate var pointer: String {
         switch self {
         case .nodes: "/nodes"
@@ -210,7 +211,7 @@ extension MaintenanceUpdate: JobUpdate {
                 processes: processes, time: time, revision: index)
             record.renewedAt = time
             state.jobs.update(id) { $0.phase = "granted" }
-            state.jobs.update(id) { $0.obstacles = [] }
+            state.jobs.update(id) { $0.blockers = [] }
             // Grants and the planner's steps expect the revision that they were planned on. So
             // none of them is made without counting this grant.
             state.revision = index

@@ -21,7 +21,7 @@ public struct MemberChange: Hashable, Sendable {
     /// shard must have no slots, and be getting none.
     public let remaining: [InSyncMember]
 
-    /// Creates the order for ``Job/Kind/membership(_:)``.
+    /// Creates the request for ``Job/Kind/membership(_:)``.
     public init(_ action: Action, _ node: NodeID, shard: ShardID, remaining: [InSyncMember] = []) {
         self.action = action
         self.node = node
@@ -30,7 +30,7 @@ public struct MemberChange: Hashable, Sendable {
     }
 }
 
-extension MemberChange: JobOrder {
+extension MemberChange: JobRequest {
     package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .operator }
     package var auditFields: AuditFields { [("action", action), ("node", node), ("shard", shard)] }
@@ -40,13 +40,19 @@ extension MemberChange: JobOrder {
         guard let shard = state.shards[shard] else { return .unknownShard(shard) }
         guard action == .add ? state.isSpare(node) : member.shard == shard.id,
             action != .release || shard.primary != node, state.arrivals[node] == nil
-        else { return .notReady("node \(node.short) has another role by now") }
+        else {
+            return .notReady(
+                "the role of node \(node.short) has changed since this step was planned")
+        }
         if let conflict = state.conflict(withMaintenanceOf: [node] + remaining.map(\.node)) {
             return conflict
         }
         var isSafe = action == .add || keepsCopies(of: shard, in: state)
         if Mutant.stepGuardIgnored.isPlanted { isSafe = true }
-        guard isSafe else { return .notReady("shard \(shard.id.short) has fewer copies by now") }
+        guard isSafe else {
+            return .notReady(
+                "shard \(shard.id.short) has lost an in-sync copy since this step was planned")
+        }
         var trial = state
         if case .refused(let error) = trial.make(self, at: state.revision + 1) { return error }
         return nil
@@ -70,21 +76,21 @@ extension MemberChange: JobOrder {
 }
 
 /// An operator lets the planner take the steps that it only advises, until none is left.
-public struct PlanOrder: Hashable, Sendable {
+public struct PlanRequest: Hashable, Sendable {
     /// ``AutomationState/specRevision`` of the spec that is meant. The job fails with another one.
     public let specRevision: Revision
 
-    /// Creates the order for ``Job/Kind/plan(_:)``.
+    /// Creates the request for ``Job/Kind/plan(_:)``.
     public init(specRevision: Revision) { self.specRevision = specRevision }
 }
 
-extension PlanOrder: JobOrder {
+extension PlanRequest: JobRequest {
     package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .operator }
 
     package func refusal(in state: ClusterState) -> ClusterError? {
         guard state.automation.spec != nil else {
-            return .unsupported("the cluster has no spec; give it one with PUT /v1/cluster/spec")
+            return .unsupported("the cluster has no spec; set one with PUT /v1/cluster/spec")
         }
         let actual = state.automation.specRevision
         return actual == specRevision

@@ -128,12 +128,14 @@ extension MigrationPlan {
         guard options.cutOver != .automatic, moves.count > 1 else { return nil }
         return .invalidArgument(
             pointer: pointer + "/cutover",
-            message: "only slots that go from one shard to one other can wait for their cut-over; "
-                + "start a migration for each pair")
+            message: """
+                a manual or scheduled cut-over requires a single source shard and a single \
+                target shard; start a separate migration for each pair
+                """)
     }
 }
 
-extension MigrationPlan: JobOrder {
+extension MigrationPlan: JobRequest {
     package var level: FeatureLevel { .seventh }
     package var requiredRole: AccessRole { .operator }
 
@@ -146,11 +148,12 @@ extension MigrationPlan: JobOrder {
             }
             guard move.source != move.target else {
                 return .invalidArgument(
-                    pointer: "/target_shard_id", message: "the shard has these slots already")
+                    pointer: "/target_shard_id", message: "the shard already owns these slots")
             }
             if let twice = seen.intersection(move.slots).ranges.first {
                 return .invalidArgument(
-                    pointer: "/slots", message: "slot \(twice.start) is moved twice")
+                    pointer: "/slots",
+                    message: "slot \(twice.start) is listed in more than one move")
             }
             seen = seen.union(move.slots)
             if let foreign = move.slots.subtracting(state.slots.slots(of: move.source)).ranges.first
@@ -197,8 +200,10 @@ extension MigrationOptionsChange: JobUpdate {
         if let open = state.openSlot(of: id) {
             return .refused(
                 .unsupported(
-                    "slot \(open.slot) is open, and a script moves its keys; start a migration of "
-                        + "the slot to finish that, or cancel this one"))
+                    """
+                    slot \(open.slot) is being migrated by a client (CLUSTER SETSLOT); start a \
+                    migration of the slot to finish the move, or cancel this operation
+                    """))
         }
         let before = state.options(of: id, plan)
         let after = changed(before)

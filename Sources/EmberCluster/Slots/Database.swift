@@ -78,7 +78,9 @@ extension ClusterSettings {
         guard let number, number != 0 else { return keyspace.firstDatabase }
         guard keyspace == .databases else {
             throw .invalidArgument(
-                pointer: pointer, message: "must be 0, because this cluster has the keyspace slots")
+                pointer: pointer,
+                message: "must be 0, because a sharded cluster (keyspace slots) has only database 0"
+            )
         }
         guard number < databaseCount, let database = Database(number) else {
             throw .invalidArgument(

@@ -11,7 +11,7 @@ package enum PrimaryQuestion: Hashable, Sendable {
     /// "What are the keys, the memory and the traffic of each slot that you serve?"
     case statistics
     /// "Which keys would this job match?"
-    case preview(KeyJobOrder)
+    case preview(KeyJobRequest)
 }
 
 /// The memory that a shard's primary has left for keys of other shards.

@@ -271,7 +271,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case unlistedSegmentsSwept = "D28-unlisted-segments-swept"
     case restoreReportedEarly = "D28-restore-reported-early"
     case flushNotReplayed = "D28-flush-not-replayed"
-    case keyLogNotKept = "D28-key-log-not-kept"
+    case appendOnlyLogNotKept = "D28-log-not-kept"
     case windowPrunedEarly = "D28-window-pruned-early"
     case writesAwaitArchive = "D28-writes-await-archive"
     case lostShardForgotten = "D28-lost-shard-forgotten"

@@ -211,6 +211,8 @@ extension Int64 {
 extension ClusterError {
     fileprivate static let wrongPause = ClusterError.invalidArgument(
         pointer: "",
-        message: "a pause needs a reason of at most \(AutomationPause.reasonByteLimit) bytes, and "
-            + "an end within a week")
+        message: """
+            a pause requires a reason of at most \(AutomationPause.reasonByteLimit) bytes, and \
+            must end within a week
+            """)
 }

@@ -83,7 +83,7 @@ extension ClusterSetting.Field {
         Self(path, .flag, get: { $0 ? 1 : 0 }, set: { $0 != 0 })
     }
 
-    /// The names of the cases are those of the API. Their raw values count from 0.
+    /// The descriptions of the cases are their names in the API. Their raw values count from 0.
     static func choice<Choice: CaseIterable & RawRepresentable<UInt8> & Sendable>(
         _ path: any Path<Choice>
     ) -> Self {
@@ -215,5 +215,5 @@ extension ClusterSettings {
 
 extension ClusterError {
     fileprivate static let wrongSettings = ClusterError.invalidArgument(
-        pointer: "", message: "a setting of the cluster is out of its range")
+        pointer: "", message: "a cluster setting is out of range")
 }

@@ -21,7 +21,7 @@ public struct ClusterSettings: Hashable, Sendable {
     /// How many nodes vote in Raft, if the cluster has that many (DESIGN D2).
     ///
     /// There are no even numbers, because they survive no more failures than the next lower one.
-    public enum Voters: UInt8, Hashable, Sendable, CaseIterable {
+    public enum Voters: UInt8, Hashable, Sendable, CaseIterable, CustomStringConvertible {
         /// Five voters, seven from 20 nodes on, and nine from 100.
         case auto = 0
         /// One voter may fail.
@@ -32,6 +32,9 @@ public struct ClusterSettings: Hashable, Sendable {
         case seven = 3
         /// Four voters may fail at once.
         case nine = 4
+
+        /// The value in the API: `auto`, or the number in digits.
+        public var description: String { self == .auto ? "auto" : "\(2 * Int(rawValue) + 1)" }
     }
 
     /// Default: ``KeyspaceKind/slots``. It is chosen when the cluster is formed.

@@ -41,7 +41,7 @@ extension FailoverRecord {
     package var job: Job {
         let time = account.fencingMilliseconds &+ account.collectingMilliseconds
         return Job(
-            id: operationID, kind: .failover(FailoverOrder(shard: shard, mode: account.mode)),
+            id: operationID, kind: .failover(FailoverRequest(shard: shard, mode: account.mode)),
             status: .succeeded, phase: "done", createdAt: account.beganAt,
             endedAt: account.beganAt &+ Int64(clamping: time),
             // The log may have forgotten the job of a requested failover.
@@ -55,7 +55,7 @@ extension SkippedFailover {
     /// The record as an operation that has ended.
     package var job: Job {
         Job(
-            id: operationID, kind: .failover(FailoverOrder(shard: shard, mode: .forced)),
+            id: operationID, kind: .failover(FailoverRequest(shard: shard, mode: .forced)),
             status: .failed(error), phase: "skipped", createdAt: at, endedAt: at,
             createdBy: Job.automaticAuthor, revision: id)
     }

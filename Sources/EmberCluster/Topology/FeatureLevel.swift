@@ -1,8 +1,9 @@
 /// A set of formats that every binary of a cluster can read (DESIGN D14).
 ///
 /// The log holds the cluster's level. The level gates the entries, messages and files that older
-/// binaries cannot read, so nothing above it is written. It rises when every member's binary knows
-/// the next one, and never falls. Until it rises, each member can return to its older binary.
+/// binaries cannot read, so nothing above it is written. An operator can raise it when every
+/// member's binary knows the next one. It never rises by itself, and never falls. Until it rises,
+/// each member can return to its older binary.
 public struct FeatureLevel: Hashable, Comparable, Sendable {
     /// Levels are ordered by it. Those below ``oldest`` were never released.
     public let number: Int
@@ -19,8 +20,8 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
         self.release = release
     }
 
-    /// The formats of 0.7.0.
-    public static let seventh = FeatureLevel(number: 7, release: "0.7.0")
+    /// The formats of 0.8.0.
+    public static let seventh = FeatureLevel(number: 7, release: "0.8.0")
 
     /// The levels that this version knows, ascending.
     public static let all = [seventh]
@@ -37,13 +38,15 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
     /// Why this version cannot run in a cluster of this level, and what the operator can do.
     package var refusal: String {
         guard self < .oldest else {
-            return "the cluster has feature level \(number), which this version does not know; "
-                + "start ember-node \(release) or later"
+            return """
+                the cluster has feature level \(number), which this version does not support; \
+                start ember-node \(release) or later
+                """
         }
         return "the data has the outdated format of feature level \(number), and this version "
             + "needs level \(Self.oldest.number) or higher; start the version that wrote it, and "
             + "copy the keys into a new cluster with that version's 'emberctl backup' and "
-            + "'emberctl restore --merge'"
+            + "'emberctl restore --on-conflict replace'"
     }
 
     public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool {
@@ -52,6 +55,6 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
 }
 
 extension FeatureLevel: CustomStringConvertible {
-    /// For messages to operators, such as `7 (ember-node 0.7.0 and later)`.
+    /// For messages to operators, such as `7 (ember-node 0.8.0 and later)`.
     public var description: String { "\(number) (ember-node \(release) and later)" }
 }

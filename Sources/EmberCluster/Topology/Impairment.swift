@@ -32,10 +32,10 @@ public struct Impairment: Identifiable, Hashable, Sendable {
         package var predicate: String {
             switch self {
             case .diskFull: "has a full disk"
-            case .fsyncOverdue: "has an overdue fsync"
+            case .fsyncOverdue: "has a stalled fsync"
             case .diskSlow: "has a slow disk"
             case .cpuStarved: "is starved of CPU"
-            case .packetLoss: "loses packets"
+            case .packetLoss: "is losing packets"
             case .outOfSync: "cannot stay in sync"
             }
         }
@@ -60,12 +60,13 @@ public struct Impairment: Identifiable, Hashable, Sendable {
         let others = peers.map { "node \($0.short)" }.joined(separator: ", ")
         let detail =
             switch cause {
-            case .diskFull: "it had no room for writes \(measured) % of the time"
-            case .fsyncOverdue: "the call had not returned after \(measured) ms"
-            case .diskSlow: "it waited for slow writes \(measured) % of the time"
+            case .diskFull: "its disk had no space for writes \(measured) % of the time"
+            case .fsyncOverdue: "fsync had not returned after \(measured) ms"
+            case .diskSlow: "it waited for slow disk writes \(measured) % of the time"
             case .cpuStarved: "its process could not run \(measured) % of the time"
-            case .packetLoss: "\(measured) % of its pings to \(others) got no answer"
-            case .outOfSync: "its link to \(others) made no progress \(measured) % of the time"
+            case .packetLoss: "\(measured) % of its pings to \(others) got no response"
+            case .outOfSync:
+                "its replication link to \(others) made no progress \(measured) % of the time"
             }
         return "\(cause.predicate): \(detail)"
     }

@@ -72,7 +72,7 @@ extension WriteRefusal {
         switch self {
         case .noReplica: "no replica is in sync (-NOREPLICAS)"
         case .diskFull: "the disk of the primary is full (-MISCONF)"
-        case .memoryFull: "the keys fill maxmemory of the primary (-OOM)"
+        case .memoryFull: "the primary has reached maxmemory (-OOM)"
         }
     }
 }

@@ -60,7 +60,7 @@ package final class AuditBuffer: Sendable {
             let count = (others?.count ?? 0) + records.remove(at: position).count
             others = AuditRecord(
                 .refusal, at: refusal.time, on: refusal.node, user: "", address: "", action: "",
-                reason: "", subject: "", detail: "other refusals")
+                reason: "", subject: "", detail: "other denied requests")
             others?.count = count
         }
     }

@@ -3,7 +3,7 @@
 import ClusterEngine
 package import EmberCluster
 
-/// A change that is complete when its entry is applied. For longer ones see ``JobRequest``.
+/// A change that is complete when its entry is applied. For longer ones see ``JobSubmission``.
 package enum ChangeRequest: Sendable {
     case configure(SettingsChange)
     /// Pauses or resumes something that the leader does by itself. A pause replaces another one of
@@ -32,12 +32,12 @@ extension ClusterService {
             }
         case .automate(let change):
             return reviewed(.automate(change)) { view throws(ClusterError) in
-                try Self.planWithHarm(.automate(change), as: .automate(view.state.id), in: view)
+                try Self.planWithRisk(.automate(change), as: .automate(view.state.id), in: view)
             }
         case .describeNode(let id, let description):
             let command = ClusterCommand.describeNode(id, description)
             let change = reviewed(command) { view throws(ClusterError) in
-                try Self.planWithHarm(command, as: .describeNode(id), in: view)
+                try Self.planWithRisk(command, as: .describeNode(id), in: view)
             }
             return withPlannerSteps(change, after: command) { $0.nodes[id] }
         case .removeNode(let id):
@@ -121,11 +121,11 @@ extension ClusterService {
         }
     }
 
-    private static func planWithHarm(
+    private static func planWithRisk(
         _ command: ClusterCommand, as step: ChangePlan.Step, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
         var plan = try plan(command, as: step, in: view)
-        plan.addHarm(of: .apply(command), in: view)
+        plan.addRisk(of: .apply(command), in: view)
         return plan
     }
 
@@ -145,7 +145,7 @@ extension ClusterService {
             let silent = shards.filter { $0.primary.flatMap { memory[$0] } == nil }.map(\.id)
             if !silent.isEmpty { plan.warnings.append(.memoryUnknown(silent)) }
         }
-        plan.addHarm(of: .apply(command), in: view, memory: memory)
+        plan.addRisk(of: .apply(command), in: view, memory: memory)
         return plan
     }
 }

@@ -25,7 +25,7 @@ extension ChangeSummary {
         case .createJob(let job), .openSlot(let job):
             self.init(
                 "start_operation", of: "operation:\(job.id)", list(job.kind.order.auditFields))
-        case .endJob(let id, _, _), .advanceJob(let id, ImportOrder.cancelPhase):
+        case .endJob(let id, _, _), .advanceJob(let id, ImportRequest.cancelPhase):
             self.init("cancel_operation", of: "operation:\(id)")
         case .advanceJob(let id, _): self.init("cut_over", of: "operation:\(id)")
         case .updateJob(let id, let update):
@@ -52,20 +52,20 @@ extension ChangeSummary {
         case .configure(let change): self.init(name, of: whole, change.summary)
         case .automate(.specify(let spec?)): self.init(name, of: whole, spec.summary)
         case .raiseLevel(let level, _):
-            self.init("raise_feature_level", of: whole, "\(level.number)")
+            self.init("set_feature_level", of: whole, "\(level.number)")
         case .changeFunctions(.load(let libraries, let policy)) where !libraries.isEmpty:
             let names = libraries.map(\.name).joined(separator: " ")
             let bytes = libraries.reduce(0) { $0 + $1.code.count }
             self.init(name, of: "library:\(names)", list(("policy", policy), ("bytes", bytes)))
         case .changeFunctions(.delete(let library)): self.init(name, of: "library:\(library)")
-        case .changeAccess(.putUsers(let users)) where !users.isEmpty:
+        case .changeAccess(.setUsers(let users)) where !users.isEmpty:
             self.init(name, of: "user:\(users[0].name)", users[0].summary)
-        case .changeAccess(.removeUsers(let names)):
+        case .changeAccess(.deleteUsers(let names)):
             self.init(name, of: "user:\(names.joined(separator: " "))")
-        case .changeAccess(.addToken(let token)):
+        case .changeAccess(.createToken(let token)):
             let fields = list(("user", token.user), ("role", token.role.name))
             self.init(name, of: "token:\(token.name)", fields)
-        case .changeAccess(.removeToken(let token, _)): self.init(name, of: "token:\(token)")
+        case .changeAccess(.deleteToken(let token, _)): self.init(name, of: "token:\(token)")
         case .changeArchive(let change): self.init(name, of: change.step, in: whole)
         default: self.init(name, of: whole)
         }
@@ -73,18 +73,18 @@ extension ChangeSummary {
 
     private init(_ name: String, of step: ArchiveChange.Step, in cluster: String) {
         switch step {
-        case .request(.addPoint(let point)):
+        case .request(.createPoint(let point)):
             self.init(name, of: "point:\(point.id)", list(("at_ms", point.time)))
-        case .request(.removePoint(let point)): self.init(name, of: "point:\(point)")
-        case .request(.removeBackup(let id)), .request(.expire(let id, _)):
+        case .request(.deletePoint(let point)): self.init(name, of: "point:\(point)")
+        case .request(.deleteBackup(let id)), .request(.expire(let id, _)):
             self.init(name, of: "backup:\(id)")
-        case .putSchedule(let schedule):
+        case .setSchedule(let schedule):
             let fields = list(
                 ("keep_count", schedule.keepCount),
                 ("keep_ms", schedule.keepTime.wholeMilliseconds),
                 ("cron", schedule.cron.debugDescription))
             self.init(name, of: "schedule:\(schedule.id)", fields)
-        case .removeSchedule(let schedule): self.init(name, of: "schedule:\(schedule)")
+        case .deleteSchedule(let schedule): self.init(name, of: "schedule:\(schedule)")
         case .dismiss(let subject): self.init(name, of: subject)
         case .request(.tenures), .request(.restart), .claim, .record, .revise, .report, .reset:
             self.init(name, of: cluster)

@@ -17,7 +17,7 @@ package struct ChangeTerms: Sendable {
     package var revisions: [Revision]?
     /// Make the change once, however often it is asked for. 1 to 64 printable characters.
     package var key: IdempotencyKey?
-    /// The harm that the client accepts: some of ``Blocker/Code/overrides``.
+    /// The risk that the client accepts: some of ``Blocker/Code/overrides``.
     package var overrides: Set<Blocker.Code> = []
 
     /// - Parameter subject: Evaluated only for a dry run or a condition, and not for a repeat.

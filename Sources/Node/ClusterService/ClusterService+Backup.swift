@@ -51,7 +51,7 @@ extension ClusterService {
     func openExport(
         of id: ShardID, slots: SlotSet?, openRevision: Revision?, hasOffsets: Bool = false
     ) async throws(ClusterError) -> (export: KeyExport, slotCount: Int) {
-        guard let exports else { throw .unsupported("this node has no keys") }
+        guard let exports else { throw .unsupported("this node does not store keys") }
         let loadCount = try await withKeys { exports.source.loadCount }
         let view = try await linearizableView()
         guard try exporter(of: id, isOpen: openRevision != nil, in: view).id == view.selfID,
@@ -68,7 +68,11 @@ extension ClusterService {
         try await withKeys { exports.source.follow(published.routing.owned, at: now()) }
         let stream = RDBExport(claim, loadCount: loadCount, hasOffsets: hasOffsets)
         guard let export = exports.open(stream, on: keys) else {
-            throw .notReady("this node sends \(KeyExports.streamLimit) backups already")
+            throw .notReady(
+                """
+                this node is already streaming \(KeyExports.streamLimit) backups, which is the \
+                limit; retry later
+                """)
         }
         return (export, claim.slots.count)
     }
@@ -78,7 +82,9 @@ extension ClusterService {
     /// - Throws: ``ClusterError/notReady(_:)`` unless this node serves the shard.
     func leasedPosition(of id: ShardID) async throws(ClusterError) -> ReplicationPosition {
         try requireLease(of: id)
-        guard let end = await replicas.position() else { throw .notReady("it has no stream yet") }
+        guard let end = await replicas.position() else {
+            throw .notReady("the node has not started its replication stream yet")
+        }
         // The position must be that of a primary, too.
         try requireLease(of: id)
         return end
@@ -87,13 +93,13 @@ extension ClusterService {
     private func requireLease(of id: ShardID) throws(ClusterError) {
         let view = view
         guard view.state.shards[id]?.primary == view.selfID, holdsLease else {
-            throw .notReady("this node holds no lease for the shard")
+            throw .notReady("this node does not hold the lease to serve the shard")
         }
     }
 
     private func catchUp(with primary: NodeID, of shard: ShardID) async throws(ClusterError) {
         guard case .streamEnd(let goal)? = try? await ask(.streamEnd(shard), of: primary) else {
-            throw .notReady("the primary does not say how far its writes go")
+            throw .notReady("could not get the replication offset of the primary")
         }
         let deadline = deadline(Self.catchUpTimeout)
         while now() < deadline, !Task.isCancelled {
@@ -101,6 +107,6 @@ extension ClusterService {
             if let own, own.historyID == goal.historyID, own.offset >= goal.offset { return }
             await control.sleep(for: .milliseconds(5))
         }
-        throw .notReady("this replica is behind its primary")
+        throw .notReady("this replica has not caught up with its primary")
     }
 }

@@ -6,7 +6,7 @@ private enum Drain {
     /// A job that does it already, or has done it for the same request.
     case existing(Job)
     /// A replica becomes the primary of its shard.
-    case handOver(FailoverOrder)
+    case handOver(FailoverRequest)
     /// Other shards get its slots. No slots: there is nothing to do.
     case migrate(MigrationPlan)
 }
@@ -49,13 +49,13 @@ extension ClusterService {
         switch try view.drain(of: node, idempotencyKey) {
         case .existing(let job): return try Self.plan(job.kind, idempotencyKey, in: view)
         case .handOver(let order):
-            plan = try await planFailoverWithHarm(order, idempotencyKey: idempotencyKey, in: view)
+            plan = try await planFailoverWithRisk(order, idempotencyKey: idempotencyKey, in: view)
             step = .handOver(order.shard, to: nil)
         case .migrate(let moves):
             plan = try await planMigration(moves, idempotencyKey: idempotencyKey, in: view)
             step = .move(moves)
         }
-        if plan.blockers.isEmpty { plan.addHarm(ofStopping: node, after: step, in: view) }
+        if plan.blockers.isEmpty { plan.addRisk(ofStopping: node, after: step, in: view) }
         return plan
     }
 }
@@ -76,18 +76,20 @@ extension ClusterView {
         }
         if state.hasDatabases {
             guard shard.replicas.isEmpty else {
-                return .handOver(FailoverOrder(shard: shard.id, mode: .graceful))
+                return .handOver(FailoverRequest(shard: shard.id, mode: .graceful))
             }
             throw .blocked(
                 by: .noCandidate, of: "node:\(id)",
-                message: "only a replica can take the databases over; make one with "
-                    + "PUT /v1/nodes/{id}/replication")
+                message: """
+                    only a replica can take over the databases; add a replica with PUT \
+                    /v1/nodes/{id}/replication
+                    """)
         }
         let preview = FailoverPreview(shard, mode: .graceful, in: self)
         // Without its primary, the slots of a shard cannot move either.
         let canMove = preview.isPrimaryPresent && preview.blocker(of: .graceful) != nil
         guard shard.replicas.isEmpty || canMove else {
-            return .handOver(FailoverOrder(shard: shard.id, mode: .graceful))
+            return .handOver(FailoverRequest(shard: shard.id, mode: .graceful))
         }
         // The other shards keep what they have.
         let untouched = absentShards.union(state.emptiedShards).union(state.provisionalShards)
@@ -96,13 +98,14 @@ extension ClusterView {
         guard !moves.isEmpty else {
             let advice =
                 state.provisionalShards.isEmpty
-                ? "add a node first" : "wait until the new nodes have their roles"
+                ? "add a node first" : "wait until the new nodes have been assigned their roles"
             throw .blocked(
                 by: .lastNode, of: "node:\(id)",
                 message: preview.isPrimaryPresent
-                    ? "no replica and no other shard can take over; \(advice)"
-                    : "the node does not answer, and its keys are nowhere else; if it is gone "
-                        + "for good, take its slots away with DELETE /v1/slots/assignments")
+                    ? "there is no replica or other shard to take over the node's slots; \(advice)"
+                    : "the node is not responding, and no other node has a copy of its keys; if "
+                        + "it is permanently lost, unassign its slots with DELETE "
+                        + "/v1/slots/assignments")
         }
         return .migrate(MigrationPlan(moves).draining([shard.id]))
     }

@@ -7,14 +7,14 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` when the job could not succeed.
     package func startFailover(
-        _ order: FailoverOrder, createdBy: String, idempotencyKey: String?
+        _ order: FailoverRequest, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
         try await startFailover(
             order, in: planningView(), createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
     func startFailover(
-        _ order: FailoverOrder, for purpose: Job.Purpose? = nil, in view: ClusterView,
+        _ order: FailoverRequest, for purpose: Job.Purpose? = nil, in view: ClusterView,
         isStopping: Bool = false, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
         let plan = try Self.planFailover(
@@ -29,7 +29,7 @@ extension ClusterService {
     /// - Parameter isStopping: Whether the primary stops in any case. Then a replica under
     ///   maintenance is better than none.
     package static func planFailover(
-        _ order: FailoverOrder, idempotencyKey: String?, isStopping: Bool = false,
+        _ order: FailoverRequest, idempotencyKey: String?, isStopping: Bool = false,
         in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
         guard let shard = view.state.shards[order.shard] else { throw .unknownShard(order.shard) }
@@ -65,8 +65,8 @@ extension ClusterService {
     }
 
     /// The same plan, after the replicas have said whether the keys fit their memory limits.
-    func planFailoverWithHarm(
-        _ order: FailoverOrder, idempotencyKey: String?, in view: ClusterView
+    func planFailoverWithRisk(
+        _ order: FailoverRequest, idempotencyKey: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
         var plan = try Self.planFailover(order, idempotencyKey: idempotencyKey, in: view)
         guard plan.blockers.isEmpty, let shard = view.state.shards[order.shard],
@@ -77,7 +77,7 @@ extension ClusterService {
         // Only a handover can wait for the primary.
         let asked = order.mode == .graceful ? [shard.primary, successor] : [successor]
         let memory = await self.memory(of: asked, in: view)
-        plan.addHarm(of: .handOver(shard.id, to: successor), in: view, memory: memory)
+        plan.addRisk(of: .handOver(shard.id, to: successor), in: view, memory: memory)
         return plan
     }
 }
@@ -87,10 +87,10 @@ extension Shard {
     fileprivate func blocker(ofSuccessor node: NodeID?, in state: ClusterState) -> Blocker? {
         guard !replicas.contains(where: { node == nil || $0 == node }) else { return nil }
         let lack =
-            node.map { "node \($0) is no replica of the shard" } ?? "the shard has no replica"
+            node.map { "node \($0) is not a replica of the shard" } ?? "the shard has no replica"
         return Blocker(
             code: .noCandidate, subject: "shard:\(id)",
-            message: "\(lack); make one with PUT /v1/nodes/{id}/replication"
+            message: "\(lack); add a replica with PUT /v1/nodes/{id}/replication"
                 + state.clusterAdvice(" or CLUSTER REPLICATE"))
     }
 }
@@ -155,7 +155,7 @@ extension ClusterService {
     private func handOver(
         _ shard: ShardID, until deadline: Instant
     ) async throws(ClusterError) -> ClusterError? {
-        let order = FailoverOrder(shard: shard, successor: nil, mode: .graceful)
+        let order = FailoverRequest(shard: shard, successor: nil, mode: .graceful)
         // A node that stops may be unable to follow the log, so it does not wait for a newer view.
         let job = try await startFailover(
             order, in: self.view, isStopping: true,

@@ -85,7 +85,7 @@ extension ClusterService {
     func measureHotKeys(of database: Database?, for window: Duration) async throws(ClusterError)
         -> KeyRates
     {
-        guard let store else { throw .unsupported("this node has no keys") }
+        guard let store else { throw .unsupported("this node does not store keys") }
         let id = control.randomNumber()
         let (isAdmitted, start) = try await withKeys {
             (store.beginSampling(id, in: database), now())
@@ -93,7 +93,11 @@ extension ClusterService {
         if isAdmitted { await control.sleep(for: window) }
         let hot = await keys.perform { store.endSampling(id, limit: KeyRates.keyLimit) }
         guard isAdmitted else {
-            throw .notReady("\(HotKeys.samplerLimit) measurements of hot keys run already")
+            throw .notReady(
+                """
+                \(HotKeys.samplerLimit) hot key measurements are already running, which is the \
+                limit; retry later
+                """)
         }
         let seconds = max(start.duration(to: now()), window) / Duration.seconds(1)
         let rates = hot.keys.map {

@@ -3,9 +3,9 @@ package import EmberCluster
 package import KeyImport
 import RDBFormat
 
-/// An import that a client asks for. Unlike its ``ImportOrder``, it never enters the log.
-package struct ImportRequest: Sendable {
-    let source: ImportOrder.Source
+/// An import that a client asks for. Unlike its ``ImportRequest``, it never enters the log.
+package struct ImportSubmission: Sendable {
+    let source: ImportRequest.Source
     let credentials: ImportCredentials
     /// The cluster may have keys already.
     let merges: Bool
@@ -22,7 +22,7 @@ package struct ImportRequest: Sendable {
     package var settings: SettingsChange?
 
     package init(
-        from source: ImportOrder.Source, _ credentials: ImportCredentials, merges: Bool,
+        from source: ImportRequest.Source, _ credentials: ImportCredentials, merges: Bool,
         isPartial: Bool, usesTLS: Bool = false
     ) {
         self.source = source
@@ -44,11 +44,11 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/conflictingJob(_:)`` while another import runs.
     func startImport(
-        _ request: ImportRequest, createdBy: String, idempotencyKey: String?
+        _ request: ImportSubmission, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
         try authorize(.admin)
         guard request.settings == nil else {
-            throw .invalidArgument(pointer: "/settings", message: "is only for a dry run")
+            throw .invalidArgument(pointer: "/settings", message: "is only allowed in a dry run")
         }
         let order = order(for: request)
         let view = try await planningView()
@@ -83,7 +83,7 @@ extension ClusterService {
 
     /// The plan of ``startImport(_:createdBy:idempotencyKey:)``. It contacts the source.
     func planImport(
-        _ request: ImportRequest, idempotencyKey: String?
+        _ request: ImportSubmission, idempotencyKey: String?
     ) async throws(ClusterError) -> ChangePlan {
         try authorize(.admin)
         let order = order(for: request)
@@ -117,7 +117,7 @@ extension ClusterService {
 
     /// The settings that hold when the import begins, after the client's earlier steps.
     func settings(
-        for request: ImportRequest, in state: ClusterState
+        for request: ImportSubmission, in state: ClusterState
     ) throws(ClusterError) -> ClusterSettings {
         guard let change = request.settings else { return state.settings }
         return try published.normalized(change).changed(state.settings)
@@ -125,7 +125,8 @@ extension ClusterService {
 
     /// Tries the source and each primary, and compares the keys with their memory.
     func survey(
-        _ order: ImportOrder, _ request: ImportRequest, _ terms: ImportTerms, in state: ClusterState
+        _ order: ImportRequest, _ request: ImportSubmission, _ terms: ImportTerms,
+        in state: ClusterState
     ) async -> ImportSurvey {
         let routes = importRoutes(state)
         var survey = await imports.survey(order, request.credentials, routes)
@@ -141,8 +142,8 @@ extension ClusterService {
         return survey
     }
 
-    private func order(for request: ImportRequest) -> ImportOrder {
-        ImportOrder(
+    private func order(for request: ImportSubmission) -> ImportRequest {
+        ImportRequest(
             from: request.source, by: view.selfID, boot: view.boot, merges: request.merges,
             isPartial: request.isPartial, usesTLS: request.usesTLS)
     }
@@ -168,11 +169,15 @@ extension ClusterService {
         try authorize(.admin)
         if receipt != nil || job.status == .succeeded { return .unchanged(job) }
         guard !job.status.isEnded else { throw .jobEnded(job.id) }
-        if job.phase == ImportOrder.cutOverPhase { return .unchanged(job) }
+        if job.phase == ImportRequest.cutOverPhase { return .unchanged(job) }
         guard job.phase == ImportProgress.Phase.following.rawValue else {
-            throw .unsupported("the keys are being copied; cut over in the phase \"following\"")
+            throw .unsupported(
+                """
+                the import is still copying keys; wait for the phase \"following\" before you \
+                cut over
+                """)
         }
-        return entry(.advanceJob(job.id, phase: ImportOrder.cutOverPhase), about: job.id)
+        return entry(.advanceJob(job.id, phase: ImportRequest.cutOverPhase), about: job.id)
     }
 
     /// Asks the node that runs an import to end it, and waits for that. Until then its last keys
@@ -180,16 +185,16 @@ extension ClusterService {
     func stopImport(_ id: JobID) async throws(ClusterError) {
         @Sendable func isCancelling(_ view: ClusterView) -> Bool {
             let job = view.state.jobs[id]
-            return job?.status == .running && job?.phase == ImportOrder.cancelPhase
+            return job?.status == .running && job?.phase == ImportRequest.cancelPhase
         }
         guard view.state.jobs[id]?.status == .running else { return }
-        try await commit(.advanceJob(id, phase: ImportOrder.cancelPhase))
+        try await commit(.advanceJob(id, phase: ImportRequest.cancelPhase))
         // A node that hears nothing of this has lost its lease for writing keys by then.
         let end = deadline(.seconds(10))
         // The node may note a phase of its own at the same time.
         while view.state.jobs[id]?.status == .running, control.now() < end {
             if !isCancelling(view) {
-                try await commit(.advanceJob(id, phase: ImportOrder.cancelPhase))
+                try await commit(.advanceJob(id, phase: ImportRequest.cancelPhase))
             }
             _ = await control.published.view(by: end) { !isCancelling($0) }
         }
@@ -204,7 +209,7 @@ extension ClusterService {
         while !Task.isCancelled {
             let view = view
             for job in view.state.jobs where job.status == .running {
-                guard let order = job.importOrder, order.node == view.selfID,
+                guard let order = job.importRequest, order.node == view.selfID,
                     order.boot == view.boot
                 else { continue }
                 if order.upload != nil {
@@ -248,11 +253,11 @@ extension ClusterService {
         try await commit(.countKeys(job, count))
     }
 
-    /// Replaces the obstacles in the job's record; an empty list clears them.
-    package func noteObstacles(
-        _ obstacles: [JobObstacle], of job: JobID
+    /// Replaces the blockers in the job's record; an empty list clears them.
+    package func noteBlockers(
+        _ blockers: [JobBlocker], of job: JobID
     ) async throws(ClusterError) {
-        try await commit(.obstructJob(job, obstacles))
+        try await commit(.blockJob(job, blockers))
     }
 
     /// - Returns: Whether the job has ended in this way, and not in another one before.
@@ -267,7 +272,7 @@ extension ClusterService {
 
 extension ClusterState {
     /// The job of an earlier request with this key, which may have come to another node.
-    fileprivate func job(repeating order: ImportOrder, _ idempotencyKey: String?) -> Job? {
+    fileprivate func job(repeating order: ImportRequest, _ idempotencyKey: String?) -> Job? {
         guard let idempotencyKey else { return nil }
         return jobs.first { job in
             guard job.idempotencyKey == idempotencyKey, case .keyImport(let earlier) = job.kind
@@ -279,7 +284,7 @@ extension ClusterState {
 }
 
 extension ChangePlan {
-    mutating func add(_ survey: ImportSurvey, of order: ImportOrder) {
+    mutating func add(_ survey: ImportSurvey, of order: ImportRequest) {
         importBlockers = survey.blockers.map { ImportBlocker(source: order.source, reason: $0) }
         warnings += survey.shortages.map(Warning.lacksMemory)
     }
@@ -312,7 +317,7 @@ extension ImportError {
     }
 }
 
-extension ImportOrder: ServedJob {
+extension ImportRequest: ServedJob {
     var stoppingPhase: String? { Self.cancelPhase }
 
     /// An import needs its credentials again to begin.

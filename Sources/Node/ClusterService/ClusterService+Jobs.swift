@@ -48,10 +48,10 @@ extension ClusterService {
         guard (1...BootstrapManifest.nodeLimit).contains(nodes.count) else {
             throw .invalidArgument(
                 pointer: "/nodes",
-                message: "a manifest names 1 to \(BootstrapManifest.nodeLimit) nodes")
+                message: "must list 1 to \(BootstrapManifest.nodeLimit) nodes")
         }
         guard Set(nodes).count == nodes.count else {
-            throw .invalidArgument(pointer: "/nodes", message: "a node is named twice")
+            throw .invalidArgument(pointer: "/nodes", message: "the same node is listed twice")
         }
     }
 
@@ -73,8 +73,8 @@ extension ClusterService {
         guard isSharded ? nodes.count.isMultiple(of: replicas + 1) : nodes.count > replicas else {
             throw .invalidArgument(
                 pointer: "/nodes",
-                message: "a shard takes \(replicas + 1) nodes, so name "
-                    + (isSharded ? "a multiple of that" : "at least as many"))
+                message: "each shard needs \(replicas + 1) nodes, so the number of nodes must be "
+                    + (isSharded ? "a multiple of \(replicas + 1)" : "at least \(replicas + 1)"))
         }
         return BootstrapManifest(
             nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec, keyspace: keyspace)
@@ -185,7 +185,9 @@ extension ClusterService {
             }
             outcome = try await commit(command)
         }
-        guard case .job(let id) = outcome else { throw .internal("a job was made without an id") }
+        guard case .job(let id) = outcome else {
+            throw .internal("the operation was created without an ID")
+        }
         // This node may have been taken into another cluster in the meantime.
         return view.state.jobs[id] ?? job
     }
@@ -204,7 +206,7 @@ extension ClusterService {
             key.utf8.allSatisfy({ (0x20...0x7E).contains($0) })
         else {
             throw .invalidArgument(
-                pointer: "Idempotency-Key", message: "1 to 64 printable ASCII characters")
+                pointer: "Idempotency-Key", message: "must be 1 to 64 printable ASCII characters")
         }
     }
 }

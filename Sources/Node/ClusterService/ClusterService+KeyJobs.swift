@@ -6,7 +6,7 @@ package import EmberCluster
 extension ClusterService {
     /// The commit throws ``ClusterError/conflictingJob(_:)`` if too many key jobs run.
     func visitKeys(
-        _ order: KeyJobOrder, createdBy author: String, idempotencyKey key: String?
+        _ order: KeyJobRequest, createdBy author: String, idempotencyKey key: String?
     ) -> PlannedChange<Job> {
         PlannedChange { view throws(ClusterError) in
             try await planKeyJob(order, idempotencyKey: key, in: view)
@@ -18,7 +18,7 @@ extension ClusterService {
 
     /// The plan of a key job. The primaries count the keys that match, for two seconds at most.
     private func planKeyJob(
-        _ order: KeyJobOrder, idempotencyKey: String?, in view: ClusterView
+        _ order: KeyJobRequest, idempotencyKey: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
         try authorize(.admin)
         if let refusal = view.refusalOfKeys { throw refusal }
@@ -28,11 +28,11 @@ extension ClusterService {
             let slots = state.slots.slots(of: shard.id).intersection(order.slots)
             return slots.isEmpty ? nil : .visitKeys(slots.ranges, at: shard.id)
         }
-        plan.warnings = view.obstacles(in: order.slots, writes: order.changesKeys).map {
+        plan.warnings = view.blockers(in: order.slots, writes: order.changesKeys).map {
             .waits("\($0.reason)")
         }
         guard case .primaries(.preview(let found)) = try await control.call(.query(.preview(order)))
-        else { throw .internal("the primaries have answered another question") }
+        else { throw .internal("unexpected response to a preview request") }
         let slotCount = order.slots.subtracting(state.slots.unassigned).count
         plan.matches = ChangePlan.Matches(
             found: found, slotCount: slotCount, database: order.database)
@@ -43,16 +43,20 @@ extension ClusterService {
     package func limitKeyJob(_ id: JobID, to rate: UInt64) async throws(ClusterError)
         -> PlannedChange<Job>
     {
-        guard try await planningView().state.jobRecords.keyJobs[id] != nil else {
-            throw .unknownJob(id.description)
+        try authorize(.admin)
+        let state = try await planningView().state
+        guard state.operation(id) != nil else { throw .unknownJob(id.description) }
+        guard state.jobRecords.keyJobs[id] != nil else {
+            throw .unsupported(
+                "operation \(id) is not a key operation, so keys_per_second does not apply to it")
         }
         return entry(.steerKeyJob(id, .limit(keysPerSecond: rate)), about: id)
     }
 }
 
-extension KeyJobOrder: ServedJob {
-    func obstacles(of job: Job, in view: ClusterView) -> [JobObstacle] {
-        view.obstacles(in: view.state.remainingSlots(ofKeyJob: job.id), writes: changesKeys)
+extension KeyJobRequest: ServedJob {
+    func blockers(of job: Job, in view: ClusterView) -> [JobBlocker] {
+        view.blockers(in: view.state.remainingSlots(ofKeyJob: job.id), writes: changesKeys)
     }
 
     func update(for change: MigrationOptionsChange) -> Job.Update? {

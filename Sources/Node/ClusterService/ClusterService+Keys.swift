@@ -112,7 +112,9 @@ extension ClusterService {
             let view = self.view
             let state = view.state
             if let refusal = view.refusalOfKeys { throw refusal }
-            guard state.id == cluster else { throw .notReady("it has just changed its cluster") }
+            guard state.id == cluster else {
+                throw .notReady("the node has just moved to another cluster")
+            }
             guard let node = state.primary(at: cursor) else {
                 // An old view must not make the scan skip a slot that has an owner by now.
                 if isViewCurrent {
@@ -130,34 +132,34 @@ extension ClusterService {
                 page.budget = part.budget
                 guard now() < end else { break }
             } else if !page.keys.isEmpty {
-                // The next page meets the obstacle.
+                // The next page meets the blocker.
                 break
             } else if now() < end, !Task.isCancelled {
                 await control.sleep(for: .milliseconds(10))
             } else {
                 guard cursor == start else { break }
                 let location = filter.database.map { "database \($0)" } ?? "slot \(cursor.slot)"
-                throw Self.obstacle(at: location, on: node, isSilent: answer == nil)
+                throw Self.blocker(at: location, on: node, isSilent: answer == nil)
             }
         }
         return page
     }
 
-    private static func obstacle(at location: String, on node: NodeID, isSilent: Bool)
+    private static func blocker(at location: String, on node: NodeID, isSilent: Bool)
         -> ClusterError
     {
         let reason =
             isSilent
-            ? "does not answer, or runs a slow script"
-            : "does not serve them now, or they are between two nodes"
-        return .notReady("node \(node.short) has the keys of \(location), and \(reason)")
+            ? "is not responding, or is running a slow script"
+            : "is not serving them at the moment, or they are being migrated"
+        return .notReady("cannot read the keys of \(location): node \(node.short) \(reason)")
     }
 
     /// Goes on with a scan as far as this node can. The cursor stays if it cannot go on at all.
     func scanHere(
         _ filter: KeyFilter, from cursor: ScanCursor, budget: KeyScan.Budget
     ) async throws(ClusterError) -> KeyPage {
-        guard let store else { throw .unsupported("this node has no keys") }
+        guard let store else { throw .unsupported("this node does not store keys") }
         let page = try await withKeys { () -> KeyPage? in
             var gate = ServingGate(published.serving)
             gate.refresh(published.serving, clock: { now() }, follow: { store.follow($0, at: $1) })
@@ -173,11 +175,14 @@ extension ClusterService {
 }
 
 extension ClusterError {
-    package static var slowScript: ClusterError { .notReady("a slow script holds the keys") }
+    package static var slowScript: ClusterError {
+        .notReady("the node is busy running a slow script")
+    }
 
     /// The matcher has given up on the pattern of a scan.
     package static var slowPattern: ClusterError {
-        .invalidArgument(pointer: "pattern", message: "takes too long to match; use a shorter one")
+        .invalidArgument(
+            pointer: "pattern", message: "takes too long to match; use a shorter pattern")
     }
 }
 

@@ -57,17 +57,22 @@ extension ClusterService {
         guard let level = survey.levels.first(where: { $0.number == number }) else {
             let known = survey.levels.map { "\($0.number)" }.joined(separator: ", ")
             throw .invalidArgument(
-                pointer: "/level", message: "this node knows the levels \(known)")
+                pointer: "/level",
+                message: "unknown feature level; this node supports the levels \(known)")
         }
         guard level > present else {
-            throw .unsupported("the cluster has level \(present.number), and a level never falls")
+            throw .unsupported(
+                """
+                the cluster is at feature level \(present.number), and the feature level cannot \
+                be lowered
+                """)
         }
         return level
     }
 
     private func surveyLevels() async throws(ClusterError) -> LevelSurvey {
         guard case .levels(let survey) = try await control.call(.surveyLevels) else {
-            throw .internal("a survey was answered as something else")
+            throw .internal("unexpected response to a feature level query")
         }
         return survey
     }
@@ -77,9 +82,12 @@ extension ClusterService {
     ) -> String {
         let address = state.address(of: member.node) ?? "an unknown address"
         guard member.level != nil else {
-            return "the node at \(address) does not answer; start it, or remove it"
+            return
+                "the node at \(address) is not responding; start it, or remove it from the cluster"
         }
-        return "the node at \(address) runs an older version; install ember-node "
-            + "\(level.release) or later there"
+        return """
+            the node at \(address) runs an older version; upgrade it to ember-node \
+            \(level.release) or later
+            """
     }
 }

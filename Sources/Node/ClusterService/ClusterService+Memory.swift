@@ -52,15 +52,19 @@ extension ClusterService {
             let weights = try? await weighSlots(.memory)
         else { return }
         let step = Impact.Step.move(migration, weights: weights)
-        for harm in Impact.harms(of: step, in: view, memory: memory)
-        where harm.isKeyLoss && !plan.warnings.contains(.harm(harm.message)) {
-            plan.add(harm)
+        for risk in Impact.risks(of: step, in: view, memory: memory)
+        where risk.isKeyLoss && !plan.warnings.contains(.risk(risk.message)) {
+            plan.add(risk)
         }
         let short = Impact(of: step, in: view, memory: memory).shards
             .filter { $0.memory?.diskRoom ?? 0 < 0 }.map(\.id)
         guard !short.isEmpty else { return }
         plan.warnings.append(
-            .harm("\(short.names) may lack the disk space for these keys, and then refuse writes"))
+            .risk(
+                """
+                \(short.names) may run out of disk space for these keys, and would then refuse \
+                writes
+                """))
     }
 }
 
@@ -85,10 +89,12 @@ extension ChangePlan {
         let setting =
             state.settings.parameters["maxmemory"] == nil
             ? "--max-memory of \(address ?? "its primary")" : "the cluster's maxmemory"
-        let message =
-            "shard \(shard.short) lacks \(byteCount) bytes for the keys that it would get; raise "
-            + "\(setting), of which a tenth stays free for its own clients, or move fewer slots"
-        add(Harm(code: .noMemory, subject: "shard:\(shard)", message: message))
+        let message = """
+            shard \(shard.short) needs \(byteCount) more bytes of memory for the keys that it \
+            would receive; raise \(setting) (10% is reserved for client writes), or move fewer \
+            slots
+            """
+        add(Risk(code: .noMemory, subject: "shard:\(shard)", message: message))
         warnings.append(.movesInPart(shard))
     }
 }

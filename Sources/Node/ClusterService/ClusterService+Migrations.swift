@@ -40,8 +40,8 @@ extension ClusterService {
             plan.blockers = [.conflictingJob(other)]
         }
         plan.steps = migration.moves.map { .moveSlots($0.slots.ranges, to: $0.target) }
-        plan.warnings = view.obstacles(of: migration).map { .waits("\($0.reason)") }
-        plan.addHarm(of: .move(migration), in: view)
+        plan.warnings = view.blockers(of: migration).map { .waits("\($0.reason)") }
+        plan.addRisk(of: .move(migration), in: view)
         await compareMemory(for: migration, in: view, into: &plan)
         if isDryRun { await warnOfShortages(for: migration, in: view, into: &plan) }
         return plan
@@ -67,14 +67,14 @@ extension ClusterService {
         let absent = view.absentShards
         let leaving = excluded.union(weights.filter { $0.value == 0 }.keys)
         if let shard = leaving.intersection(absent).min() {
-            throw .notReady("the primary of shard \(shard) does not answer")
+            throw .notReady("the primary of shard \(shard) is not responding")
         }
         let untouched = view.shardsLeftOut(ofRebalanceBy: weights)
         let takers = state.shards.filter { !excluded.union(untouched).contains($0.id) }
         guard takers.contains(where: { weights[$0.id] != 0 }) else {
             throw .blocked(
                 by: .lastNode, of: "cluster:\(state.id)",
-                message: "no shard is left to take the slots")
+                message: "no shard is left to receive the slots")
         }
         if let load {
             let silent = state.shards.first { shard in
@@ -83,8 +83,10 @@ extension ClusterService {
             }
             if let silent {
                 throw .notReady(
-                    "node \(silent.primary) has not said what its slots weigh; try again, or use "
-                        + "the strategy slots")
+                    """
+                    node \(silent.primary) has not reported its slot statistics; retry, or use \
+                    the strategy 'slots'
+                    """)
             }
             return state.balancingPlan(
                 by: load, weights: weights, excluding: excluded, leaving: untouched,
@@ -227,13 +229,14 @@ extension ClusterService {
         let end = deadline(.seconds(60))
         _ = await control.published.view(by: deadline(.seconds(5)), satisfying: isOver)
         let view = await control.published.view(by: end) { view in
-            isOver(view) || view.state.jobs[job.id].map { !view.obstacles(of: $0).isEmpty } == true
+            isOver(view) || view.state.jobs[job.id].map { !view.blockers(of: $0).isEmpty } == true
         }
         if areThere(view) { return }
         let found = view.state.jobs[job.id]
         if case .failed(let error) = found?.status { throw error }
         let trouble = found.flatMap(view.trouble).map { ": \($0)" } ?? ""
-        throw .notReady("the slots have not moved yet\(trouble); operation \(job.id) goes on")
+        throw .notReady(
+            "the slots have not moved yet\(trouble); operation \(job.id) is still running")
     }
 
     /// The slots may have moved a moment ago. The leader ends such a job a little later, and until
@@ -320,9 +323,9 @@ extension ClusterView {
 
 extension MigrationPlan: ServedJob {
     /// Shards that cannot take part in the moves come first, because they cause the rest.
-    func obstacles(of job: Job, in view: ClusterView) -> [JobObstacle] {
-        let all = view.obstacles(of: self) + job.obstacles + view.cutOvers(before: job.id, self)
-        return Array(all.prefix(JobObstacle.countLimit))
+    func blockers(of job: Job, in view: ClusterView) -> [JobBlocker] {
+        let all = view.blockers(of: self) + job.blockers + view.cutOvers(before: job.id, self)
+        return Array(all.prefix(JobBlocker.countLimit))
     }
 
     func update(for change: MigrationOptionsChange) -> Job.Update? { .migration(change) }
@@ -330,14 +333,14 @@ extension MigrationPlan: ServedJob {
 
 extension ClusterView {
     /// One for each shard that has slots to give or to get, and no primary that does its work.
-    fileprivate func obstacles(of plan: MigrationPlan) -> [JobObstacle] {
+    fileprivate func blockers(of plan: MigrationPlan) -> [JobBlocker] {
         let open = plan.moves.filter { !state.remaining(of: $0).isEmpty }
         return Set(open.flatMap { [$0.source, $0.target] }).sorted()
-            .compactMap { state.shards[$0].flatMap { obstacle(in: $0, to: "migration") } }
+            .compactMap { state.shards[$0].flatMap { blocker(in: $0, to: "migration") } }
     }
 
     /// Migrations that keep a source of this one busy until their cut-over, which may be far away.
-    fileprivate func cutOvers(before id: JobID, _ plan: MigrationPlan) -> [JobObstacle] {
+    fileprivate func cutOvers(before id: JobID, _ plan: MigrationPlan) -> [JobBlocker] {
         let queue = state.migrationQueue
         guard let position = queue.firstIndex(where: { $0.job == id }) else { return [] }
         return queue[..<position].compactMap { job, other in
@@ -347,11 +350,13 @@ extension ClusterView {
                     $0.source == source.id && !state.remaining(of: $0).isEmpty
                 })
             else { return nil }
-            return JobObstacle(
+            return JobBlocker(
                 address: state.nodes[source.primary]?.address.resp ?? "",
                 reason: .notReady(
-                    "migration \(job) goes first and waits for its cut-over; cut it over, pause "
-                        + "it, or give this one a higher priority"))
+                    """
+                    queued behind migration \(job), which is waiting for its cut-over; cut over \
+                    or pause that migration, or give this migration a higher priority
+                    """))
         }
     }
 }

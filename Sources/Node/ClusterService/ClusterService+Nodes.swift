@@ -16,7 +16,7 @@ extension ClusterService {
         let target = try joinTarget(host: host, respPort: respPort, busPort: busPort)
         let before = view.state
         guard case .met(let node) = try await control.call(.meet(target, .meet)) else {
-            throw .internal("a meeting was answered as something else")
+            throw .internal("unexpected response to a request to add a node")
         }
         if before.nodes[node] == nil { recordChange(ChangeSummary("add_node", of: "node:\(node)")) }
         return node
@@ -26,7 +26,7 @@ extension ClusterService {
     /// planner has removed does not come back after this.
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` while the node serves slots or has replicas, and for
-    ///   harm that is not overridden.
+    ///   risk that is not overridden.
     package func removeNode(
         _ id: NodeID
     ) async throws(ClusterError) {
@@ -90,14 +90,16 @@ extension ClusterService {
     package func resetThisNode() async throws(ClusterError) {
         if view.state.seal != nil { return try await withdrawJoin().commit() }
         let view = try await planningView()
-        guard let node = view.selfNode else { throw .notReady("the node has no cluster yet") }
+        guard let node = view.selfNode else {
+            throw .notReady("the node is not a member of a cluster yet")
+        }
         // A replica's keys are copies.
         let isReplica = view.state.role(of: node.id) == .replica
         let keyCount = isReplica ? 0 : keys.totalKeyCount
         guard keyCount == 0 else {
             throw .blocked(
                 by: .holdsKeys, of: "node:\(node.id)",
-                message: "it holds \(keyCount.keys); move or delete them first")
+                message: "the node still holds \(keyCount.keys); move or delete all keys first")
         }
         // Before the slots go, because the removal would be refused after that.
         if !isReplica, let blocker = view.state.blockerOfReplicas(in: node.shard) {
@@ -121,16 +123,20 @@ extension ClusterService {
     ) throws(ClusterError) -> JoinTarget {
         guard let host = NodeAddress.host(host) else {
             throw .invalidArgument(
-                pointer: "/address", message: "'\(host.prefix(80))' is not a host")
+                pointer: "/address",
+                message: "'\(host.prefix(80))' is not a valid host name or IP address")
         }
         guard let resp = UInt16(exactly: respPort), resp > 0 else {
-            throw .invalidArgument(pointer: "/address", message: "\(respPort) is not a port")
+            throw .invalidArgument(pointer: "/address", message: "\(respPort) is not a valid port")
         }
         let bus = busPort ?? respPort + JoinTarget.busPortOffset
         guard let busNumber = UInt16(exactly: bus), busNumber > 0 else {
             throw .invalidArgument(
                 pointer: "/bus_port",
-                message: "bus port \(bus) is not a port; name the bus port of the node")
+                message: """
+                    \(bus) is not a valid cluster bus port; specify the node's bus port \
+                    explicitly
+                    """)
         }
         return JoinTarget(host: host, respPort: resp, busPort: busNumber)
     }

@@ -34,7 +34,9 @@ extension ClusterService {
             await waitForReturn(of: SlotSet(slot))
             view = try await linearizableView()
         }
-        guard let own = view.selfNode?.shard else { throw .notReady("the node is no member") }
+        guard let own = view.selfNode?.shard else {
+            throw .notReady("the node is not a member of a cluster")
+        }
         let state = view.state
         let owner = view.state.slots.owner(of: slot)
         switch action {
@@ -83,20 +85,26 @@ extension ClusterService {
             }
         }
         guard let open = view.state.openSlot(of: job.id) else {
-            throw .unsupported("only the operation of an open slot can be cancelled unsafely")
+            throw .unsupported(
+                """
+                unsafe cancellation applies only to a manual slot migration started with CLUSTER \
+                SETSLOT
+                """)
         }
         let isSourceGone = view.absentShards.contains(open.source)
         guard isSourceGone != view.absentShards.contains(open.target) else {
             throw .unsupported(
                 isSourceGone
-                    ? "the primaries of both shards are gone; start one of them"
-                    : "the primaries of both shards are alive; cancel without unsafe")
+                    ? "the primaries of both shards are down; start one of them"
+                    : "the primaries of both shards are alive; cancel without the unsafe option")
         }
         let replicas = view.state.shards[isSourceGone ? open.source : open.target]?.replicas ?? []
         if let replica = replicas.first(where: { view.health(of: $0).isPresent }) {
             throw .unsupported(
-                "replica \(replica) may have the keys of the primary that is gone; let it take "
-                    + "over, if need be by an unsafe failover, or stop it")
+                """
+                replica \(replica) may still have the keys of the failed primary; promote the \
+                replica (with an unsafe failover if necessary), or stop it
+                """)
         }
         let closing = closing(open, isSourceGone ? .sourceLost : .targetLost)
         return entry(closing).then { _ throws(ClusterError) in
@@ -164,7 +172,9 @@ extension ClusterService {
             throw .refusal(
                 "Can't assign hashslot \(slot) to a different node while I still hold keys for "
                     + "this hash slot.")
-        default: throw .notReady("the owner of slot \(slot) has not said that its keys are gone")
+        default:
+            throw .notReady(
+                "the owner of slot \(slot) has not confirmed that the slot is empty")
         }
     }
 

@@ -77,7 +77,7 @@ package struct ChangePlan: Hashable, Sendable {
         /// The migration begins, and fails when this target is full.
         case movesInPart(ShardID)
         /// The change leaves the cluster worse than it was, as this clause says.
-        case harm(String)
+        case risk(String)
         /// The change may not fit the memory of these shards, whose primaries have not answered.
         case memoryUnknown([ShardID])
         /// The shards stay uneven after a rebalance, as this clause says.
@@ -112,7 +112,7 @@ package struct ChangePlan: Hashable, Sendable {
 
     /// What would stop an import after it has begun.
     package struct ImportBlocker: Hashable, Sendable {
-        package let source: ImportOrder.Source
+        package let source: ImportRequest.Source
         package let reason: ImportError
     }
 
@@ -207,9 +207,9 @@ extension ClusterService {
         }
         if id == view.selfID { plan.warnings.append(.removesThisNode) }
         if !view.health(of: id).isPresent { plan.warnings.append(.nodeIsAbsent) }
-        plan.addHarm(ofDissolvingShardOf: id, in: view.state)
-        plan.addHarm(of: .apply(.removeNode(id)), in: view)
-        plan.addHarm(ofRemovingVoter: id, in: view)
+        plan.addRisk(ofDissolvingShardOf: id, in: view.state)
+        plan.addRisk(of: .apply(.removeNode(id)), in: view)
+        plan.addRisk(ofRemovingVoter: id, in: view)
         return plan
     }
 
@@ -229,8 +229,8 @@ extension ClusterService {
             }
         }
         for keys in left {
-            let message = "\(keys.clause), never served again"
-            plan.add(Harm(code: .losesKeys, subject: "shard:\(keys.shard)", message: message))
+            let message = "\(keys.clause) and will never be served again"
+            plan.add(Risk(code: .losesKeys, subject: "shard:\(keys.shard)", message: message))
         }
         return plan
     }
@@ -249,7 +249,7 @@ extension ClusterService {
         }
         if plan.steps.isEmpty { plan.warnings.append(.ownsNoneOfThem) }
         plan.warnings += left.map { .leavesKeys($0) }
-        plan.addHarm(of: .apply(.unassignSlots(slots, from: shard)), in: view)
+        plan.addRisk(of: .apply(.unassignSlots(slots, from: shard)), in: view)
         return plan
     }
 

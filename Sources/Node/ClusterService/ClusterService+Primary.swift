@@ -5,7 +5,7 @@ package import EmberCluster
 
 extension ClusterService {
     private static let noReplicaStatus = ClusterError.notReady(
-        "this node does not know its replicas yet")
+        "the status of this node's replicas is not available yet")
     private static let primaryChanged = ClusterError.notReady("the primary has just changed")
 
     /// How far the replicas of the shard are.

@@ -1,5 +1,5 @@
 // What only another node knows is fetched over the bus (DESIGN D8): the reply to the request of a
-// client, or the answer to a `NodeQuestion`. Nothing is collected until somebody asks.
+// client, or the answer to a `NodeQuestion`. Nothing is sent until somebody asks.
 
 package import ClusterEngine
 package import EmberCluster
@@ -9,6 +9,7 @@ import WireCodec
 /// What a node needs to ask and to answer others, from when its ports are open until it stops.
 struct Responder: Sendable {
     let usage: NodeUsage.Source
+    let history: UsageHistory
     let reply: @Sendable (ServiceRequest) async -> Result<ServiceReply, ClusterError>
 }
 
@@ -32,7 +33,7 @@ extension ClusterService {
         guard
             case .forwarded(let outcome) = try await control.call(
                 .forward(request, within: timeout))
-        else { throw .internal("a forwarded request was answered as something else") }
+        else { throw .internal("unexpected response to a forwarded request") }
         return outcome
     }
 
@@ -94,6 +95,15 @@ extension ClusterService {
         }
     }
 
+    /// Leaves out the members that are down or take more than a second.
+    package func usageHistory(
+        of nodes: [NodeID], in view: ClusterView
+    ) async -> [NodeID: [UsageSample]] {
+        await survey(.usageHistory, of: nodes, in: view).compactMapValues {
+            if case .usageHistory(let samples) = $0 { samples } else { nil }
+        }
+    }
+
     // MARK: Answering
 
     /// From now on this node asks other nodes, and answers them.
@@ -103,7 +113,7 @@ extension ClusterService {
         usage: @escaping NodeUsage.Source, answerClient: @escaping ForwardHandler
     ) {
         published.open(
-            Responder(usage: usage) { request in
+            Responder(usage: usage, history: UsageHistory()) { request in
                 switch request {
                 case .client(let request): return .success(.client(await answerClient(request)))
                 case .question(let bytes, _): return await reply(toQuestion: bytes)
@@ -113,13 +123,15 @@ extension ClusterService {
 
     private func reply(toQuestion bytes: [UInt8]) async -> Result<ServiceReply, ClusterError> {
         guard let question = try? NodeQuestion(message: bytes) else {
-            return .failure(.unsupported("this node cannot read the question"))
+            return .failure(.unsupported("this node cannot decode the request from the other node"))
         }
         do throws(ClusterError) {
             let encoded = try await answer(question).wireBytes
             // The node that asks would close the stream.
             guard encoded.count <= ServiceReply.answerByteLimit else {
-                return .failure(.unsupported("the answer is too large to be sent to another node"))
+                return .failure(
+                    .unsupported(
+                        "the response is too large to be sent to another node"))
             }
             return .success(.answer(encoded))
         } catch {
@@ -128,9 +140,11 @@ extension ClusterService {
     }
 
     func answer(_ question: NodeQuestion) async throws(ClusterError) -> NodeAnswer {
-        let source = try published.responder.usage
+        let responder = try published.responder
+        let source = responder.usage
         switch question {
         case .usage: return .usage(try ownUsage(from: source))
+        case .usageHistory: return .usageHistory(responder.history.samples(at: now()))
         case .memory:
             guard let usage = keys.unlessStalled(source) else { throw .slowScript }
             return .memory(usage.memory)
@@ -143,21 +157,25 @@ extension ClusterService {
         case .archive(let question): return .archive(await answer(question))
         case .importStatus(let id):
             let state = localReading.view.state
-            guard let job = state.jobs[id], let order = job.importOrder else {
+            guard let job = state.jobs[id], let order = job.importRequest else {
                 throw .unknownJob(id.description)
             }
             return .importStatus(ImportStatus(of: job, order, imports.progress(of: id), in: state))
         }
     }
 
-    private func ownUsage(from source: @escaping NodeUsage.Source) throws(ClusterError) -> NodeUsage
-    {
-        let read = keys.unlessStalled { [keys] in
+    /// Adds the number of keys, which the host's source leaves out.
+    func countingKeys(_ source: @escaping NodeUsage.Source) -> NodeUsage.Source {
+        return { [keys] in
             var usage = source()
             usage.keyCount = keys.totalKeyCount
             return usage
         }
-        guard var usage = read else { throw .slowScript }
+    }
+
+    private func ownUsage(from source: @escaping NodeUsage.Source) throws(ClusterError) -> NodeUsage
+    {
+        guard var usage = keys.unlessStalled(countingKeys(source)) else { throw .slowScript }
         let view = localReading.view
         if let id = view.selfNode?.shard, let (shard, status) = try? replication(of: id, in: view) {
             usage.replicas = shard.replicas.map { LinkedReplica($0, seenBy: status) }

@@ -77,7 +77,7 @@ extension ClusterService {
         guard
             case .leads(let leader, let term) = try await control.call(
                 .transferLeadership(to: node))
-        else { throw .internal("a transfer was answered as something else") }
+        else { throw .internal("unexpected response to a leadership transfer") }
         _ = await control.published.view(by: deadline(.seconds(5))) {
             $0.leader?.id == leader || $0.raft.term > term
         }
@@ -92,7 +92,7 @@ extension ClusterService {
         var plan = try plan(.preferVoting(node, preference), in: view)
         guard let current = view.state.nodes[node] else { throw .unknownNode(node) }
         if current.voting != preference { plan.steps = [.setVoting(node)] }
-        plan.addHarm(of: .apply(.preferVoting(node, preference)), in: view)
+        plan.addRisk(of: .apply(.preferVoting(node, preference)), in: view)
         return plan
     }
 }
@@ -115,11 +115,15 @@ extension ClusterView {
             guard others.isEmpty else { throw .notReady("no other voter is alive") }
             throw .blocked(
                 by: .lastNode, of: "node:\(leader?.id ?? selfID)",
-                message: "no other node has a vote")
+                message: "there is no other voter to transfer the leadership to")
         }
         guard let record = state.nodes[named] else { throw .unknownNode(named) }
         guard voters.contains(named) else {
-            throw .unsupported("node \(named) has no vote; promote it first, and wait")
+            throw .unsupported(
+                """
+                node \(named) is not a voter; promote it to a voter, and retry when the \
+                promotion has finished
+                """)
         }
         guard health(of: named) == .alive else {
             throw .unreachable(address: record.address.respAuthority)

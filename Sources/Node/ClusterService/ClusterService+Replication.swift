@@ -32,12 +32,12 @@ extension ClusterService {
         var plan = try plan(command, in: view)
         guard view.state.nodes[node]?.shard != shard else { return plan }
         plan.steps = [.replicate(node, shard)]
-        plan.addHarm(ofDissolvingShardOf: node, in: view.state)
-        plan.addHarm(of: .apply(command), in: view)
+        plan.addRisk(ofDissolvingShardOf: node, in: view.state)
+        plan.addRisk(of: .apply(command), in: view)
         if var copy = memory[primary], let limit = memory[node]?.limit, limit != copy.limit {
             copy.limit = limit
-            let clause = "the keys of the shard do not fit into maxmemory of node \(node.short)"
-            if copy.excess > 0 { plan.warnings.append(.harm(clause)) }
+            let clause = "the shard's keys do not fit within the maxmemory of node \(node.short)"
+            if copy.excess > 0 { plan.warnings.append(.risk(clause)) }
         }
         return plan
     }
@@ -47,7 +47,8 @@ extension ClusterService {
     ) throws(ClusterError) -> ShardID {
         guard let node = state.nodes[primary] else { throw .unknownNode(primary) }
         guard let shard = state.shards[node.shard], shard.primary == primary else {
-            throw .unsupported("node \(primary) is a replica; name the primary of its shard")
+            throw .unsupported(
+                "node \(primary) is a replica; specify the primary of its shard instead")
         }
         return shard.id
     }

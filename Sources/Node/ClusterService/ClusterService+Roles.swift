@@ -22,16 +22,21 @@ extension ClusterService {
     package var primaryRole: RoleVerdict {
         let view = view
         let count = view.state.slots(servedBy: view.selfID).count
-        guard count > 0 else { return .no("no slot belongs to this node") }
-        let owned = "\(count) slots belong to this node, and it "
-        if let seal = view.state.seal { return .no(owned + "is joining cluster \(seal.target)") }
-        if let stall = threadStall { return .no(owned + "cannot serve them, because \(stall)") }
-        guard holdsLease else { return .no(owned + "has no lease to serve them") }
-        guard !published.serving.isHeldBack else {
-            return .no(owned + "serves none, because the cluster requires full coverage")
+        guard count > 0 else { return .no("this node owns no slots") }
+        let owned = "this node owns \(count) slots "
+        if let seal = view.state.seal {
+            return .no(owned + "but is joining cluster \(seal.target)")
         }
-        guard let refusal = writeRefusal else { return .yes(owned + "serves them") }
-        return .no(owned + "refuses writes, because \(refusal.reason)")
+        if let stall = threadStall { return .no(owned + "but cannot serve them, because \(stall)") }
+        guard holdsLease else {
+            return .no(owned + "but has no lease from the leader to serve them")
+        }
+        guard !published.serving.isHeldBack else {
+            return .no(
+                owned + "but is not serving them, because the cluster requires full coverage")
+        }
+        guard let refusal = writeRefusal else { return .yes(owned + "and serves them") }
+        return .no(owned + "but refuses writes, because \(refusal.reason)")
     }
 
     /// Which thread of the data path is stuck, as one clause; nil if all of them run.
@@ -57,15 +62,15 @@ extension ClusterService {
         let view = view
         guard let shard = view.selfNode.flatMap({ view.state.shards[$0.shard] }),
             shard.primary != view.selfID
-        else { return .no("the node is no replica") }
+        else { return .no("the node is not a replica") }
         guard view.state.seal == nil else { return .no("the node is joining another cluster") }
         if let stall = threadStall { return .no(stall) }
         // Just after a change of roles, the status is still about the former primary.
         guard let status = replicas.status, status.shard == shard.id,
             let primary = status.primary, primary.node == shard.primary, primary.link != .connecting
-        else { return .no("the replica has no link to its primary") }
+        else { return .no("the replica is not connected to its primary") }
         guard primary.link == .connected, status.historyID != nil, let lag = primary.lag else {
-            return .no("the replica is still copying the data of its primary")
+            return .no("the replica is still syncing with its primary")
         }
         let reason = "the replica is \(lag.wholeMilliseconds) ms behind its primary"
         return lag <= limit ?? lag ? .yes(reason) : .no(reason)
@@ -74,10 +79,10 @@ extension ClusterService {
     /// Whether this node leads the Raft group, and a quorum follows it.
     package var leaderRole: RoleVerdict {
         let raft = view.raft
-        guard raft.role == .leader else { return .no("the node does not lead") }
+        guard raft.role == .leader else { return .no("the node is not the leader") }
         guard let deadline = raft.quorumDeadline, now() < deadline else {
-            return .no("the node leads, but no quorum answers it")
+            return .no("the node is the leader, but cannot reach a quorum")
         }
-        return .yes("the node leads")
+        return .yes("the node is the leader")
     }
 }

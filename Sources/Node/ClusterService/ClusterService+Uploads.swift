@@ -17,13 +17,18 @@ extension ClusterService {
         // The job may have been made through another node a moment ago.
         if view.state.jobs[id] == nil { _ = try await planningView() }
         let job = try job(id.description)
-        guard let order = job.importOrder, let upload = order.upload else {
-            throw .invalidArgument(pointer: "id", message: "names no import of an upload")
+        guard let order = job.importRequest, let upload = order.upload else {
+            throw .invalidArgument(
+                pointer: "id", message: "this operation does not accept uploaded data")
         }
         guard !job.status.isEnded else { throw .jobEnded(id) }
         guard offset <= upload.byteCount - bytes.count else {
             throw .invalidArgument(
-                pointer: "offset", message: "the upload ends after \(upload.byteCount) bytes")
+                pointer: "offset",
+                message: """
+                    the data extends beyond the upload's declared size of \(upload.byteCount) \
+                    bytes
+                    """)
         }
         let summary = ChangeSummary("import_keys", of: "operation:\(id)")
         return PlannedChange(plan: { ChangePlan(of: summary, in: $0) }) { () throws(ClusterError) in
@@ -39,7 +44,7 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/notReady(_:)`` if one of them does not answer.
     func check(
-        _ upload: ImportUpload, of request: ImportRequest, _ order: ImportOrder,
+        _ upload: ImportUpload, of request: ImportSubmission, _ order: ImportRequest,
         in view: ClusterView,
         into plan: inout ChangePlan
     ) async throws(ClusterError) {
@@ -52,7 +57,7 @@ extension ClusterService {
             let slots = state.slots.slots(of: run.shard).intersection(upload.slots)
             guard let shard = state.shards[run.shard], !slots.isEmpty else { continue }
             guard slots.subtracting(keys.slots).isEmpty else {
-                throw .notReady("the primary of shard \(shard.id.short) does not answer")
+                throw .notReady("the primary of shard \(shard.id.short) is not responding")
             }
             shards.insert(shard.id)
             plan.addReceiver(shard, of: slots, under: settings)
@@ -60,7 +65,7 @@ extension ClusterService {
         plan.checkKeys(keys.sum(of: upload.slots), beside: upload, merges: request.merges, state)
         var terms = request.terms(from: state.settings, to: settings)
         terms.memory = try await weighSlots(.memory)
-        terms.isRepeat = state.unfinishedUpload?.importOrder?.upload == upload
+        terms.isRepeat = state.unfinishedUpload?.importRequest?.upload == upload
         let own = terms.isRepeat && !request.merges ? upload.slots : SlotSet()
         terms.otherSlots = SlotSet.all.subtracting(own).slots.reduce(into: SlotSet()) {
             if keys[$1] > 0 { $0.insert($1) }
@@ -71,22 +76,22 @@ extension ClusterService {
 
 extension ClusterState {
     /// The running job with the same upload. Any client that has the files may go on with it.
-    func job(receiving order: ImportOrder) -> Job? {
+    func job(receiving order: ImportRequest) -> Job? {
         guard order.upload != nil else { return nil }
         return jobs.first {
-            $0.status == .running && $0.phase != ImportOrder.cancelPhase
-                && $0.importOrder?.source == order.source
+            $0.status == .running && $0.phase != ImportRequest.cancelPhase
+                && $0.importRequest?.source == order.source
         }
     }
 
     /// By the order of the log. Ids follow the clocks of the nodes.
     fileprivate var lastImport: Job? {
-        jobs.filter { $0.importOrder != nil }.max { $0.revision < $1.revision }
+        jobs.filter { $0.importRequest != nil }.max { $0.revision < $1.revision }
     }
 
     /// The last import, if it is an upload that has ended without all its keys.
     var unfinishedUpload: Job? {
-        guard let last = lastImport, last.importOrder?.upload != nil, last.status.isEnded else {
+        guard let last = lastImport, last.importRequest?.upload != nil, last.status.isEnded else {
             return nil
         }
         return last.status == .succeeded ? nil : last
@@ -111,27 +116,29 @@ extension ChangePlan {
             if !upload.keepsExisting { warnings.append(.overwritesKeys(count: count)) }
             return
         }
-        if let job = state.unfinishedUpload, let order = job.importOrder, order.upload == upload,
+        if let job = state.unfinishedUpload, let order = job.importRequest, order.upload == upload,
             !order.merges, count <= upload.keyCount
         {
             return warnings.append(.repeatsRestore(job.id, keyCount: count))
         }
         var note: String?
         // A job that has all bytes ends without its client.
-        if let job = state.lastImport, job.status == .succeeded, job.importOrder?.upload == upload {
-            note = "operation \(job.id) has finished this upload"
+        if let job = state.lastImport, job.status == .succeeded, job.importRequest?.upload == upload
+        {
+            note = "operation \(job.id) has already imported this upload"
         }
         let advice =
-            "set merge and upload.keep_existing, which says what becomes of keys of the same name"
+            "set merge and upload.keep_existing to choose what happens to keys that already exist"
         blockers.append(state.refusal(ofKeys: count, in: upload.slots, advice: advice, note: note))
     }
 }
 
 extension ClusterError {
     fileprivate static func lacksReplica(_ shard: ShardID) -> ClusterError {
-        let message =
-            "shard \(shard.short) would refuse the keys: durability is sync, and no replica is in "
-            + "sync; add one, or set sync_without_replicas to degrade"
+        let message = """
+            shard \(shard.short) would refuse the writes, because durability is sync and no \
+            replica is in sync; add a replica, or set sync_without_replicas to degrade
+            """
         return .blocked(by: .noCandidate, of: "shard:\(shard)", message: message)
     }
 }

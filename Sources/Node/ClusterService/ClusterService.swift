@@ -81,7 +81,7 @@ package struct ClusterService: Sendable {
     package func linearizableView() async throws(ClusterError) -> ClusterView {
         let cluster = view.state.id
         guard case .readable(let index) = try await control.call(.readIndex) else {
-            throw .internal("a read was answered as something else")
+            throw .internal("unexpected response to a read of the cluster state")
         }
         let view = await control.published.view(by: deadline(.seconds(5))) {
             $0.raft.applied.rawValue >= index
@@ -159,7 +159,7 @@ package struct ClusterService: Sendable {
         guard
             case .applied(let outcome, let revision) = try await control.call(
                 .propose(command), in: cluster)
-        else { throw .internal("a proposal was answered as something else") }
+        else { throw .internal("unexpected response to a Raft proposal") }
         // A key that is taken has a receipt, which the caller will want to read.
         if case .refused(let error) = outcome, !error.isOfKey { throw error }
         // The answer may overtake the view that shows the change.

@@ -59,19 +59,23 @@ package struct FailoverPreview: Hashable, Sendable {
             "; mode unsafe" + (hasClusterCommands ? ", or CLUSTER FAILOVER TAKEOVER, " : " ")
         guard isAnybodyThere else {
             let isForbidden = candidates.contains { $0.verdict == .forbidden }
-            return noCandidate(isForbidden ? insisting + "ignores the rule" : "")
+            return noCandidate(isForbidden ? insisting + "ignores the promotion rule" : "")
         }
         // A replica can still become complete while its primary is alive.
         if isPrimaryPresent || mode == .unsafe { return nil }
         guard hasFit else {
             return noCandidate(
-                insisting + "takes a replica without complete data, and what it lacks is lost")
+                insisting
+                    + "promotes a replica with incomplete data, which loses the missing writes")
         }
         guard mode == .graceful else { return nil }
         return Blocker(
             code: .primaryUnreachable, subject: "node:\(shard.primary)",
-            message: "the primary does not answer, so it cannot hand over; use mode forced"
-                + (hasClusterCommands ? ", or CLUSTER FAILOVER FORCE" : ""))
+            message: """
+                a planned failover is not possible, because the primary is not responding; use \
+                mode forced
+                """
+                    + (hasClusterCommands ? ", or CLUSTER FAILOVER FORCE" : ""))
     }
 
     private func noCandidate(_ advice: String) -> Blocker {

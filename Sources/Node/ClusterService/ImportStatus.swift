@@ -28,7 +28,7 @@ package struct ImportStatus: Equatable, Sendable {
 
     /// - Parameter progress: Nil for only what the log has.
     package init(
-        of job: Job, _ order: ImportOrder, _ progress: ImportProgress?, in state: ClusterState
+        of job: Job, _ order: ImportRequest, _ progress: ImportProgress?, in state: ClusterState
     ) {
         let committed = state.jobRecords.migrations[job.id]?.movedKeyCount ?? 0
         let isRunning = !job.status.isEnded
@@ -59,7 +59,7 @@ package struct ImportStatus: Equatable, Sendable {
 extension ClusterService {
     /// Asks the node that runs the import, or has run it last. Nil without an answer in time.
     package func status(
-        ofImport job: Job, _ order: ImportOrder, in state: ClusterState
+        ofImport job: Job, _ order: ImportRequest, in state: ClusterState
     ) async -> ImportStatus? {
         let answer = try? await ask(.importStatus(job.id), of: order.node)
         guard case .importStatus(var status) = answer else { return nil }

@@ -51,7 +51,7 @@ package protocol KeyFiles: Sendable {
     var status: SaveStatus { get }
 
     /// Why no file can be begun now; nil if one can.
-    var obstacle: KeyFilesError? { get }
+    var blocker: KeyFilesError? { get }
 
     /// Replaces `dump.rdb` in the data directory. Returns when the file is durable.
     func save() async throws(KeyFilesError)
@@ -71,7 +71,7 @@ package protocol KeyFile: Sendable {
 package struct NoKeyFiles: KeyFiles {
     package init() {}
     package var status: SaveStatus { SaveStatus(lastSuccess: 0) }
-    package var obstacle: KeyFilesError? { .failed("the node has no disk") }
+    package var blocker: KeyFilesError? { .failed("the node has no disk") }
     package func save() async throws(KeyFilesError) { throw .failed("the node has no disk") }
     package func copy() async throws(KeyFilesError) -> any KeyFile {
         throw .failed("the node has no disk")

@@ -18,7 +18,7 @@ package struct LeftBehind: Hashable, Sendable {
     package var clause: String {
         let keys = keyCount?.keys ?? "any keys"
         let slotsText = slots.count == 1 ? "slot \(slots)" : "\(slots.count) slots"
-        return "\(keys) of \(slotsText) stay on node \(node.short)"
+        return "\(keys) of \(slotsText) will remain on node \(node.short)"
     }
 }
 

@@ -61,7 +61,11 @@ extension ClusterService {
             throw .unknownJob(id.description)
         }
         guard let update = found.kind.served?.update(for: change) else {
-            throw .unsupported("operation \(id) moves no slots, so this does not apply to it")
+            throw .unsupported(
+                """
+                this change applies only to slot migrations, and operation \(id) does not move \
+                slots
+                """)
         }
         return entry(.updateJob(id, update), about: id)
     }
@@ -108,8 +112,17 @@ extension ClusterView {
             state.shards[id].map { state.formation.newcomers[$0.primary] == nil } ?? false
         }
         let reasons = [
-            (shards.subtracting(spares), "a primary is down, or waits for its role"),
-            (spares, "a spare gets slots only if you give it a weight, or raise the spec's shards"),
+            (
+                shards.subtracting(spares),
+                "the primary is down, or has not been assigned its role yet"
+            ),
+            (
+                spares,
+                """
+                a spare receives slots only if you give it a weight, or increase the number of \
+                shards in the spec
+                """
+            ),
         ]
         return reasons.filter { !$0.0.isEmpty }.map { shards, reason in
             .uneven("the plan leaves out \(shards.sorted().names): \(reason)")
@@ -119,10 +132,15 @@ extension ClusterView {
 
 extension Overload {
     fileprivate func clause(of measure: SlotMeasure) -> String {
-        let excess = "shard \(shard.short) keeps \(percentOfShare) % of its share of the \(measure)"
-        guard let slot else { return "\(excess), because none of its slots fits elsewhere" }
-        return "\(excess): slot \(slot.id) has \(slot.percentOfAll) % of the whole cluster's, and "
-            + "cannot be split; give its keys other hash tags"
+        let excess = """
+            shard \(shard.short) will still have \(percentOfShare)% of its target share of the \
+            \(measure)
+            """
+        guard let slot else { return "\(excess), because none of its slots fits on another shard" }
+        return """
+            \(excess): slot \(slot.id) alone accounts for \(slot.percentOfAll)% of the cluster \
+            total and cannot be split; use different hash tags for its keys
+            """
     }
 }
 

@@ -8,6 +8,7 @@ package import Keyspace
 /// A question to one node. Its answer is the case of ``NodeAnswer`` with the same name.
 package enum NodeQuestion: Hashable, Sendable {
     case usage
+    case usageHistory
     case memory
     /// The process of the node that runs now.
     case boot
@@ -24,7 +25,7 @@ package enum NodeQuestion: Hashable, Sendable {
     /// How long another node may take.
     var timeout: Duration {
         switch self {
-        case .usage, .memory, .boot, .streamEnd: .seconds(1)
+        case .usage, .usageHistory, .memory, .boot, .streamEnd: .seconds(1)
         case .hotKeys(let window, _): window + .seconds(3)
         case .keys: .seconds(2)
         case .importStatus: .milliseconds(500)
@@ -36,6 +37,7 @@ package enum NodeQuestion: Hashable, Sendable {
 /// The answer to a ``NodeQuestion``.
 package enum NodeAnswer: Equatable, Sendable {
     case usage(NodeUsage)
+    case usageHistory([UsageSample])
     case memory(NodeMemory)
     case boot(Boot)
     case hotKeys(KeyRates)

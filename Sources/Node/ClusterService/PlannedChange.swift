@@ -6,7 +6,7 @@ package import EmberCluster
 /// ``ClusterService/perform(on:_:)`` shows or commits it under a client's terms. A caller without
 /// terms calls ``commit()``.
 package struct PlannedChange<Value> {
-    /// It may ask other nodes, so it runs only for a dry run and for a review of the harm.
+    /// It may ask other nodes, so it runs only for a dry run and for a review of the risk.
     typealias Plan = (ClusterView) async throws(ClusterError) -> ChangePlan
 
     /// Nil if there is nothing to change. Then ``commit()`` only reads, and a dry run calls it too.

@@ -155,14 +155,15 @@ package final class PublishedState: Sendable {
     func normalized(_ change: SettingsChange) throws(ClusterError) -> SettingsChange {
         guard !change.parameters.isEmpty else { return change }
         guard let parser = parameterParser.withLock({ $0 }) else {
-            throw .notReady("the RESP port of this node has not started")
+            throw .notReady("this node is not listening for Redis clients yet")
         }
         var normal = change
         normal.parameters = [:]
         for (name, value) in change.parameters.sorted(by: { $0.key < $1.key }) {
             let parsed = try parser.parse(name, value)
             guard normal.parameters.updateValue(parsed.value, forKey: parsed.name) == nil else {
-                throw .invalidArgument(pointer: "/parameters", message: "has \(parsed.name) twice")
+                throw .invalidArgument(
+                    pointer: "/parameters", message: "contains \(parsed.name) twice")
             }
         }
         return normal

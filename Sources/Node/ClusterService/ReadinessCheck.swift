@@ -73,13 +73,17 @@ package struct ReadinessCheck: Sendable {
             return ReadinessCheck(
                 .joined, false,
                 isWaiting
-                    ? "the node was restarted and waits for a leader to tell it the cluster's state"
+                    ? "the node has restarted and is waiting to receive the cluster state from "
+                        + "a leader"
                     : "the node is not a member of its cluster")
         }
         if view.condition.hasLeft, view.state.slots.assignedCount == 0 {
             return ReadinessCheck(
                 .joined, false,
-                "the node was removed from its cluster or reset; it is alone and owns no slot")
+                """
+                the node was removed from its cluster or was reset; it is standalone and owns no \
+                slots
+                """)
         }
         return ReadinessCheck(.joined, true, "the node is a member")
     }
@@ -90,7 +94,7 @@ package struct ReadinessCheck: Sendable {
             return ReadinessCheck(.leaderKnown, true, "a leader is known")
         }
         let asked = view.condition.askedForLeader.map(\.resp).joined(separator: ", ")
-        let message = asked.isEmpty ? "no leader is known" : "no leader; asked \(asked)"
+        let message = asked.isEmpty ? "no leader is known" : "no leader found; contacted \(asked)"
         return ReadinessCheck(
             .leaderKnown, false, message + (lookupFailure.map { "; \($0)" } ?? ""))
     }
@@ -101,40 +105,48 @@ package struct ReadinessCheck: Sendable {
         let lag = commit - min(commit, applied)
         // The role on this node's disk may be outdated.
         guard view.remembered == nil else {
-            return ReadinessCheck(.caughtUp, false, "the state on disk is not confirmed yet")
+            return ReadinessCheck(
+                .caughtUp, false,
+                "a leader has not yet confirmed the cluster state loaded from disk")
         }
         return ReadinessCheck(
-            .caughtUp, lag <= lagLimit, "\(lag) committed entries are not applied")
+            .caughtUp, lag <= lagLimit, "\(lag) committed Raft entries are waiting to be applied")
     }
 
     private static func keysLoaded(isLoading: Bool, isDamaged: Bool) -> ReadinessCheck {
         guard !isDamaged else {
             return ReadinessCheck(
                 .keysLoaded, false,
-                "the key files were damaged, and the node waits for another member of its shard "
-                    + "that has the keys; if there is none, start it once with --repair-keys")
+                """
+                the node's data files are damaged, so it is waiting to sync from another node of \
+                its shard; if no other node has the keys, start this node once with \
+                --repair-keys
+                """)
         }
         return ReadinessCheck(
             .keysLoaded, !isLoading,
-            isLoading ? "the keys are being read from the disk" : "the keys are in memory")
+            isLoading ? "the keys are being loaded from disk" : "the keys are in memory")
     }
 
     fileprivate static func threads(_ service: ClusterService) -> ReadinessCheck {
         let stall = service.threadStall
-        return ReadinessCheck(.threads, stall == nil, stall ?? "all threads run")
+        return ReadinessCheck(.threads, stall == nil, stall ?? "all threads are running")
     }
 
     private static func lease(_ view: ClusterView, isHeld: Bool) -> ReadinessCheck {
         let slots = view.state.slots(servedBy: view.selfID).count
         if slots > 0, view.preview?.slots(servedBy: view.selfID).isEmpty == true {
-            let message = "another node has taken the shard over, and this disk cannot record that"
+            let message = """
+                another node has taken over the shard, but this node cannot write the change to \
+                its disk
+                """
             return ReadinessCheck(.lease, false, message)
         }
         return ReadinessCheck(
             .lease, isHeld || slots == 0,
             isHeld
-                ? "\(slots) slots are served here, the lease holds"
-                : "\(slots) slots belong to this node, and there is no lease to serve any")
+                ? "this node serves \(slots) slots and holds a valid lease"
+                : "this node owns \(slots) slots and has no lease to serve slots")
     }
 
     /// A replica without whole data can take over from nobody. Whoever restarts one node after the
@@ -144,17 +156,18 @@ package struct ReadinessCheck: Sendable {
     ) -> ReadinessCheck {
         guard let shard = view.selfNode.flatMap({ view.state.shards[$0.shard] }),
             shard.primary != view.selfID
-        else { return ReadinessCheck(.inSync, true, "the node is no replica") }
+        else { return ReadinessCheck(.inSync, true, "the node is not a replica") }
         if shard.inSync.contains(InSyncMember(node: view.selfID, boot: view.boot)) {
-            return ReadinessCheck(.inSync, true, "the replica has the data of its primary")
+            return ReadinessCheck(.inSync, true, "the replica is in sync with its primary")
         }
         let primary = "its primary \(shard.primary.short)"
         let message =
             switch status?.primary?.link {
-            case .synchronizing: "the replica is copying the data of \(primary)"
-            case .connected: "the replica has caught up with \(primary) a moment ago"
+            case .synchronizing: "the replica is syncing with \(primary)"
+            case .connected:
+                "the replica has caught up with \(primary), but is not yet recorded as in sync"
             case nil, .connecting:
-                "the replica has no link to \(primary)"
+                "the replica is not connected to \(primary)"
                     + (status?.ended.last.map { ": \($0.reason)" } ?? "")
             }
         return ReadinessCheck(.inSync, false, message)
@@ -163,14 +176,15 @@ package struct ReadinessCheck: Sendable {
     private static func notSealed(_ view: ClusterView) -> ReadinessCheck {
         ReadinessCheck(
             .notSealed, view.state.seal == nil,
-            view.state.seal.map { "the node is on its way into cluster \($0.target)" }
-                ?? "the node stays in its cluster")
+            view.state.seal.map { "the node is joining cluster \($0.target)" }
+                ?? "the node is not joining another cluster")
     }
 
     /// A rolling replacement must wait until each node has its role.
     private static func formed(_ view: ClusterView) -> ReadinessCheck {
-        let obstacle = view.condition.notFormed
-        return ReadinessCheck(.formed, obstacle == nil, obstacle ?? "the node waits for no founder")
+        let blocker = view.condition.notFormed
+        return ReadinessCheck(
+            .formed, blocker == nil, blocker ?? "the node is not waiting for the cluster to form")
     }
 
     // MARK: Notices for operators
@@ -178,8 +192,8 @@ package struct ReadinessCheck: Sendable {
     private static func takesWrites(_ refusal: WriteRefusal?) -> ReadinessCheck {
         ReadinessCheck(
             .takesWrites, refusal == nil, advisory: true,
-            refusal.map { "clients can only read, because \($0.reason)" }
-                ?? "no reason to refuse writes")
+            refusal.map { "the node refuses writes, because \($0.reason)" }
+                ?? "writes are not blocked")
     }
 
     private static func disk(_ view: ClusterView, at now: Instant) -> ReadinessCheck {
@@ -189,8 +203,8 @@ package struct ReadinessCheck: Sendable {
         return ReadinessCheck(
             .disk, !isHanging, advisory: true,
             isHanging
-                ? "a write has not ended for \(age.components.seconds) s"
-                : "writes end in time")
+                ? "a disk write has been pending for \(age.components.seconds) s"
+                : "disk writes complete in time")
     }
 }
 

@@ -31,7 +31,7 @@ extension ClusterService {
         let asked = view.state.shards
         guard
             case .primaries(.statistics(let reports)) = try await control.call(.query(.statistics))
-        else { throw .internal("a query was answered as something else") }
+        else { throw .internal("unexpected response to a slot statistics query") }
         // Two primaries report a slot that changes hands.
         var reported = SlotSet()
         let slots = reports.filter { report in

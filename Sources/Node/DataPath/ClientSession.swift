@@ -88,7 +88,11 @@ package final class ClientSession {
         }
         guard let size = self.transaction?.expandedByteCount, size > byteLimit else { return }
         reply.truncate(to: mark)
-        reply.error(text: "ERR the transaction takes \(size) bytes, of which \(byteLimit) are left")
+        reply.error(
+            text: """
+                ERR the transaction needs \(size) bytes, but only \(byteLimit) bytes of client \
+                buffer are available
+                """)
         abort()
     }
 
@@ -246,13 +250,13 @@ package final class ClientSession {
             return reply.error("ERR WATCH inside MULTI is not allowed")
         }
         guard watched.keys.count + frame.count <= Self.watchLimit else {
-            return reply.error(text: "ERR more than \(Self.watchLimit) keys are watched")
+            return reply.error(text: "ERR cannot watch more than \(Self.watchLimit) keys")
         }
         let byteCount = keys.reduce(watched.byteCount) {
             $0 + frame[$1].count + Self.watchByteCount
         }
         guard byteCount <= byteLimit else {
-            return reply.error(text: "ERR the watched keys take more than \(byteLimit) bytes")
+            return reply.error(text: "ERR the watched keys exceed the limit of \(byteLimit) bytes")
         }
         watched.byteCount = byteCount
         for position in keys { watched.add(frame[position], in: slot, thread) }

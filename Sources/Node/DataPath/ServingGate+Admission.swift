@@ -208,7 +208,7 @@ extension ReplyWriter {
         case .readOnly: error("READONLY You can't write against a read only replica.")
         // After this code, clients of Sentinel connect again.
         case .notPrimary:
-            error("READONLY This node is not a primary in service; connect to the primary.")
+            error("READONLY This node is not an active primary; connect to the primary.")
         case .diskFull: refuseForFullDisk()
         }
     }

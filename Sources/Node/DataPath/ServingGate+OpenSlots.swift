@@ -43,7 +43,8 @@ extension ServingGate {
         case .ask: redirectToTarget(of: slot, into: &reply)
         case .mixed: reply.error("TRYAGAIN Multiple keys request during rehashing of slot")
         case .stalled:
-            reply.error("TRYAGAIN The key is between two nodes, and one of them is not ready")
+            reply.error(
+                "TRYAGAIN The key is being migrated, and the source or target node is not ready")
         }
         return .refused
     }

@@ -114,14 +114,19 @@ package struct Transaction {
             return "ERR \(name) is not allowed inside a transaction"
         }
         if count == Self.commandLimit {
-            return "ERR a transaction takes at most \(Self.commandLimit) commands"
+            return "ERR a transaction can contain at most \(Self.commandLimit) commands"
         }
         if spec.isCostly, costlyCount == Self.costlyLimit {
-            return "ERR a transaction takes at most \(Self.costlyLimit) commands like \(name)"
+            return """
+                ERR a transaction can contain at most \(Self.costlyLimit) expensive commands \
+                such as \(name)
+                """
         }
         guard !commands.isEmpty, spec.changesSlots != changesSlots else { return nil }
-        return "ERR \(name) is not allowed here: CLUSTER ADDSLOTS, DELSLOTS, SETSLOT and BUMPEPOCH "
-            + "need a transaction of their own"
+        return """
+            ERR \(name) is not allowed here: CLUSTER ADDSLOTS, DELSLOTS, SETSLOT and BUMPEPOCH \
+            cannot be combined with other commands in a transaction
+            """
     }
 
     /// Copies a command whose keys are at `route`. The transaction must not be aborted.

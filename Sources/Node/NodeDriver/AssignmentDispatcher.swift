@@ -26,7 +26,7 @@ package struct FoundKeys: Hashable, Sendable {
     let shard: ShardID?
     /// ``Shard/primarySince`` of the last primary that changed them.
     let since: Revision
-    /// Whether the key log keeps the stream until it hears what the archive needs.
+    /// Whether the append-only log keeps the stream until it hears what the archive needs.
     var keepsStream = false
 
     package init(in cluster: ClusterID? = nil, of shard: ShardID? = nil, since: Revision = 0) {
@@ -163,7 +163,7 @@ package struct AssignmentDispatcher: Sendable {
     }
 
     /// The entries that a new process replays may be older than the archive. They must not make
-    /// the key log give its stream up.
+    /// the append-only log give its stream up.
     private mutating func followArchive(_ view: ClusterView, through ports: some AssignmentPorts) {
         let state = view.state
         guard view.condition.knowsPast || state.processes[view.selfID]?.boot == view.boot else {

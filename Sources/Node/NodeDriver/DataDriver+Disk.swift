@@ -113,7 +113,7 @@ extension DataDriver {
         handoverDue = now.advanced(by: Self.handoverInterval)
         var generator = SplitMix64(
             seed: assignment.boot.rawValue ^ UInt64(bitPattern: now.nanoseconds))
-        let order = FailoverOrder(shard: assignment.shard, successor: successor, mode: .graceful)
+        let order = FailoverRequest(shard: assignment.shard, successor: successor, mode: .graceful)
         ports.propose(
             .createJob(
                 Job(

@@ -1,5 +1,5 @@
-// The way from the archive's tasks to the data thread and the key log (DESIGN D28). The runtime and
-// the simulator differ only in the two closures.
+// The way from the archive's tasks to the data thread and the append-only log (DESIGN D28). The
+// runtime and the simulator differ only in the two closures.
 
 package import ArchiveReplay
 package import ClusterService
@@ -26,29 +26,31 @@ package enum ArchiveTask: Sendable {
         case .status(_, let reply): reply(nil)
         case .pauseWrites(_, _, let reply), .secure(_, let reply): reply(false)
         case .markPoint(_, let reply): reply(nil)
-        case .write(_, _, _, let reply): reply(.failure(.interrupted("this node is no primary")))
+        case .write(_, _, _, let reply): reply(.failure(.interrupted("this node is not a primary")))
         }
     }
 }
 
-/// The stream of a node, as its ``DataDriver`` and its key log have it.
+/// The stream of a node, as its ``DataDriver`` and its append-only log have it.
 package struct DriverStream: PrimaryStream {
     /// Reads as ``StreamSource/read(_:from:byteLimit:)`` does.
-    package typealias KeyLogReader =
+    package typealias AppendOnlyLogReader =
         @Sendable (History, _ offset: UInt64, _ byteLimit: Int) async -> [UInt8]?
 
     private let submit: @Sendable (ArchiveTask) -> Void
-    private let keyLog: KeyLogReader?
+    private let appendOnlyLog: AppendOnlyLogReader?
 
     /// - Parameters:
-    ///   - keyLog: Nil when the keys are in memory only.
+    ///   - appendOnlyLog: Nil when the keys are in memory only.
     ///   - submit: Hands the task to the data thread, or dismisses it if that has ended.
-    package init(keyLog: KeyLogReader?, submit: @escaping @Sendable (ArchiveTask) -> Void) {
-        self.keyLog = keyLog
+    package init(
+        appendOnlyLog: AppendOnlyLogReader?, submit: @escaping @Sendable (ArchiveTask) -> Void
+    ) {
+        self.appendOnlyLog = appendOnlyLog
         self.submit = submit
     }
 
-    package var hasKeyLog: Bool { keyLog != nil }
+    package var hasAppendOnlyLog: Bool { appendOnlyLog != nil }
 
     package func history() async -> History? { await ask { .history($0) } }
 
@@ -57,7 +59,7 @@ package struct DriverStream: PrimaryStream {
     }
 
     package func read(_ history: History, from offset: UInt64, byteLimit: Int) async -> [UInt8]? {
-        await keyLog?(history, offset, byteLimit)
+        await appendOnlyLog?(history, offset, byteLimit)
     }
 
     package func pauseWrites(_ token: UInt64, for duration: Duration) async -> Bool {

@@ -12,6 +12,8 @@ package struct MemberAssignment: Hashable, Sendable {
     package let settings: ClusterSettings
     /// The replicas that may be promoted without an operator, the best `SuccessorRank` first.
     package var successors: [NodeID] = []
+    /// The in-sync replicas under maintenance, if this primary's replies wait for them.
+    package var stopping: [InSyncMember] = []
     /// Automatic failovers are paused until this time, in Unix milliseconds.
     package var failoverPauseEnd: Int64 = 0
     /// The only nodes that may follow this primary; nil: any node may.
@@ -51,6 +53,10 @@ package struct MemberAssignment: Hashable, Sendable {
                 in: view.state.settings.keyspace),
             inSync: shard.inSync.filter { $0.node != shard.primary }, view.state.settings)
         if isPrimary { successors = view.state.rankedSuccessors(in: shard) }
+        if isSynchronousPrimary {
+            let granted = view.state.nodesUnderMaintenance
+            stopping = inSync.filter { granted[$0.node] != nil }
+        }
         failoverPauseEnd = view.state.pause(of: .failover, at: 0)?.expiresAt ?? 0
         guard view.state.automation.hasHadSpec else { return }
         // A node that joins again replays its former roles. As a spare it would give up its keys.

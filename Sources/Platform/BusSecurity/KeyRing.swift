@@ -39,25 +39,30 @@ package struct KeyRing: Equatable, Sendable {
             guard secret.count >= Self.secretByteCountLeast else {
                 throw SecretFileError(
                     line: number + 1,
-                    reason: "the secret has \(secret.count) characters, and needs at least "
-                        + "\(Self.secretByteCountLeast); make one with: openssl rand -base64 32")
+                    reason: """
+                        the secret has \(secret.count) characters but needs at least \
+                        \(Self.secretByteCountLeast); generate one with: openssl rand -base64 32
+                        """)
             }
             let key = BusKey(secret: Array(secret))
             guard !keys.contains(where: { $0.id == key.id }) else {
                 throw SecretFileError(
-                    line: number + 1, reason: "this secret stands above already; remove one")
+                    line: number + 1, reason: "duplicate secret; remove this line")
             }
             keys.append(key)
         }
         guard !keys.isEmpty else {
             throw SecretFileError(
-                line: nil, reason: "no secret in it; make one with: openssl rand -base64 32")
+                line: nil,
+                reason: "the file contains no secret; generate one with: openssl rand -base64 32")
         }
         guard keys.count <= Self.secretCountLimit else {
             throw SecretFileError(
                 line: nil,
-                reason: "\(keys.count) secrets, and at most \(Self.secretCountLimit) are tried; "
-                    + "remove the old ones")
+                reason: """
+                    the file contains \(keys.count) secrets, but the limit is \
+                    \(Self.secretCountLimit); remove the old secrets
+                    """)
         }
         self.keys = keys
     }
@@ -110,17 +115,31 @@ package enum BusSecurityError: Error, Hashable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .malformed(let what): "malformed: \(what)"
-        case .unknownVersion(let version): "protection of version \(version) is not known here"
+        case .unknownVersion(let version):
+            "unsupported version \(version) of the cluster bus encryption"
         case .unknownKey(let id):
-            "sealed with a secret that this node does not have (key \(id.hexadecimal))"
-        case .notGenuine: "not genuine: changed on the way, or sealed with another secret"
-        case .replayed: "a repetition of what was received before"
-        case .clear: "sent in clear, and this node has a cluster secret; give the sender the secret"
+            """
+            the message is encrypted with a secret that this node does not have (key \
+            \(id.hexadecimal))
+            """
+        case .notGenuine:
+            """
+            the message failed authentication: it was modified in transit, or encrypted with a \
+            different secret
+            """
+        case .replayed: "the message is a replay of an earlier message"
+        case .clear:
+            """
+            the message is not encrypted, but this node has a cluster secret; configure the same \
+            secret on the sender
+            """
         case .noSecret:
-            "protected by a cluster secret, and this node has none; give --cluster-secret-file"
+            "the peer uses a cluster secret, but this node has none; set --cluster-secret-file"
         case .phaseBehind:
-            "takes only what is sealed, and this node still sends in clear; go on to "
-                + "--cluster-secret-phase sending here"
+            """
+            the peer requires encryption, but this node still sends unencrypted messages; set \
+            --cluster-secret-phase sending on this node
+            """
         }
     }
 }

@@ -78,7 +78,7 @@ package struct DatagramOpener: Sendable {
         _ bytes: UnsafeRawBufferPointer
     ) throws(BusSecurityError) -> [UInt8] {
         guard bytes.count >= DatagramSealer.overheadByteCount, Self.isSealed(bytes) else {
-            throw .malformed("a datagram of \(bytes.count) bytes is none of ours")
+            throw .malformed("unrecognized datagram of \(bytes.count) bytes")
         }
         guard bytes[4] == DatagramSealer.version else { throw .unknownVersion(bytes[4]) }
         let id = UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: 5, as: UInt32.self))

@@ -67,11 +67,13 @@ package struct StreamSealer: Sendable {
     ) throws(BusSecurityError) -> [UInt8]? {
         let start = greetingMagic.count + 1
         guard cipher == nil, greeting.count + bytes.count <= start + randomByteCount else {
-            throw .malformed("more than a greeting")
+            throw .malformed("unexpected data after the handshake greeting")
         }
         greeting += bytes
         guard greeting.count == start + randomByteCount else { return nil }
-        guard greeting.starts(with: greetingMagic) else { throw .malformed("no greeting") }
+        guard greeting.starts(with: greetingMagic) else {
+            throw .malformed("invalid handshake greeting")
+        }
         guard greeting[start - 1] == streamVersion else {
             throw .unknownVersion(greeting[start - 1])
         }
@@ -149,7 +151,9 @@ package struct StreamOpener: Sendable {
     private mutating func begin() throws(BusSecurityError) -> Bool {
         let start = prefaceMagic.count + 1 + 4
         guard buffer.count >= start + randomByteCount else { return false }
-        guard buffer.starts(with: prefaceMagic) else { throw .malformed("no preface") }
+        guard buffer.starts(with: prefaceMagic) else {
+            throw .malformed("invalid handshake preface")
+        }
         guard buffer[start - 5] == streamVersion else { throw .unknownVersion(buffer[start - 5]) }
         let id = uint32(at: start - 4)
         guard let key = ring.key(id) else { throw .unknownKey(id) }
@@ -165,7 +169,7 @@ package struct StreamOpener: Sendable {
         guard buffer.count - consumed >= 4 else { return nil }
         let length = Int(uint32(at: consumed))
         guard (Sodium.tagByteCount...recordByteLimit + Sodium.tagByteCount).contains(length) else {
-            throw .malformed("a record of \(length) bytes")
+            throw .malformed("invalid record length of \(length) bytes")
         }
         let start = consumed + 4
         guard buffer.count - start >= length else { return nil }

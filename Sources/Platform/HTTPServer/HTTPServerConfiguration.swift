@@ -61,16 +61,19 @@ package struct HTTPServerConfiguration: Sendable {
     package var problems: [String] {
         let checks: [(Bool, String)] = [
             ((1...64).contains(threads), "threads must be from 1 to 64"),
-            (connectionLimit >= threads, "the connection limit must not be below the threads"),
+            (
+                connectionLimit >= threads,
+                "the connection limit must be at least the number of threads"
+            ),
             (connectionsPerAddressLimit >= 0, "the limit per address must not be negative"),
-            ((1...86_400).contains(idleTimeout), "the idle time-out must be 1 s to 1 day"),
-            ((1...86_400).contains(requestTimeout), "a request must have 1 s to 1 day"),
+            ((1...86_400).contains(idleTimeout), "the idle timeout must be 1 s to 1 day"),
+            ((1...86_400).contains(requestTimeout), "the request timeout must be 1 s to 1 day"),
             (
                 (2048...1 << 20).contains(connectionMemory),
                 "connection memory must be 2 KiB to 1 MiB"
             ),
             ((0...1 << 26).contains(bodyLimit), "the body limit must be at most 64 MiB"),
-            (streamLimit > 0, "the limit of streams must be positive"),
+            (streamLimit > 0, "the stream limit must be positive"),
             (heartbeatInterval >= .seconds(1), "heartbeats must be at least 1 s apart"),
             (deadline > .zero, "the deadline must be positive"),
             ((1...65_535).contains(backlog), "the backlog must be from 1 to 65535"),

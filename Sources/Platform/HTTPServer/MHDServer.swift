@@ -56,7 +56,7 @@ package final class MHDServer: Sendable {
             host: core.configuration.host, port: port, backlog: core.configuration.backlog)
         guard let daemon = MHDDaemon.start(core, isTLS: isTLS) else {
             close(socket.descriptor)
-            throw HTTPServerError(description: "libmicrohttpd does not start")
+            throw HTTPServerError(description: "cannot start the HTTP server (libmicrohttpd)")
         }
         return HTTPListener.Port(socket: socket.descriptor, number: socket.port, daemon: daemon)
     }

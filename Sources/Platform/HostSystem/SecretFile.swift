@@ -18,21 +18,21 @@ package enum SecretFile {
     /// - Parameter mustBePrivate: False for a file whose mode another program decides.
     package static func contents(
         of file: String, mustBePrivate: Bool = true
-    ) throws(SecretProblem) -> String {
+    ) throws(SecretError) -> String {
         let descriptor = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else {
-            throw SecretProblem("\(file): \(String(cString: strerror(errno)))")
+            throw SecretError("\(file): \(String(cString: strerror(errno)))")
         }
         defer { close(descriptor) }
         var status = stat()
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
-            throw SecretProblem("\(file) is not a file")
+            throw SecretError("\(file) is not a file")
         }
         guard !mustBePrivate || isPrivate(mode: status.st_mode, owner: status.st_uid) else {
-            throw SecretProblem("\(file) can be read by others; run: chmod 600 \(file)")
+            throw SecretError("\(file) can be read by others; run: chmod 600 \(file)")
         }
         guard status.st_size <= byteLimit else {
-            throw SecretProblem("\(file) has \(status.st_size) bytes, which is no list of secrets")
+            throw SecretError("\(file) is too large for a secret file (\(status.st_size) bytes)")
         }
         var bytes = [UInt8](repeating: 0, count: byteLimit)
         var count = 0
@@ -41,7 +41,7 @@ package enum SecretFile {
                 Glibc.read(descriptor, $0.baseAddress! + count, $0.count - count)
             }
             guard got >= 0 else {
-                throw SecretProblem("\(file): \(String(cString: strerror(errno)))")
+                throw SecretError("\(file): \(String(cString: strerror(errno)))")
             }
             if got == 0 { break }
             count += got
@@ -51,7 +51,7 @@ package enum SecretFile {
 }
 
 /// Why a secret file cannot be used, with its name.
-package struct SecretProblem: Error, CustomStringConvertible {
+package struct SecretError: Error, CustomStringConvertible {
     package let description: String
 
     package init(_ description: String) { self.description = description }

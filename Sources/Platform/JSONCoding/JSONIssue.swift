@@ -124,7 +124,7 @@ extension JSONIssue {
     static func tooLarge(count: Int, limit: Int) -> JSONIssue {
         JSONIssue(
             pointer: "", code: .tooLarge,
-            message: "The document has \(count) bytes, the limit is \(limit).")
+            message: "The document is \(count) bytes, but the limit is \(limit).")
     }
 
     static func tooDeep(limit: Int, at byte: Int, in text: UnsafeRawBufferPointer) -> JSONIssue {
@@ -161,14 +161,14 @@ extension JSONIssue {
         let location = near.map { String(text[$0...]) } ?? ""
         switch json_error_code(&error) {
         case json_error_null_character, json_error_null_byte_in_key:
-            return "the character U+0000 is not taken" + location
-        case json_error_premature_end_of_input: return "the document ends too early" + location
+            return "the character U+0000 is not allowed" + location
+        case json_error_premature_end_of_input: return "unexpected end of the document" + location
         case json_error_end_of_input_expected:
-            return "the document goes on after its end" + location
-        case json_error_invalid_utf8: return "this is not UTF-8" + location
-        case json_error_duplicate_key: return "a field is given twice" + location
+            return "unexpected data after the end of the document" + location
+        case json_error_invalid_utf8: return "invalid UTF-8" + location
+        case json_error_duplicate_key: return "duplicate field" + location
         case json_error_numeric_overflow: return "a number is too large" + location
-        case json_error_out_of_memory: return "the document takes too much memory"
+        case json_error_out_of_memory: return "the document needs too much memory to parse"
         default: return text
         }
     }

@@ -177,7 +177,7 @@ extension JSONScalar {
             throw JSONReadError(
                 JSONIssue(
                     pointer: pointer(), code: .outOfRange,
-                    message: "\(value) is not from \(I.min) to \(most)."))
+                    message: "\(value) is out of range; it must be from \(I.min) to \(most)."))
         }
         return result
     }

@@ -132,7 +132,7 @@ final class JSONReaderNode: Decoder {
         let own = names.map { name in
             JSONIssue(
                 pointer: pointer + "/" + JSONStep.key(name).token, code: .unknownField,
-                message: "The field \"\(name)\" is not known here.")
+                message: "Unknown field \"\(name)\".")
         }
         return own + nested.flatMap(\.unknownFields)
     }

@@ -160,7 +160,8 @@ enum JSONScalar {
         _ value: Double, _ session: JSONWriterNode.Session, _ pointer: () -> String
     ) throws -> JSONPointer {
         guard value.isFinite else {
-            throw JSONWriteError(pointer: pointer(), message: "\(value) has no JSON form")
+            throw JSONWriteError(
+                pointer: pointer(), message: "\(value) cannot be represented in JSON")
         }
         session.realDigits = max(session.realDigits, significantDigits(of: value))
         return allocated(json_real(value))

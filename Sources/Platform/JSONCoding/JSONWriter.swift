@@ -27,7 +27,7 @@ package enum JSONWriter {
             throw JSONWriteError(pointer: "", message: "\(error)")
         }
         guard let bytes = tree.printed(realDigits: session.realDigits) else {
-            throw JSONWriteError(pointer: "", message: "jansson cannot print the document")
+            throw JSONWriteError(pointer: "", message: "cannot serialize the JSON document")
         }
         return bytes
     }

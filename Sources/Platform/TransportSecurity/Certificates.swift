@@ -1,6 +1,6 @@
 internal import CGnuTLS
 
-/// Parsed X.509 certificates, at least one: a chain that begins with its subject, or authorities.
+/// Parsed X.509 certificates, at least one: a chain that begins with its subject, or CAs.
 final class Certificates {
     private(set) var handles: [gnutls_x509_crt_t?] = []
 
@@ -10,17 +10,17 @@ final class Certificates {
         let code = file.withDatum {
             gnutls_x509_crt_list_import2(&list, &count, $0, GNUTLS_X509_FMT_PEM, 0)
         }
-        try TLSError.check(code, "\(file.path) has no certificate that can be read")
+        try TLSError.check(code, "\(file.path) contains no certificate that can be read")
         handles = Array(UnsafeBufferPointer(start: list, count: Int(count)))
         ember_tls_free(list)
-        guard count > 0 else { throw TLSError("\(file.path) has no certificate") }
+        guard count > 0 else { throw TLSError("\(file.path) contains no certificate") }
     }
 
     /// - Parameter chain: Not empty; each certificate in DER.
     init(_ chain: [[UInt8]]) throws(TLSError) {
         for var bytes in chain {
             var handle: gnutls_x509_crt_t?
-            try TLSError.check(gnutls_x509_crt_init(&handle), "no certificate")
+            try TLSError.check(gnutls_x509_crt_init(&handle), "cannot allocate a certificate")
             handles.append(handle)
             let code = bytes.withUnsafeMutableBufferPointer {
                 var datum = gnutls_datum_t(data: $0.baseAddress, size: UInt32($0.count))
@@ -94,20 +94,21 @@ final class Certificates {
     }
 }
 
-/// Authorities, against which chains are verified (RFC 5280, section 6).
+/// CAs, against which chains are verified (RFC 5280, section 6).
 final class TrustList: @unchecked Sendable {
     // `@unchecked`: GnuTLS only reads the list after the initialiser.
     private var handle: gnutls_x509_trust_list_t?
 
     init(_ files: [PEMFile], withSystem: Bool = false) throws(TLSError) {
-        try TLSError.check(gnutls_x509_trust_list_init(&handle, 0), "no list of authorities")
+        try TLSError.check(
+            gnutls_x509_trust_list_init(&handle, 0), "cannot allocate the list of CAs")
         for file in files {
             let code = file.withDatum {
                 gnutls_x509_trust_list_add_trust_mem(handle, $0, nil, GNUTLS_X509_FMT_PEM, 0, 0)
             }
             try TLSError.check(code, file.path)
         }
-        // A system without authorities trusts nobody, and each verification says so.
+        // A system without CAs trusts nobody, and each verification says so.
         if withSystem { gnutls_x509_trust_list_add_system_trust(handle, 0, 0) }
     }
 
@@ -131,10 +132,13 @@ final class TrustList: @unchecked Sendable {
         if code < 0 { return TLSError("the certificate cannot be verified", code: code) }
         guard faults != 0 else { return nil }
         let reasons: [(gnutls_certificate_status_t, String)] = [
-            (GNUTLS_CERT_SIGNER_NOT_FOUND, "is from an unknown authority"),
+            (GNUTLS_CERT_SIGNER_NOT_FOUND, "is signed by an unknown CA"),
             (GNUTLS_CERT_EXPIRED, "has expired"),
             (GNUTLS_CERT_NOT_ACTIVATED, "is not valid yet"),
-            (GNUTLS_CERT_PURPOSE_MISMATCH, "is not meant for \(asClient ? "clients" : "servers")"),
+            (
+                GNUTLS_CERT_PURPOSE_MISMATCH,
+                "is not valid for use by \(asClient ? "clients" : "servers")"
+            ),
             (GNUTLS_CERT_INSECURE_ALGORITHM, "has a weak key or signature"),
         ]
         for (fault, reason) in reasons where faults & fault.rawValue != 0 {

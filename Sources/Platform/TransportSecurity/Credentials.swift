@@ -6,21 +6,21 @@ struct CredentialFiles {
 
     let server: Pair?
     let client: Pair?
-    let authorities: PEMFile?
-    let outgoingAuthorities: PEMFile?
+    let trustedCAs: PEMFile?
+    let outgoingCAs: PEMFile?
 
     init(_ settings: TLSSettings) throws(TLSError) {
         server = try Self.pair(settings.certificateFile, settings.keyFile)
         client = try Self.pair(settings.clientCertificateFile, settings.clientKeyFile)
-        authorities = try settings.caFile.map(PEMFile.init)
-        outgoingAuthorities = try settings.outgoingCAFile.map(PEMFile.init)
+        trustedCAs = try settings.caFile.map(PEMFile.init)
+        outgoingCAs = try settings.outgoingCAFile.map(PEMFile.init)
     }
 
     /// Changes when one of the files does.
     var digest: [UInt8] {
         [
-            server?.certificate, server?.key, client?.certificate, client?.key, authorities,
-            outgoingAuthorities,
+            server?.certificate, server?.key, client?.certificate, client?.key, trustedCAs,
+            outgoingCAs,
         ].flatMap { $0?.digest ?? [] }
     }
 
@@ -35,14 +35,14 @@ final class Credentials: Sendable {
     let server: Identity?
     /// Has no certificate if the node has none that a client may show.
     let client: Identity
-    let clientAuthorities: TrustList
+    let clientCAs: TrustList
     let certificates: [TLSCertificate]
     let digest: [UInt8]
-    private let serverAuthorities: TrustList
+    private let serverCAs: TrustList
     private let trustsSystem: Bool
 
     /// They take megabytes, so they are read when the first server is verified.
-    private static let systemAuthorities = try? TrustList([], withSystem: true)
+    private static let systemCAs = try? TrustList([], withSystem: true)
 
     /// - Parameter now: Unix seconds. The node's own certificates must be valid then.
     init(_ files: CredentialFiles, now: Int64) throws(TLSError) {
@@ -52,12 +52,12 @@ final class Credentials: Sendable {
         let client = try files.client.map { (pair) throws(TLSError) in
             try Identity(pair, as: .client, now: now)
         }
-        let named = [files.authorities, files.outgoingAuthorities].compactMap { $0 }
-        var authorities: [TLSCertificate] = []
-        for file in named { authorities.append(try Certificates(file).validity(as: .authority)) }
+        let named = [files.trustedCAs, files.outgoingCAs].compactMap { $0 }
+        var trustedCAs: [TLSCertificate] = []
+        for file in named { trustedCAs.append(try Certificates(file).validity(as: .ca)) }
         certificates = [
             server?.certificate, client?.certificate,
-            authorities.min { $0.validUntil < $1.validUntil },
+            trustedCAs.min { $0.validUntil < $1.validUntil },
         ].compactMap { $0 }
         self.server = server
         if let usable = client ?? (server?.isForClients == true ? server : nil) {
@@ -65,22 +65,22 @@ final class Credentials: Sendable {
         } else {
             self.client = try Identity()
         }
-        clientAuthorities = try TrustList([files.authorities].compactMap { $0 })
-        // Without an authority, members can still share one self-signed certificate.
-        let own = files.authorities == nil ? files.server?.certificate : nil
-        serverAuthorities = try TrustList(named + [own].compactMap { $0 })
+        clientCAs = try TrustList([files.trustedCAs].compactMap { $0 })
+        // Without a CA, members can still share one self-signed certificate.
+        let own = files.trustedCAs == nil ? files.server?.certificate : nil
+        serverCAs = try TrustList(named + [own].compactMap { $0 })
         trustsSystem = named.isEmpty
         digest = files.digest
     }
 
     /// - Returns: Why this is not the chain of one of the hosts; nil if it is.
     func refusal(ofServer chain: Certificates, hosts: [String]) -> TLSError? {
-        var refusal = serverAuthorities.refusal(of: chain, asClient: false)
-        if refusal != nil, trustsSystem, let system = Self.systemAuthorities {
+        var refusal = serverCAs.refusal(of: chain, asClient: false)
+        if refusal != nil, trustsSystem, let system = Self.systemCAs {
             refusal = system.refusal(of: chain, asClient: false)
         }
         guard refusal == nil, !hosts.contains(where: chain.isFor) else { return refusal }
-        return TLSError("the certificate is not for \(hosts.joined(separator: " or "))")
+        return TLSError("the certificate is not valid for \(hosts.joined(separator: " or "))")
     }
 }
 
@@ -93,7 +93,8 @@ final class Identity: @unchecked Sendable {
 
     /// Of a client that shows no certificate.
     init() throws(TLSError) {
-        try TLSError.check(gnutls_certificate_allocate_credentials(&handle), "no credentials")
+        try TLSError.check(
+            gnutls_certificate_allocate_credentials(&handle), "cannot allocate TLS credentials")
     }
 
     convenience init(
@@ -111,9 +112,11 @@ final class Identity: @unchecked Sendable {
             }
         }
         guard code != GNUTLS_E_CERTIFICATE_KEY_MISMATCH else {
-            throw TLSError("\(files.key.path) is not the key of \(path)")
+            throw TLSError(
+                "the private key \(files.key.path) does not match the certificate \(path)")
         }
-        try TLSError.check(code, "\(files.key.path) has no key that can be read without a password")
+        try TLSError.check(
+            code, "\(files.key.path) contains no private key that can be read without a password")
         certificate = validity
         isForClients = chain.isForClients
     }

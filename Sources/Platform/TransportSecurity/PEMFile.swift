@@ -7,7 +7,7 @@ final class PEMFile {
     private let bytes: UnsafeMutableBufferPointer<UInt8>
     private var count = 0
 
-    /// The authorities of a whole system take a quarter of this.
+    /// The CAs of a whole system take a quarter of this.
     private static let byteLimit = 1 << 20
 
     /// - Throws: Also for a file that ends inside a block. GnuTLS would take the blocks before.
@@ -19,7 +19,7 @@ final class PEMFile {
         var status = stat()
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
             status.st_size <= Self.byteLimit
-        else { throw TLSError("\(path) is not a file of at most \(Self.byteLimit) bytes") }
+        else { throw TLSError("\(path) must be a regular file of at most \(Self.byteLimit) bytes") }
         self.path = path
         bytes = .allocate(capacity: status.st_size + 1)
         while count < status.st_size {
@@ -29,9 +29,9 @@ final class PEMFile {
             count += got
         }
         let blocks = occurrences(of: "-----BEGIN ")
-        guard blocks > 0 else { throw TLSError("\(path) has no PEM block") }
+        guard blocks > 0 else { throw TLSError("\(path) contains no PEM block") }
         guard occurrences(of: "-----") == 4 * blocks else {
-            throw TLSError("\(path) ends inside a PEM block")
+            throw TLSError("\(path) contains a truncated PEM block")
         }
     }
 

@@ -92,8 +92,8 @@ package final class TLSContext: Sendable {
         // A certificate that has expired since its handshake is no reason to close.
         let distrusted = Dictionary(grouping: clients, by: \.value.chain).filter { chain, _ in
             guard let chain = try? Certificates(chain) else { return true }
-            let authorities = credentials.clientAuthorities
-            return authorities.refusal(of: chain, asClient: true, checksTime: false) != nil
+            let trustedCAs = credentials.clientCAs
+            return trustedCAs.refusal(of: chain, asClient: true, checksTime: false) != nil
         }.values.joined()
         for (_, client) in distrusted { client.close() }
         return .replaced(closed: distrusted.count)
@@ -113,7 +113,7 @@ package final class TLSContext: Sendable {
         // A reload during the verification would not see this client, so it is verified again.
         while true {
             let used = credentials
-            if let refusal = used.clientAuthorities.refusal(of: certificates, asClient: true) {
+            if let refusal = used.clientCAs.refusal(of: certificates, asClient: true) {
                 throw refusal
             }
             let isCurrent = state.withLock { state in

@@ -108,7 +108,7 @@ package final class TLSHandler: ChannelDuplexHandler {
 
     private func begin(_ context: ChannelHandlerContext) {
         timer = context.eventLoop.assumeIsolated().scheduleTask(in: TimeAmount(timeout)) { [self] in
-            fail(TLSError("the handshake of TLS took too long"), context)
+            fail(TLSError("the TLS handshake timed out"), context)
         }
         if !isServer { shakeHands(context) }
     }
@@ -162,7 +162,7 @@ package final class TLSHandler: ChannelDuplexHandler {
         if code == GNUTLS_E_FATAL_ALERT_RECEIVED,
             let name = gnutls_alert_get_name(gnutls_alert_get(session.handle))
         {
-            error = TLSError("TLS: the other side says: \(String(cString: name))")
+            error = TLSError("TLS alert from the peer: \(String(cString: name))")
         }
         sendsAtOnce = true
         gnutls_alert_send_appropriate(session.handle, code)

@@ -35,7 +35,7 @@ package final class TLSSession {
     private static let clientInputLimit = 17 << 10
     /// A hello takes up to 2 KiB, and a certificate with a large key as much.
     private static let clientHandshakeLimit = 12 << 10
-    /// Servers may list all their authorities.
+    /// Servers may list all their CAs.
     private static let serverInputLimit = 128 << 10
 
     let handle: gnutls_session_t
@@ -64,7 +64,9 @@ package final class TLSSession {
         self.peer = peer
         switch peer {
         case .client:
-            guard let server = context.credentials.server else { throw TLSError("no certificate") }
+            guard let server = context.credentials.server else {
+                throw TLSError("no server certificate is configured")
+            }
             identity = server
             inputLimit = Self.clientHandshakeLimit
             let request =
@@ -144,7 +146,7 @@ package final class TLSSession {
     func take(_ count: Int) -> Int {
         inputCount += count
         guard inputCount > inputLimit else { return count }
-        failure = TLSError("a message of TLS has more than \(inputLimit) bytes")
+        failure = TLSError("a TLS message exceeds \(inputLimit) bytes")
         gnutls_transport_set_errno(handle, EPROTO)
         return -1
     }
@@ -173,7 +175,7 @@ package final class TLSSession {
                 certificateName = try context.admit(
                     ObjectIdentifier(self), chain: chain, close: close)
             case .server(let hosts):
-                if chain.isEmpty { throw TLSError("the server has no certificate") }
+                if chain.isEmpty { throw TLSError("the server sent no certificate") }
                 let parsed = try Certificates(chain)
                 if let refusal = context.credentials.refusal(ofServer: parsed, hosts: hosts) {
                     throw refusal

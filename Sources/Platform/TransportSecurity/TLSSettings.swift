@@ -19,13 +19,13 @@ package struct TLSSettings: Sendable {
     package var certificateFile: String?
     /// PEM, not encrypted. Nil: the key is in ``certificateFile``.
     package var keyFile: String?
-    /// PEM: the authorities for clients, and for servers that this node connects to.
+    /// PEM: the CAs for clients, and for servers that this node connects to.
     package var caFile: String?
     /// Shown to servers that ask for a certificate. Nil: ``certificateFile``.
     package var clientCertificateFile: String?
     /// Nil: the key is in ``clientCertificateFile``.
     package var clientKeyFile: String?
-    /// More authorities for servers. They cannot certify clients, so they may be public ones.
+    /// More CAs for servers. They cannot certify clients, so they may be public ones.
     package var outgoingCAFile: String?
     package var clientAuthentication = ClientAuthentication.off
     package var userField = UserField.off

@@ -4,7 +4,7 @@ package struct TLSCertificate: Hashable, Sendable {
     package enum Use: String, Sendable {
         case server
         case client
-        case authority = "ca"
+        case ca
     }
 
     package let use: Use

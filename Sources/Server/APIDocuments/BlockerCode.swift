@@ -5,36 +5,37 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case servesSlots = "serves_slots"
     /// The replicas of the node would be left without a primary.
     case hasReplicas = "has_replicas"
-    /// No other node is there to take over.
+    /// No other node is available to take over.
     case lastNode = "last_node"
-    /// The node or the cluster holds keys. An import accepts that with `merge`.
+    /// The node or cluster contains keys. To import anyway, set `merge`.
     case holdsKeys = "holds_keys"
-    /// A member does not know the feature level, or does not answer.
+    /// A member does not support the feature level, or is not responding.
     case olderRelease = "older_release"
-    /// The primary does not answer or serves nothing, so it can hand nothing over.
+    /// The primary is not responding or not serving, so a planned failover is impossible.
     case primaryUnreachable = "primary_unreachable"
     /// No replica can become the primary.
     case noCandidate = "no_candidate"
-    /// The keys do not fit below `--max-memory` of their target.
+    /// The keys would exceed the target's `--max-memory`.
     case noMemory = "no_memory"
-    /// Slots that take writes now would refuse them. The override of this name accepts that.
+    /// Some slots would stop accepting writes. Override this code to accept the risk.
     case stopsWrites = "stops_writes"
-    /// Slots would be unserved, or the quorum lost, during a maintenance. The override of this name
-    /// accepts that.
+    /// Slots would be unavailable, or quorum lost, during a maintenance window. Override this code
+    /// to accept the risk.
     case stopsServing = "stops_serving"
-    /// Keys would be lost for good. The override of this name accepts that.
+    /// Keys would be permanently lost. Override this code to accept the risk.
     case losesKeys = "loses_keys"
-    /// The spec has another number of replicas or shards, and the autopilot would undo the change.
+    /// The spec requires a different number of replicas or shards, so the autopilot would undo the
+    /// change.
     case contradictsSpec = "contradicts_spec"
-    /// Users need a bus that is protected by `--cluster-secret-file`.
+    /// Creating users requires an encrypted cluster bus. Set `--cluster-secret-file`.
     case noClusterSecret = "no_cluster_secret"
-    /// The cluster has as many users or tokens as it takes, or too few databases.
+    /// The cluster has reached its limit of users or tokens, or has too few databases.
     case limitReached = "limit_reached"
     /// A token would have a higher role than its user.
     case roleTooHigh = "role_too_high"
     /// The users of a backup would lock out the client that restores them.
     case locksOut = "locks_out"
-    /// Another token, library, function or restore point has the name.
+    /// A token, library, function or restore point with this name already exists.
     case nameTaken = "name_taken"
     /// The joining node has users of its own, which it would lose.
     case discardsUsers = "discards_users"
@@ -44,46 +45,46 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case slotBusy = "slot_busy"
     /// No shard owns the slot.
     case slotUnassigned = "slot_unassigned"
-    /// The former owner of the slot may serve it for another moment.
+    /// The slot's previous owner may still be serving it. Retry shortly.
     case slotQuarantined = "slot_quarantined"
-    /// The named operation is in the way.
+    /// The request conflicts with the operation in `subject`.
     case conflictingOperation = "conflicting_operation"
-    /// This node takes no changes until it has joined the other cluster.
+    /// This node accepts no changes until it has joined the other cluster.
     case nodeJoining = "node_joining"
     /// Both sides of a join own the same slots.
     case slotsOverlap = "slots_overlap"
     /// Both sides of a join have several nodes.
     case severalNodes = "both_have_several_nodes"
-    /// The other node is on its way into a third cluster.
+    /// The other node is joining a third cluster.
     case peerJoining = "peer_joining_elsewhere"
-    /// A member at another address has the same node id.
+    /// A member at another address has the same node ID.
     case duplicateNode = "duplicate_node"
     /// The cluster has reached its limit of nodes.
     case clusterFull = "cluster_full"
-    /// The joining node does not know the cluster's feature level.
+    /// The joining node does not support the cluster's feature level.
     case protocolVersion = "protocol_version"
     /// Another member is listed at that address. Remove it, or join with `take_over_address`.
     case addressTaken = "address_taken"
     /// The other node is in a cluster of several nodes. Reset it first.
     case memberOfAnother = "member_of_another_cluster"
-    /// The node was removed before its join had ended.
+    /// The node was removed before it finished joining.
     case nodeRemoved = "node_removed"
-    /// The joining node, or its operator, has taken the join back.
+    /// The joining node or its operator cancelled the join.
     case joinWithdrawn = "join_withdrawn"
-    /// The cluster that is to admit the node has no leader.
+    /// The cluster has no Raft leader.
     case noQuorum = "no_quorum"
-    /// Nothing answers at the address.
+    /// No node responds at the address.
     case nodeUnreachable = "node_unreachable"
-    /// A maintenance must wait until the cluster can spare its nodes. The message says why.
+    /// An operation or a maintenance window has to wait. The message says why.
     case notReady = "not_ready"
-    /// The source of an import refuses, or sends data that cannot be read.
+    /// The import source rejected a command or sent unreadable data.
     case sourceUnreadable = "source_unreadable"
-    /// The source has data that this cluster does not store. `partial` leaves it out.
+    /// The source contains data that this cluster does not support. Set `partial` to skip it.
     case unsupportedData = "unsupported_data"
-    /// An import cannot read or write some keys at the moment. It tries again.
+    /// The import temporarily cannot read or write some keys, and will retry.
     case importStalled = "import_stalled"
-    /// An object of the archive is missing or damaged, or needs another key.
+    /// An archive object is missing, damaged, or encrypted with a different key.
     case damagedArchive = "damaged_archive"
-    /// A node cannot use the location of the archive. The message says why.
+    /// A node cannot access the archive. The message gives the reason.
     case archiveUnavailable = "archive_unavailable"
 }

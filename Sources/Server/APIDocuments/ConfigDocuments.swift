@@ -26,7 +26,7 @@ public struct ClusterConfigDocument: Codable, Hashable, Sendable {
 
     /// Writes the settings as members of one object, with `parameters` last.
     public func encode(to encoder: any Encoder) throws {
-        try encoder.encode(values, parameters)
+        try encoder.encode(values, parameters, object: "cluster_config")
     }
 }
 
@@ -46,6 +46,7 @@ public struct ClusterConfigChangeDocument: Codable, Hashable, Sendable {
     /// Checks the types of the values, and not their ranges.
     public init(from decoder: any Decoder) throws {
         let members = try decoder.container(keyedBy: Member.self)
+        _ = try members.decodeIfPresent(String.self, forKey: .object)
         values = try members.settings { _ in false }
         parameters = try members.decodeIfPresent([String: String?].self, forKey: .parameters)
     }
@@ -112,9 +113,10 @@ public enum SettingValue: Codable, Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// The name of a setting, or `parameters`. A strict reader refuses all other names.
+/// The name of a setting, `parameters` or `object`. A strict reader refuses all other names.
 private struct Member: CodingKey {
     static let parameters = Member("parameters")
+    static let object = Member("object")
 
     let stringValue: String
     var intValue: Int? { nil }
@@ -123,7 +125,8 @@ private struct Member: CodingKey {
 
     init?(stringValue name: String) {
         let isSetting = ClusterSetting.all.contains { $0.name == name }
-        guard isSetting || name == Self.parameters.stringValue else { return nil }
+        let others = [Self.parameters.stringValue, Self.object.stringValue]
+        guard isSetting || others.contains(name) else { return nil }
         self.init(name)
     }
 
@@ -153,9 +156,10 @@ extension KeyedDecodingContainer<Member> {
 
 extension Encoder {
     fileprivate func encode(
-        _ values: [String: SettingValue], _ parameters: (some Encodable)?
+        _ values: [String: SettingValue], _ parameters: (some Encodable)?, object: String? = nil
     ) throws {
         var members = container(keyedBy: Member.self)
+        try members.encodeIfPresent(object, forKey: .object)
         for setting in ClusterSetting.all {
             try members.encodeIfPresent(values[setting.name], forKey: Member(setting.name))
         }

@@ -9,6 +9,6 @@ extension ImportDocument: OperationDetails {
         lines.append(
             "\(keys_copied) keys" + (keys_per_second.map { ", \($0) keys/s" } ?? "")
                 + (keys_behind.map { ", \($0) behind the source" } ?? ""))
-        return lines + (left_out ?? []).map { "left out: \($0)" }
+        return lines + (left_out ?? []).map { "skipped: \($0)" }
     }
 }

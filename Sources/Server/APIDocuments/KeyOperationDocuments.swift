@@ -25,7 +25,7 @@ extension KeyOperationDocument: OperationDetails {
 
 extension KeyOperationDocument {
     package init(_ record: KeyJobRecord, of job: Job, in state: ClusterState) {
-        let done = (job.kind.keyJobOrder?.slots ?? .all).subtracting(record.pending).count
+        let done = (job.kind.keyJobRequest?.slots ?? .all).subtracting(record.pending).count
         let total =
             done + (job.status == .succeeded ? 0 : state.remainingSlots(ofKeyJob: job.id).count)
         let result = record.result

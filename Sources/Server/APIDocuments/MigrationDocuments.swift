@@ -57,7 +57,7 @@ extension MigrationDocument: OperationDetails {
         ]
         lines += moves.compactMap(\.picture)
         if let queue_position, queue_position > 0 {
-            lines.append("migrations that go first: \(queue_position)")
+            lines.append("migrations ahead in the queue: \(queue_position)")
         }
         return lines
     }

@@ -3,32 +3,32 @@
 /// ``summary`` says what a code means, and its docstring what to do. A test copies both into
 /// `deploy/docs/reference/errors.md`.
 public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
-    /// Correct the request. `errors` names each wrong field or parameter.
+    /// Correct the request. `errors` lists each invalid field or parameter.
     case invalidArgument = "invalid_argument"
-    /// Send one JSON document in UTF-8, with no field twice. `errors` says what is wrong.
+    /// Send one UTF-8 JSON document without duplicate fields. See `errors` for details.
     case malformedJSON = "malformed_json"
     /// Send a valid token, as `Authorization: Bearer TOKEN`.
     case unauthenticated
-    /// Use a token with the role that `detail` names. `GET /v1/whoami` shows yours.
+    /// Use a token with the role given in `detail`. `GET /v1/whoami` shows your role.
     case forbidden
-    /// Send a token, use the node's address, or start it with the name in `--http-hosts`.
+    /// Send a token, use the node's IP address, or add the host name to `--http-hosts`.
     case hostNotAllowed = "host_not_allowed"
-    /// Check the path and the id. Only the latest operations and failovers are kept.
+    /// Check the path and the ID. Only recent operations and failovers are kept.
     case notFound = "not_found"
-    /// Use a method that the field `Allow` lists.
+    /// Use a method listed in the `Allow` header.
     case methodNotAllowed = "method_not_allowed"
-    /// Accept one of the media types that `detail` lists.
+    /// Set `Accept` to one of the media types in `detail`.
     case notAcceptable = "not_acceptable"
-    /// Read the operation that `blockers` names. If it still runs, wait for its end or cancel it.
+    /// Check the operation in `blockers`. If it is still running, wait for it or cancel it.
     case conflictingOperation = "conflicting_operation"
-    /// Read the operation for its outcome. An operation that has ended never changes.
+    /// Fetch the operation to see its result. A finished operation cannot be changed.
     case operationEnded = "operation_ended"
-    /// Read the owner again. To move the slot with its keys, use `POST /v1/migrations`.
+    /// Check which shard owns the slot. To move it with its keys, use `POST /v1/migrations`.
     case slotBusy = "slot_busy"
     /// Form the cluster with `POST /v1/cluster/bootstrap`, or use `PUT /v1/slots/assignments`.
     case slotUnassigned = "slot_unassigned"
-    /// Repeat after `Retry-After`. The slot is free when its former owner has certainly stopped
-    /// serving it.
+    /// Retry after `Retry-After`. The slot can be assigned once its previous owner is guaranteed to
+    /// have stopped serving it.
     case slotQuarantined = "slot_quarantined"
     /// Reserved. This version does not send it.
     case paused
@@ -36,29 +36,29 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     case gone
     /// Reserved. This version does not send it.
     case revisionCompacted = "revision_compacted"
-    /// Read the object again, check that the change still makes sense, and send the new `ETag` or
-    /// revision.
+    /// Fetch the resource again, check that your change still applies, and retry with the new
+    /// `ETag` or revision.
     case preconditionFailed = "precondition_failed"
-    /// Send less. `detail` has the limit.
+    /// Send a smaller body. `detail` gives the limit.
     case payloadTooLarge = "payload_too_large"
-    /// Send the `Content-Type` that `detail` names.
+    /// Use the `Content-Type` given in `detail`.
     case unsupportedMediaType = "unsupported_media_type"
     /// Reserved. This version does not send it.
     case notLeader = "not_leader"
-    /// Send the data of an upload to the node that runs its import: `import.node_url`.
+    /// Upload the data to the node that runs the import, at `import.node_url`.
     case wrongNode = "wrong_node"
-    /// Remove what `blockers` lists. `?dry_run=true` shows what is left.
+    /// Resolve the problems in `blockers`. Use `?dry_run=true` to see which remain.
     case blocked
-    /// Do what `detail` says, such as raising the feature level.
+    /// Follow the advice in `detail`, such as raising the feature level.
     case unsupported
-    /// Take the slots from one side, with `CLUSTER DELSLOTSRANGE` or `DELETE
+    /// Unassign the slots on one side, with `CLUSTER DELSLOTSRANGE` or `DELETE
     /// /v1/slots/assignments`.
     case slotsOverlap = "slots_overlap"
     /// Reset the nodes of one cluster with `CLUSTER RESET`, and add them one by one.
     case bothHaveSeveralNodes = "both_have_several_nodes"
     /// Join the cluster that `blockers` names, or send `DELETE /v1/cluster/join` to the other node.
     case peerJoiningElsewhere = "peer_joining_elsewhere"
-    /// Give each node a data directory of its own, and never a copy of one.
+    /// Start each new node with an empty data directory, never with a copy.
     case duplicateNode = "duplicate_node"
     /// Remove a node first.
     case clusterFull = "cluster_full"
@@ -66,30 +66,30 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     case protocolVersion = "protocol_version"
     /// Use a new key for each new request.
     case idempotencyKeyReused = "idempotency_key_reused"
-    /// Read `error` and `blockers` of `operation`, remove the cause, and start a new operation.
+    /// Check `operation.error` and `operation.blockers`, fix the cause, and start a new operation.
     case operationFailed = "operation_failed"
-    /// Start a new operation, if it is still wanted. Finished steps were not undone.
+    /// Start a new operation if needed. Completed steps were not rolled back.
     case operationCancelled = "operation_cancelled"
     /// Reserved. This version does not send it.
     case preconditionRequired = "precondition_required"
-    /// Repeat after `Retry-After`.
+    /// Retry after `Retry-After`.
     case rateLimited = "rate_limited"
-    /// Report it, with `detail`, `instance` and the node's log.
+    /// Report a bug, and include `detail`, `instance` and the node's log.
     case internalError = "internal"
-    /// Repeat after `Retry-After`. If it lasts, start the missing voters; `GET /v1/raft` lists the
-    /// members.
+    /// Retry after `Retry-After`. If the error persists, start the voters that are down; see `GET
+    /// /v1/raft/members`.
     case noQuorum = "no_quorum"
-    /// Repeat after a moment. `detail` says what the node waits for.
+    /// Retry shortly. `detail` gives the reason.
     case notReady = "not_ready"
-    /// Repeat when the node has joined, or take the join back with `DELETE /v1/cluster/join`.
+    /// Retry after the node has joined, or cancel the join with `DELETE /v1/cluster/join`.
     case nodeJoining = "node_joining"
-    /// Ask another node.
+    /// Send the request to another node.
     case shuttingDown = "shutting_down"
-    /// Repeat the read. It has changed nothing.
+    /// Retry the request. Nothing was changed.
     case deadlineExceeded = "deadline_exceeded"
-    /// Check that the node runs, and that both bus ports can be reached from the other side.
+    /// Check that the node is running, and that both nodes can reach each other's cluster bus port.
     case nodeUnreachable = "node_unreachable"
-    /// The change may still take effect. Repeat it, with the same `Idempotency-Key` if it starts an
+    /// The change may still take effect. Retry it, with the same `Idempotency-Key` if it starts an
     /// operation.
     case outcomeUnknown = "outcome_unknown"
 
@@ -99,48 +99,48 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     /// The HTTP status and the summary, which is the same for every problem of a code.
     public var summary: (status: Int, title: String) {
         switch self {
-        case .invalidArgument: (400, "The request is not valid")
-        case .malformedJSON: (400, "The body is not JSON")
-        case .unauthenticated: (401, "Credentials are missing or not valid")
-        case .forbidden: (403, "The credentials do not permit this")
+        case .invalidArgument: (400, "The request is invalid")
+        case .malformedJSON: (400, "The body is not valid JSON")
+        case .unauthenticated: (401, "Credentials are missing or invalid")
+        case .forbidden: (403, "Permission denied")
         case .hostNotAllowed: (403, "The host or the origin is not allowed")
-        case .notFound: (404, "There is no such thing")
+        case .notFound: (404, "The resource was not found")
         case .methodNotAllowed: (405, "The method is not allowed here")
         case .notAcceptable: (406, "No acceptable representation")
-        case .conflictingOperation: (409, "Another operation is in the way")
+        case .conflictingOperation: (409, "A conflicting operation is running")
         case .operationEnded: (409, "The operation has ended")
-        case .slotBusy: (409, "The slot has an owner")
+        case .slotBusy: (409, "The slot is already assigned")
         case .slotUnassigned: (409, "The slot has no owner")
         case .slotQuarantined: (409, "The slot may still be served by its former owner")
         case .paused: (409, "This automation is paused")
-        case .gone: (410, "It was there and is no more")
-        case .revisionCompacted: (410, "That revision is no longer kept")
-        case .preconditionFailed: (412, "A precondition does not hold")
+        case .gone: (410, "The resource no longer exists")
+        case .revisionCompacted: (410, "The revision is no longer available")
+        case .preconditionFailed: (412, "A precondition failed")
         case .payloadTooLarge: (413, "The body is too large")
-        case .unsupportedMediaType: (415, "The body has the wrong media type")
-        case .notLeader: (421, "This node does not lead")
-        case .wrongNode: (421, "Another node takes this request")
+        case .unsupportedMediaType: (415, "The media type is not supported")
+        case .notLeader: (421, "This node is not the Raft leader")
+        case .wrongNode: (421, "The request must be sent to another node")
         case .blocked: (422, "The request is blocked")
-        case .unsupported: (422, "The cluster cannot do this in its present state")
-        case .slotsOverlap: (422, "Both sides own the same slots")
-        case .bothHaveSeveralNodes: (422, "Clusters of several nodes never merge")
+        case .unsupported: (422, "Not supported in the cluster's current state")
+        case .slotsOverlap: (422, "Both clusters own the same slots")
+        case .bothHaveSeveralNodes: (422, "Two multi-node clusters cannot be merged")
         case .peerJoiningElsewhere: (422, "The other node is joining another cluster")
-        case .duplicateNode: (422, "A node with that id is a member already")
-        case .clusterFull: (422, "The cluster has as many nodes as it takes")
-        case .protocolVersion: (422, "The nodes speak different versions of the bus protocol")
+        case .duplicateNode: (422, "A node with this ID is already a member")
+        case .clusterFull: (422, "The cluster has reached its node limit")
+        case .protocolVersion: (422, "The cluster bus protocol versions differ")
         case .idempotencyKeyReused: (422, "The Idempotency-Key belongs to another request")
         case .operationFailed: (424, "The operation has failed")
         case .operationCancelled: (424, "The operation was cancelled")
-        case .preconditionRequired: (428, "The change must name the revision it is based on")
+        case .preconditionRequired: (428, "The change requires a base revision")
         case .rateLimited: (429, "Too many requests")
-        case .internalError: (500, "The node made a mistake")
-        case .noQuorum: (503, "No majority of the voters is reachable")
+        case .internalError: (500, "Internal server error")
+        case .noQuorum: (503, "The cluster has no quorum")
         case .notReady: (503, "The node is not ready")
         case .nodeJoining: (503, "The node is joining another cluster")
         case .shuttingDown: (503, "The node is shutting down")
-        case .deadlineExceeded: (504, "It took too long")
-        case .nodeUnreachable: (504, "The other node does not answer")
-        case .outcomeUnknown: (504, "The outcome is not known")
+        case .deadlineExceeded: (504, "The request timed out")
+        case .nodeUnreachable: (504, "A required node is unreachable")
+        case .outcomeUnknown: (504, "The outcome is unknown")
         }
     }
 

@@ -1,4 +1,4 @@
-extension AutopilotWaitDocument {
+extension VoterWaitDocument {
     /// The conditions that this version knows.
     public enum Reason: String, Sendable, CaseIterable {
         /// A learner does not have all of the log yet.

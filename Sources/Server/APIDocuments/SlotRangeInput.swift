@@ -29,7 +29,11 @@ public struct SlotRangeInput: Codable, Hashable, Sendable {
             throw DecodingError.dataCorrupted(
                 DecodingError.Context(
                     codingPath: decoder.codingPath,
-                    debugDescription: "must be slots from 0 to 16383, the start not after the end"))
+                    debugDescription:
+                        """
+                        must be a slot range within 0 to 16383 whose start is not greater than \
+                        its end
+                        """))
         }
         self.range = range
     }

@@ -1,5 +1,5 @@
-/// The body of `PATCH /v1/cluster/spec`. A field that is left out keeps its value, also within
-/// `balance` and `modes`.
+/// The body of `PUT` and `PATCH /v1/cluster/spec`. In a `PATCH`, an omitted field keeps its value,
+/// also within `balance` and `modes`.
 public struct SpecChangeDocument: Codable, Hashable, Sendable {
     /// The inner nil is `null`: as many shards as there are.
     public var shards: Int??
@@ -17,6 +17,8 @@ public struct SpecChangeDocument: Codable, Hashable, Sendable {
     public var balance: SpecBalanceDocument?
     /// The cluster's response to a difference.
     public var modes: SpecModesDocument?
+    /// Ignored. It is accepted so that the reply of a `GET` is a valid request.
+    public var object: String?
 
     /// Set the other fields afterwards.
     public init(shards: Int?? = nil, replicas_per_shard: Int? = nil) {
@@ -37,5 +39,6 @@ public struct SpecChangeDocument: Codable, Hashable, Sendable {
         hold_ms = try members.decodeIfPresent(Int64.self, forKey: .hold_ms)
         balance = try members.decodeIfPresent(SpecBalanceDocument.self, forKey: .balance)
         modes = try members.decodeIfPresent(SpecModesDocument.self, forKey: .modes)
+        object = try members.decodeIfPresent(String.self, forKey: .object)
     }
 }

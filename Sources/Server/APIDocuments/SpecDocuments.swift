@@ -46,5 +46,5 @@ extension MembershipDocument {
 }
 
 extension PlanRequestDocument {
-    package init(_ order: PlanOrder) { self.init(spec_revision: order.specRevision) }
+    package init(_ order: PlanRequest) { self.init(spec_revision: order.specRevision) }
 }

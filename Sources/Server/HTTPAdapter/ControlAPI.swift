@@ -88,7 +88,7 @@ package final class ControlAPI: Sendable {
     /// Serves from now on. Called once.
     /// - Parameters:
     ///   - sources: add what others count to `/metrics`.
-    ///   - usage: runs for every request for this node's statistics.
+    ///   - usage: runs for every request for this node's statistics, and for every sample.
     package func open(
         _ service: ClusterService, metrics sources: [MetricsSource] = [],
         usage: @escaping NodeUsage.Source = { NodeUsage() }
@@ -200,17 +200,20 @@ private final class ServiceGate: HTTPApplication {
 extension MHDServer {
     fileprivate func write(to page: inout MetricsText) {
         page.gauge(
-            "ember_http_requests_in_flight", "Requests between header and end of reply.",
+            "ember_http_requests_in_flight", "HTTP requests in progress.",
             requestsInFlight)
         page.gauge(
-            "ember_http_requests_suspended", "Requests that wait for a commit or a peer.",
+            "ember_http_requests_suspended",
+            "HTTP requests waiting for a Raft commit or another node.",
             requestsSuspended)
-        page.gauge("ember_http_streams", "Replies that are streams, such as events.", openStreams)
+        page.gauge(
+            "ember_http_streams",
+            "Open streaming responses, such as event streams.", openStreams)
         page.gauge("ember_http_connections", "Open connections, idle ones included.", connections)
         page.family(
-            "ember_http_connections_cut_total", .counter,
-            "Connections closed against the client's wish: idle when room was needed, slow to "
-                + "bring a request, refused when all were busy.")
+            "ember_http_connections_dropped_total", .counter,
+            "Connections that the node dropped: idle ones to make room, slow ones after a "
+                + "timeout, and refused ones at the connection limit.")
         page.sample(["reason": "idle"], cuts.idle)
         page.sample(["reason": "slow"], cuts.slow)
         page.sample(["reason": "refused"], cuts.refused)

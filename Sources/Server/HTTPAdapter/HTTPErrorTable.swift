@@ -48,13 +48,17 @@ extension Problem {
         case .unknownNode, .unknownShard, .unknownJob, .notJoining: self.init(.notFound, detail)
         case .slotBusy(let slot, let owner):
             self.init(.slotBusy, detail)
-            block(.slotBusy, "slot:\(slot)", "it belongs to shard \(owner)")
+            block(.slotBusy, "slot:\(slot)", "the slot belongs to shard \(owner)")
         case .slotUnassigned(let slot):
             self.init(.slotUnassigned, "Slot \(slot) has no owner; \(Self.ownerAdvice).")
-            block(.slotUnassigned, "slot:\(slot)", "nobody serves it; \(Self.ownerAdvice)")
+            block(
+                .slotUnassigned, "slot:\(slot)",
+                "the slot is not assigned to a shard; \(Self.ownerAdvice)")
         case .slotQuarantined(let slot, let shard):
             self.init(.slotQuarantined, detail)
-            block(.slotQuarantined, "slot:\(slot)", "shard \(shard) may serve it for a moment")
+            block(
+                .slotQuarantined, "slot:\(slot)",
+                "the slot's previous owner, shard \(shard), may still be serving it; retry shortly")
             retryAfter = .seconds(1)
         case .blocked(let blockers):
             self.init(.blocked, error.description)
@@ -75,7 +79,9 @@ extension Problem {
             block(code, subject, refusal.description)
         case .joining(let target):
             self.init(.nodeJoining, detail)
-            block(.nodeJoining, "cluster:\(target)", "the node takes no changes until it is in")
+            block(
+                .nodeJoining, "cluster:\(target)",
+                "the node accepts no changes until it has joined the cluster")
             retryAfter = .seconds(1)
         case .notReached(let bus, let failure):
             self.init(.nodeUnreachable, detail)
@@ -95,18 +101,17 @@ extension Problem {
         case .unauthenticated: self.init(.unauthenticated, detail)
         case .forbidden: self.init(.forbidden, detail)
         case .unknownUser, .unknownLibrary: self.init(.notFound, detail)
-        case .libraryExists(let name):
-            self.init(.blocked, detail)
-            block(.nameTaken, "library:\(name)", error.description)
-        case .functionExists(let name):
-            self.init(.blocked, detail)
-            block(.nameTaken, "function:\(name)", error.description)
-        case .tokenExists(let name):
-            self.init(.blocked, detail)
-            block(.nameTaken, "token:\(name)", error.description)
+        case .libraryExists(let name): self.init(error, takenName: "library:\(name)")
+        case .functionExists(let name): self.init(error, takenName: "function:\(name)")
+        case .tokenExists(let name): self.init(error, takenName: "token:\(name)")
         case .internal(let message): self.init(.internalError, message)
         }
         isRetryable = error.isRetryable
+    }
+
+    private init(_ error: ClusterError, takenName subject: String) {
+        self.init(.blocked, error.description.sentence)
+        block(.nameTaken, subject, error.description)
     }
 
     /// How a slot gets an owner.
@@ -139,7 +144,7 @@ extension Problem {
     init(fault message: String, at location: String) {
         self.init(.invalidArgument, location.isEmpty ? message : "\(location): \(message)")
         let isPointer = location.isEmpty || location.hasPrefix("/")
-        faults = [
+        fieldErrors = [
             isPointer
                 ? FieldErrorDocument(pointer: location, code: "invalid_value", message: message)
                 : FieldErrorDocument(parameter: location, code: "invalid_value", message: message)

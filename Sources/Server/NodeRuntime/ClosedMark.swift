@@ -42,7 +42,7 @@ final class ClosedMark: Sendable {
             } else {
                 let code = errno
                 log.error(
-                    "cannot record whether this node is closed",
+                    "cannot record on disk whether this node requires authentication",
                     metadata: ["file": "\(path)", "errno": "\(code)"])
             }
         }

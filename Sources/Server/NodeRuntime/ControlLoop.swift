@@ -99,7 +99,7 @@ final class ControlLoop: BusReceiver {
         isWitnessLost = witness.isLost
         if isWitnessLost != wasLost {
             reportWitness()
-            if isWitnessLost { log.warning("the witness has ended; another one is started") }
+            if isWitnessLost { log.warning("the witness process exited; restarting it") }
         }
         if isWitnessLost { witness.replace() }
     }
@@ -107,8 +107,11 @@ final class ControlLoop: BusReceiver {
     private func reportWitness() {
         let text =
             isWitnessLost
-            ? "lost: until another one runs, the death of this process would show later"
-            : "active: it would tell the death of this process"
+            ? """
+            lost: until the witness process restarts, a crash of this node takes longer to \
+            detect
+            """
+            : "active: the witness process will report a crash of this node"
         published.report(
             HostCondition(.witness, isWell: !isWitnessLost, witness == nil ? "off" : text))
     }
@@ -176,7 +179,7 @@ final class ControlLoop: BusReceiver {
         counters.skipped.add()
         guard let count = skips.happened(at: NodeClock.now()) else { return }
         log.notice(
-            "bus message skipped: only a later version of ember-node knows it",
+            "bus message skipped: it requires a newer version of ember-node",
             metadata: ["peer": "\(address)", "unknown": "\(error)", "times": "\(count)"])
     }
 
@@ -184,7 +187,7 @@ final class ControlLoop: BusReceiver {
         guard let count = otherVersions.happened(at: NodeClock.now()) else { return }
         log.warning(
             """
-            a node speaks another version of the bus protocol and is not heard; run one version of \
+            ignoring a node with an incompatible cluster bus protocol; run the same version of \
             ember-node on all nodes
             """,
             metadata: ["peer": "\(address)", "error": "\(error)", "times": "\(count)"])
@@ -201,7 +204,10 @@ final class ControlLoop: BusReceiver {
             let count = foreignPeers.recurrence.happened(at: now)
         else { return }
         log.warning(
-            "a node of another cluster speaks to this one; is it at the address of a member?",
+            """
+            received a message from a node of another cluster; check whether a member's \
+            address has been reused
+            """,
             metadata: ["peer": "\(address)", "times": "\(count)"])
     }
 
@@ -213,11 +219,12 @@ final class ControlLoop: BusReceiver {
         secretFailedAt = now
         published.report(
             HostCondition(
-                .secret, isWell: false, "\(address) and this node do not trust each other: \(error)"
+                .secret, isWell: false,
+                "cluster bus authentication with \(address) failed: \(error)"
             ))
         guard let count = secretFailures.happened(at: now) else { return }
         log.warning(
-            "bus peer not believed",
+            "cluster bus authentication failed",
             metadata: ["peer": "\(address)", "error": "\(error)", "times": "\(count)"])
     }
 
@@ -227,7 +234,7 @@ final class ControlLoop: BusReceiver {
         guard let last = secretFailedAt, last.advanced(by: .seconds(60)) <= now else { return }
         secretFailedAt = nil
         published.report(
-            HostCondition(.secret, isWell: true, "peers and this node believe each other"))
+            HostCondition(.secret, isWell: true, "no recent cluster bus authentication failures"))
     }
 
     /// The cluster's secrets have changed.
@@ -298,8 +305,8 @@ final class ControlLoop: BusReceiver {
         bus.requireSeals()
         log.warning(
             """
-            the cluster has users, so the bus refuses messages in clear; this node starts again \
-            only with --cluster-secret-phase required
+            the cluster has users, so the cluster bus now rejects unencrypted messages; set \
+            --cluster-secret-phase required before you restart this node
             """)
     }
 

@@ -15,16 +15,18 @@ extension DataDirectory {
     package static func forceNewConfiguration(in path: String) throws -> [String] {
         // This check must not create the directory.
         guard access(path + "/identity", F_OK) == 0 else {
-            throw DataDirectoryError("there is no node in \(path)")
+            throw DataDirectoryError("no node data found in \(path)")
         }
         switch try NodeStore.forceNewConfiguration(on: DataDirectory(path)) {
-        case .noNode: throw DataDirectoryError("there is no node in \(path)")
+        case .noNode: throw DataDirectoryError("no node data found in \(path)")
         case .notAMember(let identity):
             throw DataDirectoryError(
-                "node \(identity.node) is no member of cluster \(identity.cluster); choose one "
-                    + "that is")
+                """
+                node \(identity.node) is not a member of cluster \(identity.cluster); run this \
+                command on a member
+                """)
         case .onlyVoterAlready(let identity):
-            return ["node \(identity.node) is the only voter already; nothing was changed"]
+            return ["node \(identity.node) is already the only voter; nothing was changed"]
         case .forced(let identity, let forced, let nodes, let last):
             return report(forced, of: identity, among: nodes, last: last)
         }
@@ -36,24 +38,32 @@ extension DataDirectory {
     ) -> [String] {
         let voters = forced.previous.voters.map { voter in
             guard let node = nodes.first(where: { $0.raftID == voter.rawValue }) else {
-                return "  formerly a voter: a node that this log does not name"
+                return "  former voter: unknown node"
             }
             let address = node.address == .none ? "an unknown address" : node.address.respAuthority
-            return "  formerly a voter: \(node.id) at \(address)"
+            return "  former voter: \(node.id) at \(address)"
         }
         return [
             "node \(identity.node) is now the only voter of cluster \(identity.cluster)"
         ] + voters + [
-            "  last log entry before: \(last.index.rawValue), of term \(last.term.rawValue)",
-            "  the log goes on after entry \(forced.position.index.rawValue), of term "
-                + "\(forced.position.term.rawValue), behind all that may be lost",
-            "Changes that this node had not received are lost, and those that it had received are "
-                + "now decided.",
-            "WARNING: force no other node, and never start the other former voters with their old "
-                + "logs: they could still decide without this node. Remove log-* from their data "
-                + "directories first; then they join anew and keep their keys.",
-            "Start this node, and join new ones. Remove a lost node from the cluster only if it "
-                + "will never come back: it would drop its keys.",
+            "  previous last Raft entry: \(last.index.rawValue), term \(last.term.rawValue)",
+            """
+              the Raft log continues after entry \(forced.position.index.rawValue), term \
+            \(forced.position.term.rawValue), skipping any lost entries
+            """,
+            """
+            Cluster changes that this node had not received are lost. Those that it had \
+            received are now committed.
+            """,
+            """
+            WARNING: Do not run this command on any other node. Never start the other former \
+            voters with their old Raft logs: they could form a separate quorum. Delete log-* \
+            from their data directories first; they will then rejoin and keep their keys.
+            """,
+            """
+            Next, start this node and add new nodes. Remove a lost node from the cluster only \
+            if it will never come back, because a removed node drops its keys.
+            """,
         ]
     }
 }

@@ -15,14 +15,17 @@ extension DataDirectory {
         let descriptor = Glibc.open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else {
             let reason = String(cString: strerror(errno))
-            throw DataDirectoryError("\(folder) cannot be opened: \(reason)")
+            throw DataDirectoryError("cannot open \(folder): \(reason)")
         }
         let disk = FileDisk(descriptor: descriptor, isShared: true)
         let entries = try SetAsideFiles.list(on: disk)
         guard let entry = entries.first(where: { "\($0.id)" == id }) else {
             let ids = entries.map { "\($0.id)" }.joined(separator: ", ")
             throw DataDirectoryError(
-                "\(path) has no set-aside entry '\(id)'; it has \(ids.isEmpty ? "none" : ids)")
+                """
+                set-aside entry '\(id)' not found in \(path); available entries: \
+                \(ids.isEmpty ? "none" : ids)
+                """)
         }
         return try entry.export(from: disk, write: write)
     }

@@ -26,7 +26,10 @@ extension DataDirectory {
             }
             if !hasLogged {
                 log.notice(
-                    "the data directory is still locked by another process; waiting for its end",
+                    """
+                    the data directory is still locked by another process; waiting for that \
+                    process to exit
+                    """,
                     metadata: ["directory": "\(path)", "seconds": "\(timeout.components.seconds)"])
                 hasLogged = true
             }
@@ -40,7 +43,9 @@ extension DataDirectory {
         every interval: Duration = .seconds(5), on published: PublishedState, log: Logger
     ) async throws {
         published.report(
-            HostCondition(.dataDirectory, isWell: true, "the node is in the directory at its path"))
+            HostCondition(
+                .dataDirectory, isWell: true,
+                "the data directory is at its configured path"))
         // The check may block on a faulty file system, so it runs on a thread for blocking work.
         while try await NIOThreadPool.singleton.runIfActive({ self.isInPlace }) {
             try await Task.sleep(for: interval)
@@ -48,11 +53,12 @@ extension DataDirectory {
         published.report(
             HostCondition(
                 .dataDirectory, isWell: false,
-                "\(path) was moved, removed or replaced under the running node"))
+                "\(path) was moved, removed or replaced while the node was running"))
         log.error(
             """
-            the data directory was moved, removed or replaced under the running node; it goes on \
-            in the old one, and the next start will find what is at the path
+            the data directory was moved, removed or replaced while the node was running; the \
+            node still uses the original directory, but will use the configured path after a \
+            restart
             """,
             metadata: ["directory": "\(path)"])
     }

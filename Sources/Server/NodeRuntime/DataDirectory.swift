@@ -48,8 +48,10 @@ package final class DataDirectory: Sendable {
             Self.isNamed(path, descriptor)
         else {
             throw DataDirectoryError(
-                "\(path) is in use by another ember-node; "
-                    + "stop it, or give this one a --data-dir of its own", isInUse: true)
+                """
+                \(path) is in use by another ember-node; stop that process, or use a different \
+                --data-dir
+                """, isInUse: true)
         }
         self.lock = lock
         place = lock.isOnDirectory ? Self.place(of: descriptor) : .unknown
@@ -81,7 +83,7 @@ package final class DataDirectory: Sendable {
             partial += "/" + component
             if mkdir(partial, 0o700) != 0, errno != EEXIST {
                 throw DataDirectoryError(
-                    "cannot make \(partial): \(String(cString: strerror(errno)))")
+                    "cannot create \(partial): \(String(cString: strerror(errno)))")
             }
         }
     }

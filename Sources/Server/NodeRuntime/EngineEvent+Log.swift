@@ -27,34 +27,34 @@ struct EventLog {
                 "member health changed",
                 metadata: member(node, ["from": "\(old)", "to": "\(new)"]))
         case .memberRestarted(let node, let boot):
-            log.notice("member restarted", metadata: member(node, ["boot": "\(boot)"]))
+            log.notice("member restarted", metadata: member(node, ["boot_epoch": "\(boot)"]))
         case .addressDiffers(let node, let listed, let heard):
             log.notice(
-                "member is at another address",
-                metadata: ["node": "\(node)", "listed": "\(listed)", "heard": "\(heard)"])
+                "member is using a different address",
+                metadata: ["node_id": "\(node)", "listed": "\(listed)", "heard": "\(heard)"])
         case .datagramsLost: break  // The bus logs it, with the addresses.
         case .topologyDiffers(let node, let hint):
             log.error(
-                "member has another topology at the same revision",
+                "member has a different topology at the same revision",
                 metadata: member(node, ["revision": .number(hint.revision)]))
         case .topologyRepaired(let revision):
             log.error(
-                "this node's topology was wrong; it has taken over the leader's",
+                "this node's topology was inconsistent and was replaced with the leader's",
                 metadata: ["revision": .number(revision)])
         case .bootSuperseded(let boot): report(ownLaterBoot: boot)
         case .logMissing:
             log.error(
-                "parts of the log are missing; asking to be readmitted as a new member")
+                "parts of the Raft log are missing; asking to be readmitted as a new member")
         case .snapshotRefused(let node):
             log.error(
-                "cannot read the snapshot of a member; does it run another version?",
+                "cannot read a member's Raft snapshot; check whether it runs a different version",
                 metadata: member(node))
         case .outdatedPeer(let node, let boot, let known): report(node, boot: boot, known: known)
         case .cloneFound(let boot, let address): report(clone: boot, at: address)
         case .cloneRefused(let boot, let address): report(refused: boot, at: address)
         case .levelUnknown(let level): log.critical("\(level.refusal)")
         case .handingOver(let node):
-            log.notice("handing leadership on", metadata: member(node))
+            log.notice("transferring leadership", metadata: member(node))
         case .leaveFinished: log.debug("leave announced")
         case .replayed: break
         case .audited(let record): log.audit(record)
@@ -74,7 +74,9 @@ struct EventLog {
             .threadStuck, .threadsRun, .secondLeaderFound, .otherLeaderWasFirst, .fsyncOverdue:
             writeCondition(event)
         case .memberImpaired(let impairment): report(impairment)
-        case .impairmentEnded(let node): log.notice("impairment ended", metadata: member(node))
+        case .impairmentEnded(let node):
+            log.notice(
+                "member is no longer impaired", metadata: member(node))
         }
     }
 
@@ -82,30 +84,30 @@ struct EventLog {
     private func writeMembership(_ event: EngineEvent) {
         switch event {
         case .notFormed(let reason):
-            log.notice("waiting to take part in the cluster", metadata: ["reason": "\(reason)"])
+            log.notice("waiting to form or join the cluster", metadata: ["reason": "\(reason)"])
         case .joined(let cluster):
-            log.notice("joined a cluster", metadata: ["cluster": "\(cluster)"])
+            log.notice("joined a cluster", metadata: ["cluster_id": "\(cluster)"])
         case .removed(let cluster):
             log.notice(
-                "removed from the cluster; this node is alone now",
-                metadata: ["cluster": "\(cluster)"])
+                "removed from the cluster; this node is now standalone",
+                metadata: ["cluster_id": "\(cluster)"])
         case .joinTakenBack(let cluster, let reason):
             log.notice(
-                "the join is taken back; this node goes on as it was",
-                metadata: ["cluster": "\(cluster)", "reason": "\(reason)"])
+                "the join was rolled back; this node keeps its previous state",
+                metadata: ["cluster_id": "\(cluster)", "reason": "\(reason)"])
         case .routeChanged(let node, let relay?):
             log.notice(
-                "member answers only through another node",
+                "member is reachable only through another node",
                 metadata: member(node, ["relay": "\(relay.bus)"]))
         case .routeChanged(let node, nil):
-            log.notice("member answers directly again", metadata: member(node))
+            log.notice("member is directly reachable again", metadata: member(node))
         case .hostsMixed(let node, let address):
             log.warning(
                 """
-                some members announce a loopback address and others do not: no client reaches all \
-                of them; start them with --announce-host
+                only some members announce a loopback address, so clients cannot reach all \
+                members; set --announce-host on those members
                 """,
-                metadata: ["node": "\(node)", "address": "\(address)"])
+                metadata: ["node_id": "\(node)", "address": "\(address)"])
         default: break
         }
     }
@@ -119,7 +121,7 @@ struct EventLog {
 
     private func member(_ node: NodeID, _ others: Logger.Metadata = [:]) -> Logger.Metadata {
         var fields = others
-        fields["node"] = "\(node)"
+        fields["node_id"] = "\(node)"
         fields["address"] = authority(of: node).map { "\($0)" }
         return fields
     }
@@ -135,7 +137,7 @@ struct EventLog {
 
     private func report(_ impairment: Impairment) {
         let fields: Logger.Metadata = [
-            "cause": "\(impairment.cause.name)", "evidence": "it \(impairment.evidence)",
+            "cause": "\(impairment.cause.name)", "evidence": "the node \(impairment.evidence)",
             "is_widespread": "\(impairment.isWidespread)",
         ]
         log.warning("member is impaired", metadata: member(impairment.id, fields))
@@ -144,43 +146,40 @@ struct EventLog {
     private func report(ownLaterBoot boot: Boot) {
         log.error(
             """
-            another process runs, or ran, with this node's id: its data directory is older than \
-            what the others have seen; asking to be readmitted as a new member
+            this node's data directory is outdated: the cluster has seen a later start with \
+            the same node ID; asking to be readmitted as a new member
             """,
-            metadata: ["boot": "\(boot)"])
+            metadata: ["boot_epoch": "\(boot)"])
     }
 
     private func report(_ node: NodeID, boot: Boot, known: Boot) {
         log.error(
-            """
-            member runs on a data directory older than its last boot; it is ignored until \
-            it is readmitted
-            """,
-            metadata: member(node, ["boot": "\(boot)", "known": "\(known)"]))
+            "member started from an outdated data directory; ignoring it until it is readmitted",
+            metadata: member(node, ["boot_epoch": "\(boot)", "known": "\(known)"]))
     }
 
     private func report(clone boot: Boot, at address: NodeAddress) {
         log.critical(
             """
-            another process runs with this node's identity, so this one stops; a copy of a data \
-            directory is not a new node: give this one an empty --data-dir
+            stopping because another process is running with this node's ID; to add a node, \
+            use an empty --data-dir, not a copy of an existing one
             """,
-            metadata: ["boot": "\(boot)", "address": "\(address.respAuthority)"])
+            metadata: ["boot_epoch": "\(boot)", "address": "\(address.respAuthority)"])
     }
 
     private func report(refused boot: Boot, at address: NodeAddress) {
         log.warning(
             """
-            another process was started with this node's identity, on a copy of its data \
-            directory; it was ordered to stop
+            another process was started on a copy of this node's data directory; it was asked \
+            to stop
             """,
-            metadata: ["boot": "\(boot)", "address": "\(address.respAuthority)"])
+            metadata: ["boot_epoch": "\(boot)", "address": "\(address.respAuthority)"])
     }
 
     /// Events about problems of this node itself.
     private func writeCondition(_ event: EngineEvent) {
         switch event {
-        case .leaseGained: log.info("lease gained")
+        case .leaseGained: log.info("lease acquired")
         case .leaseEnded(let duration, let reason):
             log.notice(
                 "lease ended: this node's slots are not served",
@@ -192,34 +191,37 @@ struct EventLog {
         case .secondLeaderFound(let node):
             log.error(
                 """
-                another node leads this cluster, too, with a log of its own; \
-                \(ClusterEngine.secondLeaderRemedy)
+                split brain: another node is also leader of this cluster, with a separate Raft \
+                log; \(ClusterEngine.secondLeaderRemedy)
                 """,
                 metadata: member(node))
         case .otherLeaderWasFirst(let node):
             log.critical(
                 """
-                this node was forced to lead, but another one leads the cluster, so this one \
-                stops; \(ClusterEngine.secondLeaderRemedy)
+                stopping because this node was forced to become leader, but the cluster \
+                already has a leader; \(ClusterEngine.secondLeaderRemedy)
                 """,
                 metadata: member(node))
         case .diskHangs(let duration):
             log.error(
-                "the disk hangs: a write does not end; this node should not lead",
+                "a disk write is hanging; this node is unfit to be Raft leader",
                 metadata: ["for_ms": .number(duration.wholeMilliseconds)])
         case .fsyncOverdue(let duration):
             log.error(
-                "an fsync is overdue: a power cut would lose what was written since it began",
+                "an fsync is overdue: a power failure would lose all writes since it started",
                 metadata: ["for_ms": .number(duration.wholeMilliseconds)])
         case .diskWritesAgain(let duration):
             log.notice(
-                "the disk writes again",
+                "disk writes have recovered",
                 metadata: ["after_ms": .number(duration.wholeMilliseconds)])
         case .threadStuck(let thread, let duration):
             log.error(
-                "\(thread.rawValue) is stuck; a primary leaves its shard to a replica in sync",
+                """
+                \(thread.rawValue) is stuck; if this node is a primary, it will fail over to a \
+                replica that is in sync
+                """,
                 metadata: ["for_ms": .number(duration.wholeMilliseconds)])
-        case .threadsRun: log.notice("all threads run again")
+        case .threadsRun: log.notice("all threads are running again")
         // The log writer reports a full disk, because it knows how much space is left.
         default: break
         }

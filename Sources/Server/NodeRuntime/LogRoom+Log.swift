@@ -22,12 +22,21 @@ extension LogWriter.Room {
         let free = "\((space?.available ?? 0) >> 20) MiB are free at \(path)"
         let reserve = (space?.reserve ?? 0) >> 20
         return switch self {
-        case .enough: "there is room for the log"
-        case .scarce: "the disk is nearly full: \(free); below \(reserve) MiB no changes are taken"
-        case .short: "the disk is full: \(free), and \(reserve) MiB are kept; no changes are taken"
-        case .full: "the disk is full: the log at \(path) cannot be written; no changes are taken"
+        case .enough: "there is enough disk space for the Raft log"
+        case .scarce:
+            "the disk is nearly full: \(free); below \(reserve) MiB, cluster changes are refused"
+        case .short:
+            """
+            the disk is full: \(free), and \(reserve) MiB are reserved; cluster changes are \
+            refused
+            """
+        case .full:
+            "the disk is full: cannot write the Raft log at \(path); cluster changes are refused"
         case .noDescriptor:
-            "the log waits for a file descriptor; raise their limit (ulimit -n)"
+            """
+            no file descriptor is available for the Raft log; raise the open file limit \
+            (ulimit -n)
+            """
         }
     }
 }

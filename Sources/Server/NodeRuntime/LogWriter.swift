@@ -119,7 +119,7 @@ final class LogWriter: @unchecked Sendable {
                 metrics.set(space)
                 report(Self.room(of: space), space)
             } catch {
-                guard error.isRetryable else { fail("the log cannot be written: \(error)") }
+                guard error.isRetryable else { fail("cannot write the Raft log: \(error)") }
                 let isFull = if case .diskFull = error { true } else { false }
                 report(isFull ? .full : .noDescriptor, nil)
             }

@@ -103,10 +103,10 @@ package final class NodeRuntime: ControlPlane {
         do {
             _ = try opened.recovered.snapshot.map { try ClusterState(wireBytes: $0.bytes) }
         } catch {
-            throw LogError.unknownRecord(file: "the log's snapshot", why: "\(error)")
+            throw LogError.unknownRecord(file: "the Raft snapshot", why: "\(error)")
         }
         for repair in opened.recovered.repairs {
-            log.notice("log repaired after a crash", metadata: ["repair": "\(repair)"])
+            log.notice("Raft log repaired after a crash", metadata: ["repair": "\(repair)"])
         }
         return NodeRuntime(directory: directory, stored: stored, opened: opened, log: log)
     }
@@ -197,15 +197,17 @@ package final class NodeRuntime: ControlPlane {
         log.info(
             "node started",
             metadata: [
-                "node": "\(stored.identity.node)", "cluster": "\(stored.identity.cluster)",
-                "boot": "\(stored.boot)", "address": "\(started.address)",
+                "node_id": "\(stored.identity.node)", "cluster_id": "\(stored.identity.cluster)",
+                "boot_epoch": "\(stored.boot)", "address": "\(started.address)",
             ])
         return started.address
     }
 
     private static let missingSecret = DataDirectoryError(
-        "the cluster of this node has users, and they need a protected bus; start the node with "
-            + "--cluster-secret-file, in the phase required")
+        """
+        this node's cluster has users, so the cluster bus must be encrypted; start the node \
+        with --cluster-secret-file and --cluster-secret-phase required
+        """)
 
     private struct Started: Sendable {
         let control: NIOLoopBound<ControlLoop>
@@ -261,6 +263,9 @@ package final class NodeRuntime: ControlPlane {
         guard let control = running.withLock({ $0?.control }) else { return }
         loop.execute { control.value.replaceRing(ring) }
     }
+
+    /// Whether the node has run before, and has no directory of keys. Loading the keys creates it.
+    package func lacksKeys() throws -> Bool { try directory.lacksKeys(at: stored.boot) }
 
     /// - Returns: The new name of the directory with the keys; nil when there is none.
     package func putKeysAside() throws -> String? {

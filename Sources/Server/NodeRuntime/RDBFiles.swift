@@ -58,7 +58,7 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
 
     var status: SaveStatus { saved.withLock { $0 } }
 
-    var obstacle: KeyFilesError? {
+    var blocker: KeyFilesError? {
         if !keyspace.isWhole { return .loading }
         return hasRoom(for: 0) ? nil : .noRoom
     }
@@ -109,7 +109,7 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
     @discardableResult
     private func write(_ name: String) throws(KeyFilesError) -> Int {
         let loadCount = keyspace.loadCount
-        if let obstacle { throw obstacle }
+        if let blocker { throw blocker }
         do throws(KeyFilesError) {
             try onDisk { () throws(DiskError) in try disk.create(name) }
             var file = RDBFile(
@@ -148,7 +148,7 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
         do throws(KeyFilesError) {
             return try result.get()
         } catch {
-            log.error("keys not written to a file", metadata: ["reason": "\(error)"])
+            log.error("cannot write the RDB file", metadata: ["reason": "\(error)"])
             throw error
         }
     }

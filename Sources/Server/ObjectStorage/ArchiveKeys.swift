@@ -31,7 +31,7 @@ package final class ArchiveKeys: Sendable {
     private let current: Mutex<Ring>
 
     /// Reads the file, which must be private. No error shows a line of it.
-    package init(file: String) throws(SecretProblem) {
+    package init(file: String) throws(SecretError) {
         self.file = file
         current = Mutex(try Self.read(file))
     }
@@ -44,13 +44,13 @@ package final class ArchiveKeys: Sendable {
     /// Reads the file again. After an error the keys stay as they were.
     ///
     /// - Returns: Whether they have changed.
-    package func reload() throws(SecretProblem) -> Bool {
+    package func reload() throws(SecretError) -> Bool {
         let next = try Self.read(file)
         return current.withLock { exchange(&$0, with: next) } != next
     }
 
-    private static func read(_ file: String) throws(SecretProblem) -> Ring {
-        let advice = "make a key with: openssl rand -hex 32"
+    private static func read(_ file: String) throws(SecretError) -> Ring {
+        let advice = "generate a key with: openssl rand -hex 32"
         let lines = try SecretFile.contents(of: file)
             .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         var ring = Ring()
@@ -62,12 +62,12 @@ package final class ArchiveKeys: Sendable {
             } else if words.count == 1, let key = Key(hexadecimal: words[0]) {
                 ring.keys.append(key)
             } else {
-                throw SecretProblem(
+                throw SecretError(
                     "\(file): line \(number) is neither 64 hexadecimal digits nor 'none'; \(advice)"
                 )
             }
         }
-        guard ring != Ring() else { throw SecretProblem("\(file) has no key; \(advice)") }
+        guard ring != Ring() else { throw SecretError("\(file) contains no key; \(advice)") }
         return ring
     }
 }

@@ -49,7 +49,7 @@ final class BlockingCalls: Sendable {
         within limit: Duration, holding byteCount: Int = 0,
         _ work: @escaping @Sendable (Call) throws(ArchiveError) -> Value
     ) async throws(ArchiveError) -> Value {
-        let cancelled = ArchiveError.interrupted("the work was cancelled")
+        let cancelled = ArchiveError.interrupted("the archive request was cancelled")
         guard !Task.isCancelled else { throw cancelled }
         let call = Call(byteCount: byteCount)
         let (results, sink) = AsyncStream.makeStream(of: Result<Value, ArchiveError>.self)

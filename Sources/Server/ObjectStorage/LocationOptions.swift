@@ -54,10 +54,10 @@ package struct LocationOptions: Sendable {
         headers["x-amz-server-side-encryption"] = serverSideEncryption?.rawValue
         guard let kmsKeyID else { return headers }
         guard serverSideEncryption == .kms else {
-            throw .refused("--archive-sse-kms-key-id needs --archive-sse aws:kms")
+            throw .refused("--archive-sse-kms-key-id requires --archive-sse aws:kms")
         }
         guard !kmsKeyID.isEmpty, kmsKeyID.utf8.allSatisfy({ (0x21..<0x7F).contains($0) }) else {
-            throw .refused("--archive-sse-kms-key-id must be the id or the ARN of a key")
+            throw .refused("--archive-sse-kms-key-id must be a key ID or ARN")
         }
         headers["x-amz-server-side-encryption-aws-kms-key-id"] = kmsKeyID
         return headers
@@ -71,7 +71,7 @@ extension ArchiveLocation {
     /// - Throws: ``ArchiveError/refused(_:)``, with what to change.
     package init(url: String, options: LocationOptions) throws(ArchiveError) {
         let keys: ArchiveKeys?
-        do throws(SecretProblem) { keys = try options.keyFile.map(ArchiveKeys.init) } catch {
+        do throws(SecretError) { keys = try options.keyFile.map(ArchiveKeys.init) } catch {
             throw .refused("\(error)")
         }
         self.init(try Self.store(at: url, options: options), codec: ObjectCodec(keys: keys))
@@ -84,11 +84,14 @@ extension ArchiveLocation {
         let path = url.hasPrefix("file://") ? String(url.dropFirst("file://".count)) : url
         guard path.hasPrefix("/") else {
             // The text is not repeated, because it may have a password.
-            throw .refused("this is no location; write s3://BUCKET/PREFIX or file:///DIRECTORY")
+            throw .refused("invalid archive URL; use s3://BUCKET/PREFIX or file:///DIRECTORY")
         }
         guard try options.encryptionHeaders().isEmpty else {
             throw .refused(
-                "--archive-sse needs a bucket; to encrypt a directory, use --archive-key-file")
+                """
+                --archive-sse requires an S3 bucket; to encrypt a directory, use \
+                --archive-key-file
+                """)
         }
         return DirectoryStore(path: path)
     }

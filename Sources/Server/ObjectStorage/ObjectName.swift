@@ -15,7 +15,10 @@ enum ObjectName {
     }
 
     static func check(_ name: String) throws(ArchiveError) {
-        guard isValid(name) else { throw .refused("\(name.debugDescription) names no object") }
+        guard isValid(name) else {
+            throw .refused(
+                "\(name.debugDescription) is not a valid object name")
+        }
     }
 
     /// - Parameter folder: Empty for the top, or ends with `/`.

@@ -17,35 +17,47 @@ package enum RESPErrorTable {
         case .slotBusy(let slot, _): "ERR Slot \(slot) is already busy"
         case .slotUnassigned(let slot): "ERR Slot \(slot) is already unassigned"
         case .slotQuarantined(let slot, let shard):
-            "TRYAGAIN Slot \(slot) was just taken from shard \(shard), which may still serve it; "
-                + "try again in a few seconds"
+            """
+            TRYAGAIN Slot \(slot) was just unassigned from shard \(shard), which may still serve \
+            it; try again in a few seconds
+            """
         case .blocked(let blockers): line(for: blockers)
         case .preconditionFailed(let expected, let actual):
-            "ERR The cluster is at revision \(actual), not at \(expected); look again and repeat"
+            "ERR The cluster has changed (revision \(actual), expected \(expected)); try again"
         case .idempotencyKeyReused(let key):
-            "ERR The key '\(key)' was used for another request; take a new one"
-        case .conflictingJob(let id): "ERR Operation \(id) is in the way; wait until it has ended"
+            """
+            ERR The idempotency key '\(key)' was already used for a different request; use a new \
+            key
+            """
+        case .conflictingJob(let id):
+            "ERR Operation \(id) conflicts with this change; retry when it has finished"
         case .alreadyFormed(let id):
-            "ERR This cluster was formed from another manifest, by operation \(id)"
+            "ERR Operation \(id) already formed this cluster from a different manifest"
         case .otherPrimary(let id): "ERR The master of the shard is \(id)"
-        case .jobEnded(let id): "ERR Operation \(id) has ended"
-        case .notJoining: "ERR This node is not on its way into another cluster"
+        case .jobEnded(let id): "ERR Operation \(id) has already ended"
+        case .notJoining: "ERR This node is not joining another cluster"
         case .notReached(let bus, let failure):
             "ERR The node cannot be reached: \(failure.explanation(of: bus))"
         case .joinRefused(let refusal): "ERR \(text(of: refusal))"
         case .joining(let target):
-            "TRYAGAIN This node is joining cluster \(target); try again when it is in"
+            "TRYAGAIN This node is joining cluster \(target); try again when it has joined"
         case .unreachable(let address):
-            "ERR No answer from \(address); check that a node runs there, and that its bus port "
-                + "and that of this node can be reached from each other"
+            """
+            ERR No response from \(address); check that a node is running there, and that both \
+            nodes can reach each other's cluster bus port
+            """
         case .noLeader:
             (keyspace == .slots ? "CLUSTERDOWN" : "TRYAGAIN")
-                + " No leader is known, so nothing can be changed; try again when a majority of "
-                + "the voters is up"
+                + """
+                 No leader is known, so the cluster cannot be changed; try again when a quorum \
+                of the voters is up
+                """
         case .outcomeUnknown:
-            "ERR The change was handed in, but its outcome did not become known in time; look at "
-                + "CLUSTER NODES before you repeat it"
-        case .overloaded: "TRYAGAIN Too many changes are under way; try again"
+            """
+            ERR Timed out waiting for the change, which may or may not have been applied; check \
+            CLUSTER NODES before you retry
+            """
+        case .overloaded: "TRYAGAIN Too many changes are in progress; try again"
         case .notReady(let reason): "TRYAGAIN The node is not ready: \(reason)"
         case .unsupported(let message): "ERR \(message)"
         case .unauthenticated: "NOAUTH Authentication required."
@@ -81,29 +93,41 @@ package enum RESPErrorTable {
             "Both clusters own the slots \(ranges.map(\.description).joined(separator: " ")); "
                 + "remove them on one side with CLUSTER DELSLOTSRANGE"
         case .bothHaveSeveralNodes:
-            "Both clusters have several nodes, and such clusters are never merged; "
-                + "reset the nodes of one of them first"
+            """
+            Cannot merge two clusters that both have several nodes; run CLUSTER RESET on the nodes \
+            of one cluster first
+            """
         case .sealed(let target):
-            "The other node is on its way into cluster \(target); meet that cluster instead"
+            """
+            The other node is joining cluster \(target); use CLUSTER MEET with a node of that \
+            cluster instead
+            """
         case .duplicateNode(let id):
-            "Node \(id) is a member already, at another address; every node needs a data "
-                + "directory of its own"
-        case .full(let limit): "The cluster has \(limit) nodes, as many as it takes"
+            """
+            Node \(id) is already a member at another address; every node needs its own data \
+            directory
+            """
+        case .full(let limit): "The cluster has reached its limit of \(limit) nodes"
         case .version(let version):
-            "The cluster has feature level \(version), which the joining node does not know; "
-                + "install the cluster's release of ember-node there"
+            """
+            The cluster is at feature level \(version), which the joining node does not support; \
+            install the cluster's version of ember-node on that node
+            """
         case .memberElsewhere(let id, let address):
-            "The id \(id) is that of the member at \(address); every node needs a data "
-                + "directory of its own"
+            """
+            Node ID \(id) is already used by the member at \(address); every node needs its own \
+            data directory
+            """
         case .addressTaken(let id, let address):
-            "\(address) is the address of member \(id); CLUSTER FORGET that one first, or join "
-                + "with take_over_address by POST /v1/nodes"
+            """
+            \(address) is already used by member \(id); remove that member with CLUSTER FORGET, or \
+            use POST /v1/nodes with take_over_address
+            """
         case .apart, .discardsUsers, .discardsFunctions: "The join is refused: \(refusal)"
-        case .removed: "The node was removed again before it was in"
-        case .withdrawn: "The joining node, or its operator, has taken the join back"
+        case .removed: "The node was removed before it finished joining"
+        case .withdrawn: "The join was cancelled by the joining node or by an operator"
         case .leaderless:
-            "The cluster that is to take the node in has no leader now; try again when a majority "
-                + "of its voters is up"
+            "The cluster to be joined has no leader; try again when a quorum of its voters is up"
         }
     }
 }

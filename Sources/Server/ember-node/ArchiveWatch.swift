@@ -47,15 +47,17 @@ final class ArchiveWatch: Sendable {
         guard let keys else { return }
         logged.withLock { logged in
             let earlier = logged.keyProblem.take()
-            do throws(SecretProblem) {
+            do throws(SecretError) {
                 guard try keys.reload() || isRequested || earlier != nil else { return }
                 log.notice(
-                    "archive keys read again",
+                    "archive encryption keys reloaded",
                     metadata: ["file": "\(keys.file)", "key_ids": keyIDs])
             } catch {
                 logged.keyProblem = error.description
                 guard isRequested || error.description != earlier else { return }
-                log.error("archive keys stay as they were", metadata: ["error": "\(error)"])
+                log.error(
+                    "cannot reload the archive encryption keys; keeping the previous keys",
+                    metadata: ["error": "\(error)"])
             }
         }
     }
@@ -67,7 +69,7 @@ final class ArchiveWatch: Sendable {
             if trouble?.kind != logged.trouble?.kind { logged.changes.reset() }
             guard logged.changes.happened(at: now) != nil else { return }
             logged.trouble = trouble
-            guard let trouble else { return log.notice("archive trouble has ended") }
+            guard let trouble else { return log.notice("archive has recovered") }
             log.log(
                 level: trouble.kind == .diverged ? .error : .warning, "archive is \(trouble.kind)",
                 metadata: ["reason": "\(trouble.message)"])
@@ -80,7 +82,7 @@ final class ArchiveWatch: Sendable {
                 log.error("archive is damaged", metadata: ["reason": "\(damage)"])
             }
             if let error = summary.maintenanceError, error != logged.maintenanceError {
-                log.warning("archive maintenance fails", metadata: ["reason": "\(error)"])
+                log.warning("archive maintenance failed", metadata: ["reason": "\(error)"])
             }
             logged.damage = summary.damage
             logged.maintenanceError = summary.maintenanceError

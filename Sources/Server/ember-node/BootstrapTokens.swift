@@ -35,14 +35,16 @@ struct BootstrapTokens {
     }
 
     /// The tokens of a file, one a line. It may have none, and comments that begin with `#`.
-    static func read(_ file: String) throws(SecretProblem) -> [SecretHash] {
+    static func read(_ file: String) throws(SecretError) -> [SecretHash] {
         let tokens = try SecretFile.contents(of: file).split(whereSeparator: \.isNewline)
             .filter { $0.first(where: { !$0.isWhitespace }) != "#" }
             .flatMap { $0.split(whereSeparator: \.isWhitespace) }
         guard tokens.allSatisfy({ $0.utf8.count >= lengthMin }) else {
-            throw SecretProblem(
-                "\(file): a token needs at least \(lengthMin) characters, and no space; make one "
-                    + "with: openssl rand -hex 32")
+            throw SecretError(
+                """
+                \(file): a token must be at least \(lengthMin) characters without spaces; \
+                generate one with: openssl rand -hex 32
+                """)
         }
         return tokens.map { SecretHash(hashing: $0.utf8) }
     }
@@ -65,13 +67,13 @@ struct BootstrapTokens {
             do { found += try Self.read(file) } catch { failures.append(error.description) }
         }
         for failure in failures where !problems.contains(failure) {
-            log.error("bootstrap token file is not used", metadata: ["error": "\(failure)"])
+            log.error("cannot load a bootstrap token file", metadata: ["error": "\(failure)"])
         }
         problems = failures
         let next = present.isEmpty && !isRequired ? nil : found
         guard next != hashes else { return }
         hashes = next
         gate.setBootstrapTokens(next)
-        log.notice("bootstrap tokens read", metadata: ["count": "\(found.count)"])
+        log.notice("bootstrap tokens loaded", metadata: ["count": "\(found.count)"])
     }
 }

@@ -43,7 +43,7 @@ final class CertificateWatch: Sendable {
     func reload(isRequested: Bool) {
         if isRequested { trouble.withLock { $0 = nil } }
         switch context.reload() {
-        case .unchanged where isRequested: log.notice("TLS files read again; none has changed")
+        case .unchanged where isRequested: log.notice("TLS files reloaded; no changes found")
         case .replaced(let closed):
             var fields: Logger.Metadata = ["connections_closed": "\(closed)"]
             for certificate in context.status.certificates {
@@ -75,7 +75,8 @@ final class CertificateWatch: Sendable {
             return "the \($0.use.rawValue) certificate \(end)"
         }
         if let failure = status.reloadFailure {
-            troubles.append("the former certificates stay in use, because \(failure)")
+            troubles.append(
+                "cannot reload the certificates, so the previous ones remain in use: \(failure)")
         }
         return HostCondition(
             .certificate, isWell: troubles.isEmpty,
@@ -93,13 +94,14 @@ final class CertificateWatch: Sendable {
                 ["certificate": certificate.use.rawValue], certificate.validUntil - TLSContext.now)
         }
         page.counter(
-            "ember_tls_reloads_total", "Times that new files have replaced the certificates.",
+            "ember_tls_reloads_total",
+            "Times the TLS certificates were reloaded from changed files.",
             status.reloads)
         page.gauge(
-            "ember_tls_reload_failed", "1 while the files of TLS cannot be used.",
+            "ember_tls_reload_failed", "1 if the last reload of the TLS files failed.",
             status.reloadFailure == nil ? 0 : 1)
         page.counter(
-            "ember_tls_handshake_failures_total", "Handshakes that clients have not completed.",
+            "ember_tls_handshake_failures_total", "Failed TLS handshakes with clients.",
             status.handshakeFailures)
     }
 }

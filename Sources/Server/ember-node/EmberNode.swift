@@ -41,7 +41,11 @@ enum EmberNode {
         let log = Logger(label: "ember-node")
         for warning in warnings { log.warning("\(warning)") }
         if settings.hasWitness, witness == nil {
-            log.warning("the system allows no witness; failovers wait until a lease has run out")
+            log.warning(
+                """
+                cannot start the witness process; if this node crashes, failover will wait for \
+                its lease to expire
+                """)
         }
         let systemd = getenv("NOTIFY_SOCKET").flatMap { NotifySocket(name: String(cString: $0)) }
         let node = Node(
@@ -88,7 +92,7 @@ enum EmberNode {
         while !rest.isEmpty {
             let count = rest.withUnsafeBytes { write(STDOUT_FILENO, $0.baseAddress, $0.count) }
             guard count >= 0 || errno == EINTR else {
-                complain("the output cannot be written: \(String(cString: strerror(errno)))")
+                complain("cannot write the output: \(String(cString: strerror(errno)))")
                 exit(EX_UNAVAILABLE)
             }
             rest = rest.dropFirst(max(0, count))

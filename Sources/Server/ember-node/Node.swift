@@ -1,6 +1,7 @@
 // The composition root: the only place that knows the runtime and both adapters. It connects them,
 // and fixes the order in which they start and stop.
 
+import APIDocuments
 import BusSecurity
 import ClusterEngine
 import ClusterService
@@ -19,7 +20,7 @@ import TransportSecurity
 
 /// The HTTP and RESP listeners open before the engine starts, because it announces their ports.
 struct Node {
-    static let version = FeatureLevel.highest.release
+    static let version = ReleaseVersion.current
 
     let settings: NodeSettings
     let tls: TLSContext
@@ -121,6 +122,7 @@ struct Node {
         [
             Task { await service.resumeImports() }, Task { await service.runAutopilot() },
             Task { await service.runMaintenances() }, Task { await service.runArchive() },
+            Task { await service.runUsageSampling() },
         ]
     }
 
@@ -158,7 +160,7 @@ struct Node {
             await resp.waitUntilQuiet(for: .milliseconds(200), within: .seconds(2))
         case .failed(let error):
             log.warning(
-                "shard not handed over; its slots are not served for now",
+                "handover to a replica failed; the shard's slots are temporarily unavailable",
                 metadata: ["reason": "\(error)", "ms": "\(time.wholeMilliseconds)"])
         }
     }
@@ -171,12 +173,19 @@ struct Node {
         for replication: ReplicationService<LockedPartitions>, of runtime: NodeRuntime
     ) throws -> (any KeyPersistence)? {
         if let flushing = settings.persistence {
+            if try runtime.lacksKeys() {
+                log.warning(
+                    """
+                    the keys directory is missing, so this node starts empty; if no other node of \
+                    its shard has the keys, restore them from a backup
+                    """, metadata: ["directory": "\(settings.dataDirectory)/keys"])
+            }
             return try replication.keep(
                 in: runtime.directory, flushing, acceptsLoss: settings.repairsKeys)
         }
         if let name = try runtime.putKeysAside() {
             log.warning(
-                "keys on disk are not used without persistence",
+                "ignoring the data on disk because persistence is disabled",
                 metadata: ["moved_to": "\(settings.dataDirectory)/\(name)"])
         }
         return nil
@@ -222,16 +231,19 @@ struct Node {
 
     private static func reload(_ file: String?, of runtime: NodeRuntime, _ log: Logger) {
         guard let file else {
-            return log.notice("SIGHUP: there is no --cluster-secret-file to read again")
+            return log.notice(
+                "SIGHUP: no cluster secrets to reload, because --cluster-secret-file is not set")
         }
-        do throws(SecretProblem) {
+        do throws(SecretError) {
             let ring = try SecretFile.read(file)
             runtime.replaceRing(ring)
             log.notice(
-                "cluster secrets read again",
+                "cluster secrets reloaded",
                 metadata: ["file": "\(file)", "key_ids": .array(ring.ids.map { "\($0)" })])
         } catch {
-            log.error("cluster secrets stay as they were", metadata: ["error": "\(error)"])
+            log.error(
+                "cannot reload the cluster secrets; keeping the previous secrets",
+                metadata: ["error": "\(error)"])
         }
     }
 
@@ -252,7 +264,7 @@ struct Node {
         let budget = DescriptorBudget(limit: limit, clients: clients, http: http, archive: archive)
         if budget.clients < clients || budget.http < http {
             log.warning(
-                "fewer connections than configured; raise the limit of open files (ulimit -n)",
+                "connection limits were reduced; raise the open file limit (ulimit -n)",
                 metadata: [
                     "descriptors": "\(limit)", "max_clients": "\(budget.clients)",
                     "http_connections": "\(budget.http)",
@@ -272,7 +284,7 @@ struct Node {
         observer.complained = { log.debug("http: \($0)") }
         observer.cut = { cuts in
             log.warning(
-                "http connections closed: some clients hold many, or are slow",
+                "http connections dropped: clients are too slow or hold too many connections",
                 metadata: [
                     "idle": "\(cuts.idle)", "slow": "\(cuts.slow)", "refused": "\(cuts.refused)",
                 ])
@@ -319,8 +331,10 @@ private struct UnwrittenKeys: Error, CustomStringConvertible {
     let byteCount: UInt64
 
     var description: String {
-        "stopped, but the full disk did not take the last \(byteCount) bytes of writes; this node "
-            + "has acknowledged none of them. Free some space before the next start"
+        """
+        stopped without saving the last \(byteCount) bytes of writes, because the disk is \
+        full; this node acknowledged none of them. Free some space before the next start
+        """
     }
 }
 

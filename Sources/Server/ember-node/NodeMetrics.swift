@@ -57,24 +57,27 @@ extension Node {
             },
             { page in
                 page.counter(
-                    "ember_log_lines_dropped_total", "Log lines dropped because nobody read them.",
+                    "ember_log_lines_dropped_total",
+                    "Log lines dropped because the log output was blocked.",
                     logQueue.droppedTotal.load(ordering: .relaxed))
             },
             unlessStalled { page in
                 page.gauge(
-                    "ember_keyspace_keys", "Keys of the slots that this node serves.",
+                    "ember_keyspace_keys", "Keys in the slots that this node serves.",
                     keys.totalKeyCount)
                 page.gauge(
-                    "ember_keyspace_expiring_keys", "Those of its keys that have an expiry time.",
+                    "ember_keyspace_expiring_keys", "Keys with a TTL on this node.",
                     keyspace.expiringKeyCount())
                 page.gauge(
-                    "ember_keyspace_memory_bytes", "Memory of keys, values and tables.",
+                    "ember_keyspace_memory_bytes", "Memory used by keys, values and hash tables.",
                     keyspace.bytesUsed())
                 page.gauge(
-                    "ember_keyspace_memory_limit_bytes", "The setting --max-memory; 0: no limit.",
+                    "ember_keyspace_memory_limit_bytes",
+                    "Value of --max-memory; 0 means unlimited.",
                     keyspace.memoryLimit ?? 0)
                 page.gauge(
-                    "ember_keyspace_is_cache", "1 if the eviction policy allows to evict some key.",
+                    "ember_keyspace_is_cache",
+                    "1 if the eviction policy allows at least one key to be evicted.",
                     keyspace.isCache ? 1 : 0)
             },
             { page in
@@ -103,29 +106,33 @@ extension Node {
         let used = databases.filter {
             $0.slot == Database.zero.slot || $0.load.keyCount > 0 || $0.load.receivedBytes > 0
         }
-        page.family("ember_database_keys", .gauge, "Keys of a database.")
+        page.family("ember_database_keys", .gauge, "Keys in the database.")
         for one in used { page.sample(["database": "\(one.slot)"], one.load.keyCount) }
         page.family(
-            "ember_database_expiring_keys", .gauge, "Keys of a database that have an expiry time.")
+            "ember_database_expiring_keys", .gauge, "Keys with a TTL in the database.")
         for one in used { page.sample(["database": "\(one.slot)"], one.load.expiringKeyCount) }
         page.family(
-            "ember_database_memory_bytes", .gauge, "Memory of a database's keys, values and table.")
+            "ember_database_memory_bytes", .gauge,
+            "Memory used by the database's keys, values and hash table.")
         for one in used { page.sample(["database": "\(one.slot)"], one.load.memoryBytes) }
         page.family(
-            "ember_database_received_bytes_total", .counter, "Requests for a database's keys.")
+            "ember_database_received_bytes_total", .counter,
+            "Bytes received in commands on the database's keys.")
         for one in used { page.sample(["database": "\(one.slot)"], one.load.receivedBytes) }
         page.family(
-            "ember_database_sent_bytes_total", .counter, "Replies about a database's keys.")
+            "ember_database_sent_bytes_total", .counter,
+            "Bytes sent in replies to commands on the database's keys.")
         for one in used { page.sample(["database": "\(one.slot)"], one.load.sentBytes) }
     }
 
     private static func write(_ status: PersistenceStatus, to page: inout MetricsText) {
-        page.gauge("ember_keys_file_bytes", "Files of the keys, in bytes.", status.byteCount)
+        page.gauge("ember_aof_size_bytes", "Size of the append-only log on disk.", status.byteCount)
         page.gauge(
-            "ember_keys_writes_refused", "Whether writes are refused, because the disk is full.",
+            "ember_aof_writes_refused", "Whether writes are refused, because the disk is full.",
             status.failure == nil ? 0 : 1)
         page.gauge(
-            "ember_keys_recovery_seconds", "How long the last start took to read the keys.",
+            "ember_aof_load_duration_seconds",
+            "Time taken to load the data from disk at the last start.",
             Double(status.recoveryTime.wholeMilliseconds) / 1_000)
     }
 
@@ -156,83 +163,88 @@ extension Node {
                 sample(&page, labels, index)
             }
         }
-        family("offset_bytes", "Effects that the replica has executed, in bytes.") {
+        family("offset_bytes", "Replication offset that the replica has applied.") {
             $0.sample($1, rows[$2].offset)
         }
-        family("lag_bytes", "Effects that the replica misses, in bytes.") {
+        family("lag_bytes", "Replication lag of the replica, in bytes.") {
             $0.sample($1, rows[$2].bytes)
         }
-        family("lag_seconds", "For how long the replica has missed something.") {
+        family("lag_seconds", "Replication lag of the replica, in seconds.") {
             guard let lag = rows[$2].lag else { return }
             $0.sample($1, Double(lag.wholeMilliseconds) / 1_000)
         }
-        family("link_up", "Whether the replica has all keys and a link to its primary.") {
+        family(
+            "link_up",
+            "Whether the replica has completed its sync and is connected to its primary."
+        ) {
             $0.sample($1, rows[$2].isUp)
         }
         page.gauge(
-            "ember_replication_backlog_bytes", "Memory of the backlog.", status.backlogByteCount)
+            "ember_replication_backlog_bytes",
+            "Memory used by the replication backlog.", status.backlogByteCount)
         page.family(
             "ember_replication_syncs_total", .counter,
-            "Replicas that were linked, by what they needed, and copies that did not end.")
+            "Full, partial and failed syncs of replicas.")
         page.sample(["kind": "full", "result": "begun"], status.fullSyncs)
         page.sample(["kind": "full", "result": "failed"], status.failedSyncs)
         page.sample(["kind": "partial", "result": "begun"], status.partialSyncs)
         page.family(
             "ember_replication_sync_seconds_total", .counter,
-            "How long the copies of all keys to replicas have taken, of those that ended well.")
+            "Total duration of successful full syncs.")
         page.sample([:], Double(status.fullSyncTime.wholeMilliseconds) / 1_000)
         page.counter(
-            "ember_replication_given_up_bytes_total",
-            "Effects that this node had and dropped, because its new primary lacked them.",
+            "ember_replication_discarded_bytes_total",
+            "Bytes of writes that this node discarded because its new primary did not have them.",
             status.givenUpBytes)
     }
 
     private static func write(_ metrics: MigrationMetrics, to page: inout MetricsText) {
         page.counter(
-            "ember_migration_slots_total", "Slots that this node has handed to other shards.",
+            "ember_migration_slots_total", "Slots migrated from this node to other shards.",
             metrics.slotCount)
         page.counter(
-            "ember_migration_keys_total", "Keys that this node has handed to other shards.",
+            "ember_migration_keys_total", "Keys migrated from this node to other shards.",
             metrics.keyCount)
         page.counter(
             "ember_migration_bytes_total", "Bytes that this node has sent to other shards.",
             metrics.byteCount)
         page.gauge(
-            "ember_migration_backlog_bytes", "Writes of clients that the target has not been sent.",
+            "ember_migration_backlog_bytes",
+            "Bytes of client writes not yet sent to the migration target.",
             metrics.backlogByteCount)
         page.counter(
-            "ember_migration_failures_total", "Links to other shards that ended too early.",
+            "ember_migration_failures_total", "Migration connections that closed prematurely.",
             metrics.failureCount)
         page.counter(
-            "ember_migration_pauses_total", "How often slots were paused to be handed over.",
+            "ember_migration_pauses_total", "Times that slots were paused for a migration cutover.",
             metrics.pauseCount)
         page.family(
             "ember_migration_pause_seconds_total", .counter,
-            "For how long clients of paused slots had to wait.")
+            "Total time that slots were paused for migration cutovers.")
         page.sample([:], metrics.pauseSeconds)
         page.gauge(
-            "ember_migration_pause_longest_seconds", "The longest of these pauses.",
+            "ember_migration_longest_pause_seconds", "Longest pause for a migration cutover.",
             metrics.longestPauseSeconds)
     }
 
     private static func write(_ disk: DiskMetrics.Metrics, to page: inout MetricsText) {
         page.family(
-            "ember_disk_flush_seconds", .histogram,
-            "Time until what was written to the log was durable.")
+            "ember_disk_fsync_duration_seconds", .histogram,
+            "Time taken to make a write to the Raft log durable.")
         page.histogram([:], bounds: DiskMetrics.bounds, counts: disk.counts, sum: disk.seconds)
         guard let space = disk.space else { return }
         page.gauge(
-            "ember_disk_available_bytes", "Free bytes of the data directory's volume.",
+            "ember_disk_available_bytes", "Free space on the data directory's volume.",
             space.available)
-        page.gauge("ember_disk_size_bytes", "Bytes of the data directory's volume.", space.total)
+        page.gauge("ember_disk_size_bytes", "Size of the data directory's volume.", space.total)
         page.gauge(
-            "ember_disk_reserve_bytes", "Free bytes below which no changes are taken.",
+            "ember_disk_reserve_bytes", "Free space below which the node refuses cluster changes.",
             space.reserve)
     }
 
     private static func write(_ bus: BusCounters, to page: inout MetricsText) {
         page.family(
-            "ember_bus_messages_total", .counter, "Messages over bus streams, by direction.")
+            "ember_bus_messages_total", .counter, "Cluster bus messages over TCP, by direction.")
         page.sample(["direction": "sent"], bus.messagesSent.value)
         page.sample(["direction": "received"], bus.messagesReceived.value)
         page.family("ember_bus_datagrams_total", .counter, "Gossip datagrams, by direction.")
@@ -240,25 +252,26 @@ extension Node {
         page.sample(["direction": "received"], bus.datagramsReceived.value)
         page.family(
             "ember_bus_datagrams_failed_total", .counter,
-            "Gossip datagrams that could not be sent, by the error of the system.")
+            "Gossip datagrams that could not be sent, by system error.")
         for failure in bus.datagramsFailed.values {
             page.sample(["errno": failure.name], failure.total)
         }
         page.counter(
             "ember_bus_refused_total",
-            "Bus frames and datagrams not taken: unreadable, of others, or not greeted.",
+            "Cluster bus messages rejected as malformed, meant for another node or cluster, or "
+                + "sent without a handshake.",
             bus.refused.value)
         page.counter(
             "ember_bus_relayed_requests_total",
-            "Requests that this node sent through another node, because a link did not work.",
+            "Requests relayed through another node because the direct link was down.",
             bus.requestsRelayed.value)
         page.counter(
             "ember_bus_skipped_total",
-            "Bus messages of kinds that only a later version of ember-node knows.",
+            "Cluster bus messages skipped because they require a newer version of ember-node.",
             bus.skipped.value)
         page.counter(
-            "ember_bus_disbelieved_total",
-            "Bus peers whose secret is not this node's, or who say so of this node's.",
+            "ember_bus_auth_failures_total",
+            "Cluster bus authentication failures caused by mismatched secrets, on either side.",
             bus.disbelieved.value)
     }
 }

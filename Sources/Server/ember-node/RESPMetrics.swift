@@ -15,13 +15,14 @@ enum RESPMetrics {
         page.gauge(
             "ember_resp_connected_clients", "Open Redis client connections.", resp.connections)
         page.gauge(
-            "ember_resp_max_clients", "The most Redis client connections that the node takes.",
+            "ember_resp_max_clients", "Maximum number of Redis client connections.",
             resp.connectionLimit)
         page.gauge(
-            "ember_resp_blocked_clients", "Clients that wait in a command, or in CLIENT PAUSE.",
+            "ember_resp_blocked_clients", "Clients blocked in a command or by CLIENT PAUSE.",
             resp.blockedConnections)
         page.gauge(
-            "ember_resp_buffered_bytes", "Requests kept for clients that do not read replies.",
+            "ember_resp_buffered_bytes",
+            "Bytes of commands buffered for clients that are not reading their replies.",
             resp.heldBytes)
         page.counter(
             "ember_resp_connections_received_total", "Redis client connections accepted.",
@@ -30,36 +31,34 @@ enum RESPMetrics {
             "ember_resp_connections_rejected_total",
             "Redis client connections refused at the limit.", totals.connectionsRejected)
         page.counter(
-            "ember_resp_commands_total", "Redis commands answered.", totals.commands)
-        page.counter(
-            "ember_resp_error_replies_total", "Redis commands answered with an error.",
-            totals.errorReplies)
-        page.family("ember_resp_errors_total", .counter, "Error replies, by their first word.")
+            "ember_resp_commands_total", "Redis commands processed.", totals.commands)
+        page.family("ember_resp_errors_total", .counter, "Error replies by error prefix.")
         for (code, count) in totals.errors.byServerCode.sorted(by: <) {
             page.sample(["code": code], count)
         }
         page.counter(
-            "ember_resp_input_bytes_total", "Bytes read from Redis clients.", totals.inputBytes)
+            "ember_resp_received_bytes_total", "Bytes read from Redis clients.", totals.inputBytes)
         page.counter(
-            "ember_resp_output_bytes_total", "Bytes written to Redis clients.",
+            "ember_resp_sent_bytes_total", "Bytes written to Redis clients.",
             totals.outputBytes)
         page.counter(
-            "ember_resp_slow_commands_total", "Commands that have entered SLOWLOG.",
+            "ember_resp_slow_commands_total", "Commands recorded in SLOWLOG.",
             resp.slowCommands)
         page.gauge(
-            "ember_resp_paused", "Whether CLIENT PAUSE holds commands back.", resp.isPaused ? 1 : 0)
+            "ember_resp_paused", "Whether CLIENT PAUSE is in effect.", resp.isPaused ? 1 : 0)
         page.counter(
-            "ember_keyspace_hits_total", "Keys that reads have found.", totals.keyspace.hits)
+            "ember_keyspace_hits_total",
+            "Successful key lookups by read commands.", totals.keyspace.hits)
         page.counter(
-            "ember_keyspace_misses_total", "Keys that reads have not found.",
+            "ember_keyspace_misses_total", "Lookups of missing keys by read commands.",
             totals.keyspace.misses)
         page.counter(
             "ember_keyspace_expired_keys_total",
-            "Keys that this node has removed, as a primary, because their time had come.",
+            "Expired keys that this node deleted as a primary.",
             totals.keyspace.expiredKeys)
         page.counter(
             "ember_keyspace_evicted_keys_total",
-            "Keys that this node has removed, as a primary, to stay below its memory limit.",
+            "Keys that this node evicted as a primary to stay below its memory limit.",
             totals.keyspace.evictedKeys)
         writeMemory(of: resp, to: &page)
         let commands = resp.commands
@@ -74,29 +73,33 @@ enum RESPMetrics {
             "Clients that were disconnected because they did not read their messages.",
             resp.slowSubscribers)
         page.counter(
-            "ember_pubsub_forwarded_total", "Messages queued for other nodes, once for each node.",
+            "ember_pubsub_forwarded_total",
+            "Pub/sub messages queued for other nodes, counted once per node.",
             messages.forwarded)
         page.counter(
-            "ember_pubsub_dropped_total", "Messages that did not fit into the queue for a node.",
+            "ember_pubsub_dropped_total",
+            "Pub/sub messages dropped because the queue for a node was full.",
             messages.dropped)
         page.counter(
-            "ember_pubsub_received_total", "Messages from other nodes.", messages.received)
+            "ember_pubsub_received_total",
+            "Pub/sub messages received from other nodes.", messages.received)
         page.counter(
-            "ember_pubsub_sent_bytes_total", "Bytes of messages and subscriptions to other nodes.",
+            "ember_pubsub_sent_bytes_total",
+            "Bytes of pub/sub messages and subscriptions sent to other nodes.",
             messages.sentBytes)
         page.gauge(
-            "ember_pubsub_queued_bytes", "Messages that wait for other nodes.",
+            "ember_pubsub_queued_bytes", "Bytes of pub/sub messages queued for other nodes.",
             messages.queuedBytes)
     }
 
     private static func writeMemory(of resp: RESPServer, to page: inout MetricsText) {
         let usage = resp.allocatorUsage
         page.gauge(
-            "ember_memory_allocated_bytes", "Memory in use: keys, buffers and all else.",
+            "ember_memory_allocated_bytes", "Total allocated memory, including keys and buffers.",
             usage.allocated)
         page.gauge(
             "ember_memory_fragmented_bytes",
-            "Free memory between blocks in use, which the kernel cannot take back.",
+            "Free memory that cannot be returned to the kernel because of fragmentation.",
             usage.fragmented)
         page.counter(
             "ember_memory_defragmented_blocks_total", "Blocks that defragmentation has moved.",
@@ -108,16 +111,16 @@ enum RESPMetrics {
     ) {
         page.family(
             "ember_resp_command_calls_total", .counter,
-            "Executions of a command, also those that failed and those inside EXEC.")
+            "Calls by command, including failed calls and calls inside EXEC.")
         for command in commands { page.sample(["command": command.name], command.calls) }
         page.family(
-            "ember_resp_command_seconds_total", .counter, "Time of the executions of a command.")
+            "ember_resp_command_seconds_total", .counter, "Total execution time by command.")
         for command in commands {
             page.sample(["command": command.name], Double(command.nanoseconds) / 1e9)
         }
         page.family(
             "ember_resp_command_errors_total", .counter,
-            "Calls that were rejected before their execution, or failed in it.")
+            "Calls that were rejected before execution or failed during it.")
         for command in commands {
             for (outcome, count) in [("rejected", command.rejected), ("failed", command.failed)]
             where count > 0 {
@@ -131,7 +134,7 @@ enum RESPMetrics {
     ) {
         page.family(
             "ember_resp_command_duration_seconds", .histogram,
-            "Time of the executions of commands, by kind: read, write or other.")
+            "Command execution time by kind: read, write or other.")
         for kind in CommandStatistics.Kind.allCases {
             var histogram = LatencyHistogram()
             var nanoseconds = UInt64(0)

@@ -38,7 +38,7 @@ struct SystemdNotifier {
 
     /// Why the node is not ready. Otherwise its role, and the first warning.
     private static func status(of service: ClusterService) -> String {
-        if service.published.isLoading { return "reading the keys from the disk" }
+        if service.published.isLoading { return "loading data from disk" }
         let failing = service.readiness.filter { !$0.ok }
         if let check = failing.first(where: { !$0.advisory }) {
             return "not ready: \(check.message)"

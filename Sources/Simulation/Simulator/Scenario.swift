@@ -49,8 +49,8 @@ package struct Scenario: Sendable {
         },
         Scenario("voters", "operators say who votes and leads while others fail") { random in
             var plan = Plan.varied(nodeCount: 4 + random.below(3), &random)
-            plan.settings.autopilot.stabilizationTime = .milliseconds(500)
-            plan.settings.autopilot.deadVoterTimeout = .milliseconds(1_000 + random.below(2_000))
+            plan.settings.voterControl.stabilizationTime = .milliseconds(500)
+            plan.settings.voterControl.deadVoterTimeout = .milliseconds(1_000 + random.below(2_000))
             plan.diskLatencyMean = Int64(1 + random.below(40)) * 1_000_000
             plan.clients.thinkTime = 40_000_000
             plan.addFaults([.voters], count: 16, &random)

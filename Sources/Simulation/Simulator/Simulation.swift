@@ -42,7 +42,7 @@ package enum Simulation {
         if plan.lasting == .compared, world.violation == nil {
             world.enter("the same run without the autopilot")
             plan.autopilot?.lasting = .baseline
-            world.expectNoHarm(comparedWith: run(plan))
+            world.expectNoRisk(comparedWith: run(plan))
         }
         return RunReport(
             scenario: scenario.name, seed: seed, schedule: plan.schedule,

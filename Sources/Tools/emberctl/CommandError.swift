@@ -18,11 +18,11 @@ enum ExitStatus: Int32, CaseIterable, Sendable {
         switch self {
         case .success: "success"
         case .failure: "the request was refused, or the operation has failed"
-        case .usage: "the command line, a variable or a context is wrong"
+        case .usage: "invalid command line, environment variable or context"
         case .unhealthy: "the cluster is not healthy"
-        case .unavailable: "no node answers, or the cluster cannot act now"
-        case .denied: "the credentials are missing, wrong or too weak"
-        case .timedOut: "the time of --timeout is over"
+        case .unavailable: "no node is reachable, or the cluster is temporarily unavailable"
+        case .denied: "the credentials are missing or invalid, or lack permission"
+        case .timedOut: "the --timeout expired"
         case .notConfirmed: "the plan was not confirmed"
         case .drift: "the cluster differs from the file"
         case .interrupted: "interrupted with Ctrl-C"
@@ -67,11 +67,11 @@ struct CommandError: Error, CustomStringConvertible {
     }
 
     init(_ problem: ProblemDocument) {
-        let faults = problem.errors ?? []
-        let detail = faults.reduce(problem.detail) {
+        let fieldErrors = problem.errors ?? []
+        let detail = fieldErrors.reduce(problem.detail) {
             $0.replacing($1.line, with: $1.lineInOurTerms)
         }
-        let causes = faults.map(\.lineInOurTerms) + (problem.blockers ?? []).map(\.message)
+        let causes = fieldErrors.map(\.lineInOurTerms) + (problem.blockers ?? []).map(\.message)
         self.init(detail, details: causes.filter { !detail.contains($0) })
         self.problem = problem
         hint = problem.blockers?.lazy.compactMap(\.hint).first ?? code?.hint

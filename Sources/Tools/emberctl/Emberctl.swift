@@ -1,3 +1,4 @@
+import APIDocuments
 import ArgumentParser
 import EmberCluster
 import Glibc
@@ -8,14 +9,15 @@ import KeyArchive
 struct Emberctl: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "emberctl",
-        abstract: "Shows and changes an ember-cluster.",
+        abstract: "Manages an ember-cluster.",
         discussion: """
-            A change shows its plan and asks before it does anything. Begin with 'emberctl status'.
+            Commands that change the cluster show a plan and ask for confirmation. Start with \
+            'emberctl status'.
 
             Exit codes:
             \(ExitStatus.allCases.map { "  \($0.rawValue): \($0.meaning)" }.joined(separator: "\n"))
             """,
-        version: "emberctl \(FeatureLevel.highest.release)",
+        version: "emberctl \(ReleaseVersion.current)",
         groupedSubcommands: [
             CommandGroup(
                 name: "Inspecting",

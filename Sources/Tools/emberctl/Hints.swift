@@ -6,15 +6,17 @@ extension ProblemCode {
     var hint: String? {
         switch self {
         case .unauthenticated:
-            "give a valid token with --token-file, EMBER_TOKEN or a context, or a client "
-                + "certificate with --cert-file"
-        case .forbidden: "use the token of a user with that role"
-        case .hostNotAllowed: "give a token, or name the node by its address"
+            """
+            provide a valid token with --token-file, EMBER_TOKEN or a context, or a client \
+            certificate with --cert-file
+            """
+        case .forbidden: "use the token of a user with the required role"
+        case .hostNotAllowed: "provide a token, or connect to the node by its IP address"
         case .noQuorum: "start the voters that are down; 'emberctl status' shows them"
-        case .conflictingOperation: "'emberctl operation list' shows what runs"
-        case .nodeUnreachable: "'emberctl status' shows which nodes answer"
+        case .conflictingOperation: "'emberctl operation list' shows the running operations"
+        case .nodeUnreachable: "'emberctl status' shows which nodes are reachable"
         case .outcomeUnknown, .deadlineExceeded:
-            "the change may have been made; check with 'emberctl status' before you repeat it"
+            "the change may have been made; check with 'emberctl status' before you retry"
         default: nil
         }
     }
@@ -22,9 +24,11 @@ extension ProblemCode {
 
 extension BlockerDocument {
     var hint: String? {
-        if override == code { return "'--override \(code)' does it anyway" }
+        if override == code { return "add '--override \(code)' to accept the risk and proceed" }
         if let override {
-            return "--\(String(override.map { $0 == "_" ? "-" : $0 })) overrides this"
+            // In `skip_users`, the second word is the value of the option `--skip`.
+            let separator = override.hasPrefix("skip_") ? " " : "-"
+            return "--\(override.replacing("_", with: separator)) overrides this"
         }
         let id = subject.drop { $0 != ":" }.dropFirst()
         return switch BlockerCode(rawValue: code) {
@@ -32,15 +36,20 @@ extension BlockerDocument {
             "run 'emberctl node drain \(id.prefix(8))' first"
         case .hasReplicas?: "'emberctl node list' shows the replicas of shard \(id.prefix(8))"
         case .conflictingOperation?: "wait for it with 'emberctl operation wait \(id)'"
-        case .primaryUnreachable?: "'emberctl failover --mode forced' does not ask the primary"
-        case .nodeUnreachable?: "check that it runs, and that the node you ask can reach that port"
+        case .primaryUnreachable?: "'emberctl failover --mode forced' works without the primary"
+        case .nodeUnreachable?:
+            "check that the node is running, and that the other nodes can reach its port"
         case .sourceUnreadable? where message.contains("AUTH") || message.contains("WRONGPASS"):
             message.contains("(the sentinel ")
-                ? "give its credentials with --sentinel-password-file and --sentinel-username"
-                : "give its credentials with --password-file and --username"
-        case .contradictsSpec?: "with 'emberctl spec set --shape advise' such orders are accepted"
+                ? """
+                provide the sentinel's credentials with --sentinel-password-file and \
+                --sentinel-username
+                """
+                : "provide the source's credentials with --password-file and --username"
+        case .contradictsSpec?:
+            "to allow changes that conflict with the spec, run 'emberctl spec set --shape advise'"
         case .archiveUnavailable?: "'emberctl archive status' shows the state of the archive"
-        case .slotUnassigned?: "'emberctl cluster create' gives the slots their first owners"
+        case .slotUnassigned?: "on a new cluster, assign the slots with 'emberctl cluster create'"
         default: nil
         }
     }
@@ -84,7 +93,7 @@ extension String {
     private static let terms: KeyValuePairs<String, String> = [
         "POST /v1/cluster/bootstrap": "'emberctl cluster create'",
         "POST /v1/drains": "'emberctl node drain'",
-        "POST /v1/failovers,": "'emberctl failover',",
+        "first, with POST /v1/failovers": "first, with 'emberctl failover'",
         "PUT /v1/nodes/{id}/replication": "'emberctl node replicate'",
         "PUT /v1/cluster/feature_level": "'emberctl upgrade finalize'",
         "PUT /v1/cluster/spec": "'emberctl spec set'",
@@ -104,7 +113,7 @@ extension String {
         "GET /v1/nodes": "'emberctl node list'",
         "GET /v1/tokens": "'emberctl token list'",
         #""merge": true"#: "--merge",
-        "set is_leaving of": "run 'emberctl node set --leaving' for",
+        "set is_leaving on": "run 'emberctl node set --leaving' for",
         "set all_keys": "add --all-keys",
     ]
 

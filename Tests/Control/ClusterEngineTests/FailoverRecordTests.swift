@@ -82,7 +82,8 @@ extension FailoverTests {
         cluster.expectChange(.configure(SettingsChange(\.failsOver, false)))
         let shard = try #require(cluster.state(2)?.nodes[cluster.node(0)]).shard
         let job = Job(
-            id: JobID(high: 1, low: 1), kind: .failover(FailoverOrder(shard: shard, mode: .forced)),
+            id: JobID(high: 1, low: 1),
+            kind: .failover(FailoverRequest(shard: shard, mode: .forced)),
             createdAt: 0, createdBy: "test")
         // The primary restarts with all its data while the leader waits for it to stop.
         cluster.kill(0)

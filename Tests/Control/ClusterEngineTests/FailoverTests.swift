@@ -225,7 +225,7 @@ import WireCodec
     @Test func `an order for one primary does not replace the next`() throws {
         let cluster = try replicated(seed: 21)
         let shard = try #require(cluster.state(2)?.shards.first { !$0.replicas.isEmpty })
-        var order = FailoverOrder(shard: shard.id, mode: .graceful)
+        var order = FailoverRequest(shard: shard.id, mode: .graceful)
         order.expectedPrimary = shard.primary
         func ask(_ number: UInt64) -> ApplyOutcome? {
             let job = Job(
@@ -348,7 +348,7 @@ import WireCodec
         let shard = try #require(cluster.state(1)?.nodes[cluster.node(1)]?.shard)
         let job = Job(
             id: JobID(high: 7, low: 1),
-            kind: .failover(FailoverOrder(shard: shard, successor: cluster.node(1), mode: mode)),
+            kind: .failover(FailoverRequest(shard: shard, successor: cluster.node(1), mode: mode)),
             createdAt: 0, createdBy: "test")
         #expect(cluster.answer(2, .propose(.createJob(job))) != nil)
         return job.id
@@ -379,7 +379,7 @@ import WireCodec
         let shard = try #require(cluster.state(1)?.nodes[cluster.node(1)]?.shard)
         let job = Job(
             id: JobID(high: 7, low: 2),
-            kind: .failover(FailoverOrder(shard: shard, successor: nil, mode: .graceful)),
+            kind: .failover(FailoverRequest(shard: shard, successor: nil, mode: .graceful)),
             createdAt: 0, createdBy: "test")
         #expect(cluster.answer(2, .propose(.createJob(job))) != nil)
         #expect(status(job.id, in: cluster) == .succeeded)
@@ -467,7 +467,7 @@ import WireCodec
         guard case .failed(.notReady(let reason))? = status(job, in: cluster) else {
             return #expect(Bool(false), "\(String(describing: status(job, in: cluster)))")
         }
-        #expect(reason.contains("does not answer"))
+        #expect(reason.contains("is not responding"))
         expectHandover(to: 0, in: cluster, within: .seconds(2))
         #expect(cluster.state(1)?.failovers.isEmpty == true)
     }

@@ -48,12 +48,12 @@ extension FeatureLevel {
         for node in 0...1 { install(cluster, node, isOld: false) }
         let survey = try survey(cluster, at: 0)
         #expect(survey.membersBelow(.next).map(\.node) == [cluster.id(2)])
-        #expect(survey.common == .oldest)
+        #expect(survey.membersBelow(.oldest).isEmpty)
         install(cluster, 0, isOld: true)
         for node in [0, 2] { install(cluster, node, isOld: false) }
 
         let complete = try self.survey(cluster, at: 1)
-        #expect(complete.common == .next)
+        #expect(complete.membersBelow(.next).isEmpty)
         let answer = cluster.answer(1, .propose(.raiseLevel(.next, seen: complete.seen)))
         guard case .success(.applied(.changed, _)) = answer else {
             throw Surprise(answer: "\(String(describing: answer))")
@@ -102,13 +102,15 @@ extension FeatureLevel {
         #expect(survey.membersBelow(.next) == [.init(node: cluster.id(2), level: nil)])
     }
 
-    @Test func `the leader raises the level when every member has known it long enough`() {
-        var settings = self.settings
-        settings.levelDelay = .seconds(8)
+    @Test func `the level does not rise by itself, so upgraded members can roll back`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 4, settings: settings, old: [0, 1, 2])
         for node in 0...2 { install(cluster, node, isOld: false) }
-        #expect(!cluster.run(for: .seconds(6)) { cluster.state(0)?.featureLevel == .next })
-        #expect(cluster.run(for: .seconds(10)) { cluster.state(0)?.featureLevel == .next })
+        for node in 0...2 {
+            let found = try survey(cluster, at: node)
+            #expect(found.membersBelow(.next).isEmpty)
+        }
+        #expect(!cluster.run(for: .seconds(60)) { cluster.state(0)?.featureLevel == .next })
+        for node in 0...2 { install(cluster, node, isOld: true) }
     }
 
     @Test(arguments: [0, 1])

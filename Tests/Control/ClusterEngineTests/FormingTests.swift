@@ -56,7 +56,7 @@ import WireCodec
         cluster.settings.forming.keyspace = .slots
         let other = cluster.addNode()
         cluster.run(for: .seconds(2))
-        #expect(cluster.obstacle(other)?.hasSuffix("give --keyspace databases") == true)
+        #expect(cluster.blocker(other)?.hasSuffix("give --keyspace databases") == true)
     }
 
     @Test(arguments: ["blank", "has slots", "had slots", "databases", "two nodes"], [0, 1])
@@ -86,8 +86,11 @@ import WireCodec
         let cluster = VirtualCluster(nodes: 3, seed: 2, settings: Self.settings(3))
         cluster.kill(2)
         cluster.run(for: .seconds(10))
-        let reason = "founder 127.0.0.1:7003 is silent: nothing listens on 127.0.0.1:17003 (bus)"
-        #expect(cluster.obstacle(0) == reason)
+        let reason = """
+            founder 127.0.0.1:7003 is not responding: connection refused by 127.0.0.1:17003 \
+            (cluster bus)
+            """
+        #expect(cluster.blocker(0) == reason)
         #expect(cluster.events.count { $0.node == 1 && $0.event == .notFormed(reason) } == 1)
         let answer = cluster.answer(1, .propose(.labelNode(cluster.id(1), zone: "a")))
         #expect("\(String(describing: answer))".contains("--founders"))
@@ -97,24 +100,24 @@ import WireCodec
     }
 
     @Test(arguments: [
-        "another --founders", "another --replicas-per-shard", "without --founders",
-        "another --keyspace", "a --bootstrap-token-file",
+        "different --founders", "different --replicas-per-shard", "without --founders",
+        "different --keyspace", "a --bootstrap-token-file",
     ])
     func `a founder with other settings is named`(fault: String) {
         let cluster = VirtualCluster(nodes: 2, seed: 3, settings: Self.settings(2))
         cluster.kill(1)
         switch fault {
-        case "another --founders": cluster.settings = Self.settings(3)
-        case "another --replicas-per-shard": cluster.settings = Self.settings(2, replicas: 1)
-        case "another --keyspace": cluster.settings.forming.keyspace = .databases
+        case "different --founders": cluster.settings = Self.settings(3)
+        case "different --replicas-per-shard": cluster.settings = Self.settings(2, replicas: 1)
+        case "different --keyspace": cluster.settings.forming.keyspace = .databases
         case "without --founders": cluster.settings = .brisk
         default: break
         }
         cluster.start(1)
         if fault.hasSuffix("file") { cluster.nodes[1].engine?.setPosture(.closedByFile) }
         cluster.run(for: .seconds(5))
-        #expect(cluster.obstacle(0)?.contains("7002") == true)
-        #expect(cluster.obstacle(0)?.contains(fault) == true, "\(cluster.trace)")
+        #expect(cluster.blocker(0)?.contains("7002") == true)
+        #expect(cluster.blocker(0)?.contains(fault) == true, "\(cluster.trace)")
         #expect(cluster.state(0)?.isBlank == true && cluster.state(1)?.isBlank == true)
     }
 
@@ -127,7 +130,7 @@ import WireCodec
         cluster.run(for: .seconds(5))
         for node in 0..<2 {
             let text = "localhost:7002 and 127.0.0.1:7002 are the same node"
-            #expect(cluster.obstacle(node)?.hasPrefix(text) == true, "\(cluster.trace)")
+            #expect(cluster.blocker(node)?.hasPrefix(text) == true, "\(cluster.trace)")
         }
     }
 
@@ -155,7 +158,7 @@ import WireCodec
         cluster.wipe(0)
         cluster.run(for: .seconds(20))
         #expect(cluster.state(0)?.slots(servedBy: former) == slots)
-        #expect(cluster.obstacle(0)?.contains("take the slots from that shard") == true)
+        #expect(cluster.blocker(0)?.contains("unassign the shard's slots") == true)
         _ = cluster.answer(1, .propose(.unassignSlots(slots, from: nil)))
         #expect(cluster.runUntilAssigned([0]), "\(cluster.trace)")
         #expect(cluster.state(0)?.nodes.count == 3)
@@ -259,8 +262,8 @@ import WireCodec
         cluster.wipe(members[1])
         cluster.run(for: .seconds(10))
         let text = "node \(cluster.id(members[0]).short), is down, so start it"
-        #expect(cluster.obstacle(members[1])?.contains(text) == true, "\(cluster.trace)")
-        #expect(cluster.obstacle(members[1])?.hasSuffix("remove member \(former.short)") == true)
+        #expect(cluster.blocker(members[1])?.contains(text) == true, "\(cluster.trace)")
+        #expect(cluster.blocker(members[1])?.hasSuffix("remove member \(former.short)") == true)
         _ = cluster.answer(0, .propose(.removeNode(former)))
         #expect(cluster.runUntilAssigned([members[1]]))
     }
@@ -301,7 +304,7 @@ import WireCodec
         cluster.nodes[0].engine?.setPosture(.closedByFile)
         let new = cluster.addNode()
         cluster.run(for: .seconds(5))
-        #expect(cluster.obstacle(new)?.contains("--bootstrap-token-file") == true)
+        #expect(cluster.blocker(new)?.contains("--bootstrap-token-file") == true)
         cluster.nodes[new].engine?.setPosture(.closedByFile)
         #expect(cluster.runUntilAssigned([new]))
     }
@@ -322,7 +325,7 @@ import WireCodec
         let outsider = cluster.addNode()
         cluster.run(for: .seconds(1))
         let answer = cluster.answer(outsider, .meet(Self.founder(0), intent))
-        #expect("\(String(describing: answer))".contains("waits for its --founders"))
+        #expect("\(String(describing: answer))".contains("--founders and accepts no joins"))
         #expect(cluster.state(0)?.isBlank == true && cluster.state(outsider)?.isBlank == true)
         cluster.settings = Self.settings(2)
         cluster.start(1)
@@ -376,14 +379,14 @@ import WireCodec
 }
 
 extension VirtualCluster {
-    fileprivate func obstacle(_ node: Int) -> String? { nodes[node].engine?.formingObstacle }
+    fileprivate func blocker(_ node: Int) -> String? { nodes[node].engine?.formingBlocker }
 
     /// Until each of these nodes has its role in a cluster.
     fileprivate func runUntilAssigned(_ indices: some Collection<Int>) -> Bool {
         run(for: .seconds(30)) {
             indices.allSatisfy { index in
                 guard let state = state(index) else { return false }
-                return !state.isBlank && state.nodes[id(index)] != nil && obstacle(index) == nil
+                return !state.isBlank && state.nodes[id(index)] != nil && blocker(index) == nil
             }
         }
     }

@@ -5,12 +5,12 @@ import Testing
 @Suite struct ImportJobTests {
     /// Node 2 of three runs an import.
     private func importing(
-        from source: ImportOrder.Source = .file("dump.rdb"), merges: Bool = false
+        from source: ImportRequest.Source = .file("dump.rdb"), merges: Bool = false
     ) throws -> (cluster: VirtualCluster, job: JobID) {
         let cluster = VirtualCluster(nodes: 3, seed: 5)
         for other in 1...2 { #expect(cluster.meet(0, other) != nil) }
         let boot = try #require(cluster.nodes[2].engine?.boot)
-        let order = ImportOrder(from: source, by: cluster.node(2), boot: boot, merges: merges)
+        let order = ImportRequest(from: source, by: cluster.node(2), boot: boot, merges: merges)
         let job = Job(
             id: JobID(high: 1, low: 1), kind: .keyImport(order), createdAt: 0, createdBy: "test")
         guard case .success(.applied(.job, _)) = cluster.answer(0, .propose(.createJob(job)))
@@ -31,14 +31,14 @@ import Testing
                 Issue.record("\(String(describing: cluster.state(0)?.jobs[job]))")
                 continue
             }
-            #expect(reason.contains(comesBack ? "has restarted" : "has died"))
+            #expect(reason.contains(comesBack ? "has restarted" : "is down"))
             #expect(reason.contains("start the import again"))
         }
     }
 
-    private let server = ImportOrder.Source.server(host: "redis", port: 6_379)
+    private let server = ImportRequest.Source.server(host: "redis", port: 6_379)
 
-    private func order(of job: JobID, _ cluster: VirtualCluster) -> ImportOrder? {
+    private func order(of job: JobID, _ cluster: VirtualCluster) -> ImportRequest? {
         if case .keyImport(let order)? = cluster.state(0)?.jobs[job]?.kind { order } else { nil }
     }
 
@@ -55,7 +55,7 @@ import Testing
             #expect(cluster.answer(0, .propose(late)) != nil)
         }
         #expect(cluster.state(0)?.jobs[job]?.status == .running)
-        #expect(cluster.state(0)?.jobs[job]?.phase == ImportOrder.resumeAfterCutOverPhase)
+        #expect(cluster.state(0)?.jobs[job]?.phase == ImportRequest.resumeAfterCutOverPhase)
     }
 
     /// The next process would remove keys that are not the import's.

@@ -153,7 +153,7 @@ import Testing
         _ = cluster.answer(0, .propose(.createJob(job)))
         cluster.run(for: .seconds(3))
         let status = String(describing: cluster.state(0)?.jobs[job.id]?.status)
-        #expect(status.contains("127.0.0.1:7002 would get slots, and is a replica already"))
+        #expect(status.contains("127.0.0.1:7002 cannot be assigned slots because it is already"))
         #expect(cluster.state(0)?.slots.assignedCount == 0)
     }
 }

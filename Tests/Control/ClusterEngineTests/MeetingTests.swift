@@ -167,10 +167,10 @@ import WireCodec
         let id = JobID(high: 1, low: 1)
         let job = Job(id: id, kind: .join(target), createdAt: 0, createdBy: "test")
         _ = cluster.answer(0, .propose(.createJob(job)))
-        let obstacle = JobObstacle(
+        let blocker = JobBlocker(
             address: "127.0.0.1:9", reason: .notReached(bus: "127.0.0.1:10009", .refused))
         #expect(
-            cluster.run(for: .seconds(2)) { cluster.state(0)?.jobs[id]?.obstacles == [obstacle] })
+            cluster.run(for: .seconds(2)) { cluster.state(0)?.jobs[id]?.blockers == [blocker] })
         _ = cluster.answer(0, .propose(.endJob(id, .cancelled, at: 1)))
         cluster.run(for: .seconds(3))
         #expect(cluster.state(0)?.jobs[id]?.status == .cancelled)

@@ -43,7 +43,7 @@ import Testing
         }
         let cluster = try withRemoved(settings)
         let before = cluster.nodes[3].disk.identity
-        _ = cluster.answer(0, .propose(.changeAccess(.putUsers([User(name: "ann")]))))
+        _ = cluster.answer(0, .propose(.changeAccess(.setUsers([User(name: "ann")]))))
         for _ in 0..<20 { _ = cluster.change(through: 0) }
         if moves { cluster.move(3, to: "127.0.0.1", port: 7_100) } else { cluster.start(3) }
         expectReturn(to: cluster)
@@ -110,7 +110,7 @@ import Testing
         cluster.run(for: .seconds(8))
         #expect(cluster.state(0)?.nodes[cluster.id(3)] == nil)
         let reason = try #require(cluster.view(3)?.condition.notFormed)
-        #expect(reason.contains("member \(cluster.id(other).short) has its address"))
+        #expect(reason.contains("member \(cluster.id(other).short) now uses its address"))
         try cluster.take(.remove, other)
         expectReturn(to: cluster)
     }

@@ -82,7 +82,7 @@ import WireCodec
                     && !victims.contains { cluster.voters.contains($0) }
                     && !victims.contains { cluster.standbys.contains($0) }
             }, "\(String(describing: cluster.configuration))")
-        #expect(cluster.view(leader)?.raft.autopilot.failureTolerance == 2)
+        #expect(cluster.view(leader)?.raft.voterStatus.failureTolerance == 2)
         // Now two more: together they would have been too many.
         for victim in cluster.voters.filter({ $0 != leader }).prefix(2) { cluster.kill(victim) }
         guard case .success = cluster.change(through: leader) else {

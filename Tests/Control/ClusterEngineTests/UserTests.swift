@@ -10,7 +10,7 @@ import WireCodec
     private func add(_ name: String, through node: Int, of cluster: VirtualCluster) throws
         -> Revision
     {
-        let answer = cluster.answer(node, .propose(.changeAccess(.putUsers([User(name: name)]))))
+        let answer = cluster.answer(node, .propose(.changeAccess(.setUsers([User(name: name)]))))
         try #require(
             cluster.state(node)?.access.users[name] != nil, "\(String(describing: answer))")
         return cluster.state(node)?.access.revision ?? 0
@@ -70,7 +70,7 @@ import WireCodec
         cluster.run(for: .milliseconds(200))
         // The disk is slow, so the node confirms the join before it has applied the user.
         cluster.nodes[1].diskFreeAt = cluster.now.advanced(by: .milliseconds(50))
-        _ = cluster.call(1, .propose(.changeAccess(.putUsers([User(name: "ann")]))))
+        _ = cluster.call(1, .propose(.changeAccess(.setUsers([User(name: "ann")]))))
         #expect(invite(1, at: 0, of: cluster) == .failure(.joinRefused(.discardsUsers)))
         cluster.run(for: .seconds(1))
         #expect(cluster.state(1)?.access.users["ann"] != nil && cluster.state(1)?.seal == nil)

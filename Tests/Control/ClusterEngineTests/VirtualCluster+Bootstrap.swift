@@ -92,11 +92,11 @@ extension VirtualCluster {
 }
 
 extension EngineSettings {
-    /// As the product's, but for an autopilot that does not wait long.
+    /// As the product's, but for a voter controller that does not wait long.
     static var brisk: EngineSettings {
         var settings = EngineSettings()
-        settings.autopilot.stabilizationTime = .seconds(1)
-        settings.autopilot.deadVoterTimeout = .milliseconds(500)
+        settings.voterControl.stabilizationTime = .seconds(1)
+        settings.voterControl.deadVoterTimeout = .milliseconds(500)
         return settings
     }
 }

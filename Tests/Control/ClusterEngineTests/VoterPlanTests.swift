@@ -24,7 +24,7 @@ import Testing
     ) -> VoterPlan {
         VoterPlan(
             current: current, candidates: nodes, leader: RaftID(leader), wanted: wanted,
-            settings: AutopilotSettings())
+            settings: VoterSettings())
     }
 
     /// Plans until nothing is left to do; learners catch up at once.

@@ -251,6 +251,6 @@ struct DamageTests {
         let text = try #require(error?.description)
         #expect(text.contains(segment))
         #expect(text.contains("byte \(starts[1])"))
-        #expect(text.contains("Restore the data directory"))
+        #expect(text.contains("Restore the whole data directory"))
     }
 }

@@ -5,10 +5,10 @@ import WireCodec
 @Suite struct KeyJobWireTests {
     @Test(arguments: [0, 1_023])
     func `a database follows the other fields`(number: Int) throws {
-        let plain = KeyJobOrder(.delete, matching: [0x2A])
-        let order = KeyJobOrder(.delete, matching: [0x2A], in: Database(number))
+        let plain = KeyJobRequest(.delete, matching: [0x2A])
+        let order = KeyJobRequest(.delete, matching: [0x2A], in: Database(number))
         #expect(order.wireBytes.starts(with: plain.wireBytes))
-        #expect(try KeyJobOrder(wireBytes: order.wireBytes) == order)
+        #expect(try KeyJobRequest(wireBytes: order.wireBytes) == order)
     }
 
     @Test func `a result keeps its position in a database`() throws {

@@ -45,7 +45,7 @@ import WireSpecimens
         return [
             specified, removed, paused, state(nodes: [labelled]),
             state(nodes: [leaving]), state(tombstones: [tombstone]),
-            state(jobs: [job(.plan(PlanOrder(specRevision: 1)))]),
+            state(jobs: [job(.plan(PlanRequest(specRevision: 1)))]),
             state(jobs: [job(.membership(MemberChange(.add, node, shard: shard)))]),
             state(
                 jobs: [job(.migration(MigrationPlan([])), for: .step(.load, reason: "r"))]),
@@ -60,7 +60,7 @@ import WireSpecimens
             [224, 167, 18], [2, 2, 1], [0],
         ]
         #expect(spec.wireBytes == Array(fields.joined()))
-        #expect(Job.Kind.plan(PlanOrder(specRevision: 9)).wireBytes == [13, 1, 0, 0, 0, 9])
+        #expect(Job.Kind.plan(PlanRequest(specRevision: 9)).wireBytes == [13, 1, 0, 0, 0, 9])
         let change: [[UInt8]] = [[12, 42, 0, 0, 0, 2], node.wireBytes, shard.wireBytes, [0]]
         #expect(
             Job.Kind.membership(MemberChange(.remove, node, shard: shard)).wireBytes

@@ -89,8 +89,8 @@ import WireSpecimens
     @Test func `an import through sentinels comes back`() throws {
         let sentinels = ImportSentinels(
             name: "main", addresses: [.init(host: "h", port: 26_379)], usesTLS: true)
-        let order = ImportOrder(from: .sentinels(sentinels), by: peer.node, boot: 1)
-        #expect(try ImportOrder(wireBytes: order.wireBytes) == order)
+        let order = ImportRequest(from: .sentinels(sentinels), by: peer.node, boot: 1)
+        #expect(try ImportRequest(wireBytes: order.wireBytes) == order)
         var access = ImportAccess(
             of: JobID(high: 1, low: 2), username: nil, password: nil, nodes: [])
         access.sentinelUsername = "user"
@@ -169,10 +169,10 @@ import WireSpecimens
             .admitProcess(NodeProcess(id: nodes[0], boot: 3, place: .unknown), after: .none),
             .arriveNode(nodes[1], nonce: 1), .bumpEpoch(shard),
             .assignSlots([SlotAssignment(shard: shard, slots: .all)]),
-            .admitNode(admission(2, nonce: 2)), .withdrawNode(nodes[2], nonce: 2),
+            .admitNode(admission(2, nonce: 2)), .cancelJoin(nodes[2], nonce: 2),
             .raiseLevel(next, seen: 8), .admitNode(late),
             .admitProcess(NodeProcess(id: nodes[0], boot: 4, place: .unknown), after: 3),
-            .withdrawNode(nodes[2], nonce: 5),
+            .cancelJoin(nodes[2], nonce: 5),
         ]
         func state(withSnapshotAfter count: Int) throws -> ClusterState {
             var state = ClusterState(id: cluster)

@@ -7,8 +7,8 @@ extension Draw {
 
     mutating func accessChanges() -> [ClusterCommand] {
         let changes: [AccessChange] = [
-            .putUsers(list(0...2) { $0.user() }), .removeUsers(list(0...2) { $0.accessName() }),
-            .addToken(token()), .removeToken(accessName(), revision: counter()),
+            .setUsers(list(0...2) { $0.user() }), .deleteUsers(list(0...2) { $0.accessName() }),
+            .createToken(token()), .deleteToken(accessName(), revision: counter()),
             .restore([user()], [token()]),
         ]
         return changes.map { .changeAccess($0) }

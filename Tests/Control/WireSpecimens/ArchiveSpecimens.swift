@@ -7,16 +7,18 @@ extension Draw {
             [
                 .claim(writer: generator.next()),
                 .record(archiveSummary(), through: counter(), by: generator.next()),
-                .report(optional { $0.trouble() }), .putSchedule(schedule()),
-                .removeSchedule("daily"), .reset, .dismiss(subject: "flush:1"),
+                .report(optional { $0.trouble() }), .setSchedule(schedule()),
+                .deleteSchedule("daily"), .reset, .dismiss(subject: "flush:1"),
                 .revise(ArchiveSummary(), by: 1),
-            ] + archiveRequests().map { .request($0) }
+            ] + catalogRequests().map { .request($0) }
         let steps: [ArchiveJobStep.Kind] = [
             .saved(part()), .verified(fewSlots(), counts()), .beginWriting,
             .written(fewSlots(), counts(), by: history()),
         ]
         let jobs = archiveActions().map { action in
-            Job(id: jobID(), kind: .archive(ArchiveOrder(action)), createdAt: 1, createdBy: "test")
+            Job(
+                id: jobID(), kind: .archive(ArchiveRequest(action)), createdAt: 1, createdBy: "test"
+            )
         }
         return changes.map { .archive($0) } + steps.map { .steerArchiveJob(jobID(), $0) }
             + jobs.map { .createJob($0) }
@@ -27,7 +29,7 @@ extension Draw {
         state.archive.adoptsLocation = bool()
         state.archive.summary = archiveSummary()
         state.archive.trouble = optional { $0.trouble() }
-        state.archive.pending = [PendingRequest(archiveRequests()[int(0...5)], at: counter())]
+        state.archive.pending = [PendingRequest(catalogRequests()[int(0...5)], at: counter())]
         state.archive.schedules = OrderedTable(list(0...1) { $0.schedule() })
         var record = ArchiveJobRecord(of: jobID())
         record.manifest = counter()
@@ -38,20 +40,20 @@ extension Draw {
         if bool() { state.jobRecords.archiveJobs = OrderedTable([record]) }
     }
 
-    private mutating func archiveRequests() -> [ArchiveRequest] {
+    private mutating func catalogRequests() -> [CatalogRequest] {
         [
             .tenures(list(0...2) { $0.tenure() }), .restart([tenure()]),
-            .addPoint(RestorePoint("point", createdBy: text(), cuts: list(0...2) { $0.cut() })),
-            .removePoint("point"), .removeBackup(jobID()), .expire(jobID(), keepsBackup: bool()),
+            .createPoint(RestorePoint("point", createdBy: text(), cuts: list(0...2) { $0.cut() })),
+            .deletePoint("point"), .deleteBackup(jobID()), .expire(jobID(), keepsBackup: bool()),
         ]
     }
 
-    private mutating func archiveActions() -> [ArchiveOrder.Action] {
-        var backup = BackupOrder([.request, .schedule("daily"), .archive][int(0...2)])
+    private mutating func archiveActions() -> [ArchiveRequest.Action] {
+        var backup = BackupRequest([.request, .schedule("daily"), .archive][int(0...2)])
         backup.allowsUnassigned = bool()
-        var restore = RestoreOrder(reading())
+        var restore = RestoreRequest(reading())
         restore.pattern = optional { $0.bytes(0...9) }
-        restore.onConflict = RestoreOrder.Conflict.allCases[int(0...2)]
+        restore.onConflict = RestoreRequest.Conflict.allCases[int(0...2)]
         restore.takesUsers = bool()
         restore.takesFunctions = bool()
         restore.takesSettings = bool()

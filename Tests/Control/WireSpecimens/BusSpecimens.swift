@@ -50,7 +50,7 @@ extension Draw {
             ("question", .forward(.question(bytes(0...40), to: node()))),
             ("statistics", .query(.statistics)),
             ("drain", .query(.drain(slot(), opening: counter()))),
-            ("catch up", .catchUp(counter())), ("preview", .query(.preview(keyJobOrder()))),
+            ("catch up", .catchUp(counter())), ("preview", .query(.preview(keyJobRequest()))),
             ("pending impairments", .pendingImpairments(list(0...2) { $0.impairment() })),
         ] + SlotMeasure.allCases.map { ("weigh \($0)", .query(.weights($0))) }
     }

@@ -162,9 +162,9 @@ extension Draw {
             plan.drained = list(0...1) { $0.shardID() }
             return .migration(plan)
         }
-        if int(0...3) == 0 { return .keyImport(importOrder()) }
+        if int(0...3) == 0 { return .keyImport(importRequest()) }
         if int(0...2) == 0 {
-            var order = FailoverOrder(
+            var order = FailoverRequest(
                 shard: shardID(), successor: optional { $0.node() },
                 mode: FailoverAccount.Mode.allCases.randomElement(using: &generator)!)
             order.expectedPrimary = optional { $0.node() }
@@ -195,8 +195,8 @@ extension Draw {
             idempotencyKey: optional { $0.text() }, revision: counter())
     }
 
-    package mutating func obstacle() -> JobObstacle {
-        JobObstacle(address: text(), reason: error())
+    package mutating func jobBlocker() -> JobBlocker {
+        JobBlocker(address: text(), reason: error())
     }
 
     package mutating func stamp() -> ProposalStamp {
@@ -241,9 +241,9 @@ extension Draw {
             .readmitNode(node(), nonce: generator.next()),
             .admitProcess(process(), after: boot()),
             .admitNode(admission(at: FeatureLevel.numberLimit)),
-            .withdrawNode(node(), nonce: generator.next()),
+            .cancelJoin(node(), nonce: generator.next()),
             .arriveNode(node(), nonce: generator.next()),
-            .obstructJob(jobID(), list(0...2) { $0.obstacle() }),
+            .blockJob(jobID(), list(0...2) { $0.jobBlocker() }),
             .found(founder: node(), address: address(), at: level()),
             .found(founder: node(), address: address(), at: .seventh, lease: leaseLength()),
             .raiseLevel(.seventh, seen: counter()),
@@ -426,7 +426,7 @@ extension Draw {
             tombstones: list(0...2) { $0.tombstone() },
             jobs: list(0...2) { draw in
                 var job = draw.bool() ? draw.job() : draw.plannerJobs()[draw.int(0...2)]
-                job.obstacles = draw.list(0...2) { $0.obstacle() }
+                job.blockers = draw.list(0...2) { $0.jobBlocker() }
                 return job
             }, seal: optional { $0.seal() },
             arrivals: list(0...2) { Arrival(id: $0.node(), nonce: $0.generator.next()) },

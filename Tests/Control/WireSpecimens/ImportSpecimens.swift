@@ -12,18 +12,18 @@ extension Draw {
     mutating func importAccess() -> ImportAccess {
         ImportAccess(
             of: jobID(), username: bool() ? "user" : nil, password: bool() ? "secret" : nil,
-            nodes: list(0...2) { $0.importOrder().source }, history: bool() ? "history" : nil)
+            nodes: list(0...2) { $0.importRequest().source }, history: bool() ? "history" : nil)
     }
 
-    mutating func importOrder() -> ImportOrder {
+    mutating func importRequest() -> ImportRequest {
         let port = UInt16.random(in: .min ... .max, using: &generator)
         let origin = ImportUpload.Origin(
             cluster: clusterID(), time: Int64(int(0...1 << 41)), completeSlots: slots())
         let upload = ImportUpload(
             name: text(), byteCount: int(1...1 << 40), keyCount: int(0...1 << 30), slots: slots(),
             keepsExisting: bool(), origin: bool() ? origin : nil)
-        let files: ImportOrder.Source = bool() ? .file(text()) : .upload(upload)
-        return ImportOrder(
+        let files: ImportRequest.Source = bool() ? .file(text()) : .upload(upload)
+        return ImportRequest(
             from: bool() ? .server(host: text(), port: port) : files, by: node(),
             boot: boot(), merges: bool(), isPartial: bool(), usesTLS: bool())
     }

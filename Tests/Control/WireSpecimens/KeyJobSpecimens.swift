@@ -1,12 +1,12 @@
 import EmberCluster
 
 extension Draw {
-    mutating func keyJobOrder() -> KeyJobOrder {
-        let actions: [KeyJobOrder.Action] = [
+    mutating func keyJobRequest() -> KeyJobRequest {
+        let actions: [KeyJobRequest.Action] = [
             .count, .delete, .analyze(AnalysisOptions(depth: int(1...8))),
             .expire(milliseconds: Int64(int(1...1 << 40)), bool() ? .ifNone : .always),
         ]
-        return KeyJobOrder(
+        return KeyJobRequest(
             actions[int(0...3)], matching: bytes(0...9), type: bool() ? "zset" : nil,
             rateLimit: UInt64(int(0...1_000_000)))
     }
@@ -28,7 +28,8 @@ extension Draw {
             .report(KeyJobReport(by: shardID(), since: counter(), found.slots, found.result)),
             .limit(keysPerSecond: UInt64(int(0...1_000_000))), .pause(bool()),
         ]
-        let order = Job(id: jobID(), kind: .keyJob(keyJobOrder()), createdAt: 1, createdBy: "test")
+        let order = Job(
+            id: jobID(), kind: .keyJob(keyJobRequest()), createdAt: 1, createdBy: "test")
         return steps.map { .steerKeyJob(order.id, $0) } + [.createJob(order)]
     }
 

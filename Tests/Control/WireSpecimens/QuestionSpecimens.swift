@@ -25,7 +25,9 @@ extension Draw {
             .keys(filter, from: scanCursor(), scanBudget()), .streamEnd(shardID()),
             .importStatus(jobID()), .archive(.run), .archive(.catchUp), .archive(.probe("a/b")),
             .archive(.pause(counter())), .archive(.mark(counter())),
-            .archive(.preview(RestoreOrder(reading))), .archive(.suspect("a/b")), .archive(.damage),
+            .archive(.preview(RestoreRequest(reading))), .archive(.suspect("a/b")),
+            .archive(.damage),
+            .usageHistory,
         ]
     }
 
@@ -40,6 +42,7 @@ extension Draw {
             .streamEnd(ReplicationPosition(historyID: text(), offset: counter())),
             .importStatus(importStatus()), .archive(.done), .archive(.run(nil, trouble: text())),
             .archive(.counts(fewSlots(), ArchiveCounts())), .archive(.failed(error())),
+            .usageHistory([UsageSample(ageMilliseconds: amount(), usage: nodeUsage())]),
         ]
     }
 

@@ -72,13 +72,13 @@ extension Draw {
         return memory
     }
 
-    private mutating func maintenance() -> MaintenanceOrder {
-        let scopes: [MaintenanceOrder.Scope] = [
+    private mutating func maintenance() -> MaintenanceRequest {
+        let scopes: [MaintenanceRequest.Scope] = [
             .nodes([node(), node()]), .host("h"), .zone("zône"),
         ]
-        var order = MaintenanceOrder(scopes[int(0...2)])
+        var order = MaintenanceRequest(scopes[int(0...2)])
         order.owner = bool() ? "" : "ansible"
-        order.timeToLive = .milliseconds(number(in: MaintenanceOrder.timeToLiveRange))
+        order.timeToLive = .milliseconds(number(in: MaintenanceRequest.timeToLiveRange))
         order.endsOnRestart = bool()
         order.tolerance = anyCase()
         order.isOfAdmin = order.owner.isEmpty
@@ -109,7 +109,8 @@ extension Draw {
         replica.replicaOf = shardID()
         return [
             job(of: .join(replica)),
-            job(of: .membership(change)), job(of: .plan(PlanOrder(specRevision: counter()))), step,
+            job(of: .membership(change)), job(of: .plan(PlanRequest(specRevision: counter()))),
+            step,
         ]
     }
 

@@ -130,7 +130,7 @@ package final class ArchivedCluster {
     @discardableResult
     package func backUp(meanwhile: () -> Void = {}) async throws -> JobID {
         try await archive()
-        let id = log.start(.archive(ArchiveOrder(.backup(BackupOrder(.archive)))), at: time)
+        let id = log.start(.archive(ArchiveRequest(.backup(BackupRequest(.archive)))), at: time)
         let job = log.state.archiveJob(id)!
         try await archive()
         meanwhile()

@@ -3,7 +3,7 @@ package import EmberCluster
 package import Keyspace
 import Synchronization
 
-/// The stream of one primary in memory. It stands for the backlog and the key log.
+/// The stream of one primary in memory. It stands for the backlog and the append-only log.
 package final class RecordedStream: EffectSink, StreamSource {
     private struct State {
         var bytes: [UInt8]
@@ -42,7 +42,7 @@ package final class RecordedStream: EffectSink, StreamSource {
         }
     }
 
-    /// The key log gives up all that it has, as when the disk is full.
+    /// The append-only log gives up all that it has, as when the disk is full.
     package func discard() { state.withLock { $0.keptFrom = UInt64($0.bytes.count) } }
 
     package func status(comparedWith other: History?) -> StreamStatus? {

@@ -102,7 +102,9 @@ import WireCodec
         #expect(cluster.objects.count(of: .abortUpload) == 1 && primary.archiver.run == nil)
     }
 
-    @Test func `a key log that has moved on makes a gap, until the next base`() async throws {
+    @Test func `an append-only log that has moved on makes a gap, until the next base`()
+        async throws
+    {
         let cluster = try await ArchivedCluster.withBase("SET b 1")
         let before = cluster.time
         cluster.run("SET b 2")
@@ -143,7 +145,7 @@ import WireCodec
         let reading = ArchiveReading(
             JobID(high: 1, low: 2), of: cluster.log.state.id, cuts: [cut], at: 9)
         let questions: [ArchiveQuestion] = [
-            .run, .probe("a/b"), .pause(1), .mark(2), .preview(RestoreOrder(reading)), .outage,
+            .run, .probe("a/b"), .pause(1), .mark(2), .preview(RestoreRequest(reading)), .outage,
         ]
         let answers: [ArchiveAnswer] = [
             .run(StreamRun(1, in: history, after: 2, basis: 3), trouble: "t"),

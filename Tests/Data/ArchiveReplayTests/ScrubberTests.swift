@@ -213,6 +213,6 @@ import WireCodec
         await #expect(throws: ArchiveError.self) { try await scrubber.check(cluster.catalog) }
         cluster.objects.fail { $0.kind == .read && $0.name.contains("/backups/") ? .refusal : nil }
         try await scrub()
-        #expect(window == [] && cluster.catalog.summary.damage?.contains("is refused") == true)
+        #expect(window == [] && cluster.catalog.summary.damage?.contains("from storage") == true)
     }
 }

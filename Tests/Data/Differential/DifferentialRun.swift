@@ -120,10 +120,10 @@ private struct NodeProcess {
         // A node listens before it has started, and answers 503 until then.
         let wait = try Tool([emberctl, "wait", "-e", "127.0.0.1:\(ports.http_port)"]).finish()
         guard wait.status == 0 else { throw TestFailure("the node does not start: \(wait.text)") }
-        let node = #"{"address": "127.0.0.1:\#(ports.resp_port)", "bus_port": \#(ports.bus_port)}"#
+        let node = "127.0.0.1:\(ports.resp_port)@\(ports.bus_port)"
         let (status, text) = try Tool([
             "curl", "--silent", "--fail-with-body", "--json",
-            #"{"keyspace": "databases", "nodes": [\#(node)]}"#,
+            #"{"keyspace": "databases", "nodes": ["\#(node)"]}"#,
             "http://127.0.0.1:\(ports.http_port)/v1/cluster/bootstrap?wait=20s",
         ]).finish()
         guard status == 0 else { throw TestFailure("the node forms no cluster: \(text)") }

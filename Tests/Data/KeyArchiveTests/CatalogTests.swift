@@ -220,7 +220,7 @@ import Testing
     @Test mutating func `the last manifest has the whole catalog`() async throws {
         leader.log.open(keySlot("b"), from: 0, to: 2)
         let point = RestorePoint("p", createdBy: "test", cuts: [])
-        leader.log.apply(.archive(.request(.addPoint(point))))
+        leader.log.apply(.archive(.request(.createPoint(point))))
         leader.catalog.states.append(ListedState(1, after: 2, revision: 3, at: 4))
         leader.runs[0].flushes = [leader.time]
         _ = leader.beginBackup(.schedule("s"))

@@ -11,7 +11,7 @@ import WireCodec
     /// - Parameter object: The verification fails at this one; nil if it succeeds.
     private mutating func verify(_ id: JobID, failingAt object: String?) {
         let reading = ArchiveReading(id, of: leader.catalog.cluster, at: 0)
-        let job = leader.log.start(.archive(ArchiveOrder(.verify(reading))))
+        let job = leader.log.start(.archive(ArchiveRequest(.verify(reading))))
         if object == nil {
             leader.log.apply(.steerArchiveJob(job, .verified(.all, ArchiveCounts())))
         }
@@ -42,7 +42,7 @@ import WireCodec
     @Test mutating func `retention keeps the backup before a damaged one`() throws {
         var schedule = BackupSchedule("s", cron: "@daily", createdAt: 0)
         schedule.keepCount = 2
-        leader.log.apply(.archive(.putSchedule(schedule)))
+        leader.log.apply(.archive(.setSchedule(schedule)))
         let made = (0..<2).map { _ in leader.backUp(.schedule("s")) }
         try damage(made[1])
         leader.log.apply(.configure(SettingsChange(\.archiveWindow, .seconds(1))))
@@ -62,7 +62,7 @@ import WireCodec
     @Test mutating func `a backup does not expire because it could not be read`() throws {
         var schedule = BackupSchedule("s", cron: "@daily", createdAt: 0)
         schedule.keepCount = 2
-        leader.log.apply(.archive(.putSchedule(schedule)))
+        leader.log.apply(.archive(.setSchedule(schedule)))
         let made = (0..<2).map { _ in leader.backUp(.schedule("s")) }
         try damage(made[0])
         #expect(leader.catalog.backup(made[0]) != nil)
@@ -106,7 +106,7 @@ import WireCodec
         try await location.relistBackups(in: &catalog)
         let listed = try #require(catalog.backup(id))
         #expect(listed.isDamaged)
-        let refusal = ArchiveError.damaged(folder.index, "is of another cluster")
+        let refusal = ArchiveError.damaged(folder.index, "belongs to a different cluster")
         await #expect(throws: refusal) { try await location.index(of: listed, in: catalog) }
         let own = BackupIndex(id, of: catalog.cluster, state: state)
         await #expect(throws: refusal) { try await location.write(own, to: folder) }

@@ -21,7 +21,7 @@ import Testing
 
     @Test mutating func `no base has lost its segments`() {
         catalog.prunedManifest = catalog.number
-        #expect(catalog.violation?.hasPrefix("segments were dropped") == true)
+        #expect(catalog.violation?.hasPrefix("segments required by") == true)
     }
 
     @Test mutating func `the parts of a run follow each other`() {

@@ -69,7 +69,7 @@ struct Leader {
     }
 
     mutating func beginBackup(_ origin: BackupOrigin = .archive) -> JobID {
-        log.start(.archive(ArchiveOrder(.backup(BackupOrder(origin)))), at: time)
+        log.start(.archive(ArchiveRequest(.backup(BackupRequest(origin)))), at: time)
     }
 
     /// Each primary has read its slots at the end of its last report.

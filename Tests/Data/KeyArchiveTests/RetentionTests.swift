@@ -30,14 +30,14 @@ import WireCodec
     @Test mutating func `a schedule keeps its newest backups, and those of the window`() {
         var schedule = BackupSchedule("s", cron: "@daily", createdAt: 0)
         schedule.keepCount = 2
-        leader.log.apply(.archive(.putSchedule(schedule)))
+        leader.log.apply(.archive(.setSchedule(schedule)))
         let first = leader.catalog.backups[0].id
         let asked = leader.backUp(.request)
         let made = (0..<4).map { _ in leader.backUp(.schedule("s")) }
         #expect(leader.catalog.backups.map(\.id) == [first, asked] + made[2...])
 
         schedule.keepCount = 1
-        leader.log.apply(.archive(.putSchedule(schedule)))
+        leader.log.apply(.archive(.setSchedule(schedule)))
         keep(seconds: 2)
         leader.step()
         #expect(leader.catalog.backups.map(\.id) == [asked] + made[2...])
@@ -50,10 +50,10 @@ import WireCodec
         let first = leader.catalog.backups[0].id
         let second = leader.backUp()
         let start = leader.time
-        leader.log.apply(.archive(.request(.removeBackup(first))))
+        leader.log.apply(.archive(.request(.deleteBackup(first))))
         leader.step()
         #expect(leader.window == [start...leader.time])
-        leader.log.apply(.archive(.request(.removeBackup(second))))
+        leader.log.apply(.archive(.request(.deleteBackup(second))))
         leader.step()
         #expect(leader.window == [] && leader.wantsBase)
     }
@@ -62,7 +62,7 @@ import WireCodec
         let run = leader.runs[0]
         let cut = StreamCut(at: run.last, offset: run.end, in: run.history)
         let point = RestorePoint("p", createdBy: "test", cuts: [cut])
-        leader.log.apply(.archive(.request(.addPoint(point))))
+        leader.log.apply(.archive(.request(.createPoint(point))))
         keep(seconds: 1)
         leader.backUp()
         #expect(leader.catalog.points == [point] && leader.catalog.has(point))

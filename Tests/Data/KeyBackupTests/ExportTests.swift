@@ -244,9 +244,9 @@ struct ExportTests {
         flipped[500] ^= 1
         #expect(fault(good, slots: both) == nil)
         #expect(fault(flipped, slots: both)?.contains("checksum") == true)
-        #expect(fault(good.dropLast(), slots: both) == "is cut short")
-        #expect(fault(good + [0], slots: both) == "has bytes behind its end")
-        #expect(fault(good, slots: both, keyCount: 3) == "has 2 keys instead of 3")
+        #expect(fault(good.dropLast(), slots: both) == "is truncated")
+        #expect(fault(good + [0], slots: both) == "contains unexpected trailing data")
+        #expect(fault(good, slots: both, keyCount: 3) == "contains 2 keys instead of 3")
         #expect(fault(good, slots: SlotSet(low))?.contains("slot \(high)") == true)
     }
 }

@@ -115,7 +115,9 @@ import Testing
         world.model.move("{0}", to: world.model.addShard())
         try world.run(until: { world.end != nil })
         #expect(
-            world.end == .anew("the source has moved or emptied slots without naming their keys"))
+            world.end
+                == .anew(
+                    "the source moved or flushed slots without reporting which keys were deleted"))
     }
 
     @Test func `a write on a lost connection does not follow a newer one`() throws {

@@ -100,7 +100,7 @@ import Testing
         world.watchedReplicas = [90: "slave", 91: "s_down,slave", 0: "slave"]
         for port in [world.model.shards[0].port + 1, 90] {
             world.silentPort = port
-            #expect(world.finish(sparing: nil)?.contains("s:\(port) does not answer") == true)
+            #expect(world.finish(sparing: nil)?.contains("s:\(port) is not responding") == true)
             world.silentPort = nil
             #expect(world.finish(sparing: port) == "the source has a new replica, s:\(port)")
         }
@@ -154,7 +154,7 @@ import Testing
         let world = try following(merges: true)
         world.model.execute("FLUSHDB", in: 0)
         try world.run(until: { world.end != nil })
-        #expect(world.end == .anew("the source has emptied or swapped a database"))
+        #expect(world.end == .anew("a database on the source was flushed or swapped"))
         #expect(world.cluster["{0}other"] == "kept")
     }
 
@@ -163,7 +163,7 @@ import Testing
         var survey = ImportSurvey(sources: [])
         for number in [17, 40, 2_000] { survey.leftOut.note(LeftOut(.database(number))) }
         survey.check(
-            ImportOrder(from: .file("f"), by: routes.nodes[0].id, boot: 1), routes, .init())
+            ImportRequest(from: .file("f"), by: routes.nodes[0].id, boot: 1), routes, .init())
         #expect(survey.blockers == [.leavesOut(LeftOut(.database(2_000))), .lacksDatabase(40)])
         #expect("\(survey.blockers[1])".contains("emberctl config set databases=41"))
     }
@@ -173,16 +173,16 @@ import Testing
         let new = try SentinelReport(naming: 2, epoch: 4)
         var watch = SentinelWatch(sentinelCount: 3)
         watch.update([old, new])
-        #expect(watch.primary?.port == 2 && watch.obstacle == nil)
+        #expect(watch.primary?.port == 2 && watch.blocker == nil)
         for round in [[], [old]] {
             watch.update(round)
-            #expect(watch.primary?.port == 2 && watch.obstacle != nil)
+            #expect(watch.primary?.port == 2 && watch.blocker != nil)
         }
         watch.update([try SentinelReport(naming: 2, epoch: 4, flags: "master,failover_in_progress")]
         )
-        #expect(watch.obstacle == "the sentinels are failing over")
+        #expect(watch.blocker == "a Sentinel failover is in progress")
         watch.update([old, old, old])
-        #expect(watch.primary?.port == 1 && watch.obstacle == nil)
+        #expect(watch.primary?.port == 1 && watch.blocker == nil)
         #expect(throws: ImportError.refused("ERR No such master with that name")) {
             try SentinelReport([.error("ERR No such master with that name"), .list([])])
         }

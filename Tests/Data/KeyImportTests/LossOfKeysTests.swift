@@ -35,7 +35,7 @@ import Testing
         #expect(state.lossOfKeys(since: before) == nil)
         reassign(to: second)
         let loss = state.lossOfKeys(since: before)
-        #expect(loss == "slot 7 has gone to another shard without its keys")
+        #expect(loss == "slot 7 was reassigned to another shard without its keys")
     }
 
     @Test mutating func `a migration keeps the keys`() {

@@ -47,7 +47,7 @@ import Testing
         var topology = SourceTopology(seeds: [address(1)])
         topology.update([try report(1, "role:master", nodes: own + lost)])
         #expect(topology.primaryReports == nil)
-        #expect(topology.obstacle?.contains("slot 100 has no address") == true)
+        #expect(topology.blocker?.contains("slot 100 in the source cluster has no address") == true)
         topology.update([try report(1, "role:master", nodes: own + " 100-16383" + lost)])
         #expect(topology.primaryReports?.count == 1)
     }
@@ -71,7 +71,7 @@ import Testing
         var survey = ImportSurvey(sources: [])
         for name in names.prefix(200) { survey.count(name, valueByteCount: 950) }
         survey.extrapolate(from: 200, to: 2_000)
-        let order = ImportOrder(from: .file("f"), by: second, boot: 1)
+        let order = ImportRequest(from: .file("f"), by: second, boot: 1)
         func fits(_ room: Int) -> Int {
             var survey = survey
             survey.targets = [1, 4].map {
@@ -111,7 +111,9 @@ import Testing
         #expect(found.databases.map(\.number) == [0, 7] && found.isPrimary)
         #expect([nil, 7, 8].map(found.keyCount(for:)) == [3, 3, 5])
         #expect(try report(1, "db0:keys=\(Int.max)").keyCount(for: nil) == RDBStream.keyCountLimit)
-        #expect(throws: ImportError.busy("h:1 loads its keys")) { try report(1, "loading:1") }
+        #expect(throws: ImportError.busy("h:1 is loading its dataset")) {
+            try report(1, "loading:1")
+        }
         for kind in ["redis_version:6.0.9", "ember_version:0.7.0", "redis_mode:sentinel"] {
             #expect(throws: ImportError.self) { try report(1, kind) }
         }
@@ -132,7 +134,7 @@ import Testing
         let routes = ImportRoutes(try oneNode())
         func blockers(_ survey: ImportSurvey, lenient: Bool) -> [ImportError] {
             var survey = survey
-            let order = ImportOrder(
+            let order = ImportRequest(
                 from: .file("f"), by: routes.nodes[0].id, boot: 1, merges: lenient,
                 isPartial: lenient)
             let info = "maxmemory:5000\r\nused_memory:1000\r\n"
@@ -150,7 +152,7 @@ import Testing
         survey.checkVersion(of: [99, 0, 0, 0, 0, 0, 0, 0, 0, 0])
         let found = blockers(survey, lenient: true)
         #expect(found.count == 2 && found.first == .rdb(.unknownVersion(99)))
-        #expect("\(found)".contains("uses 1000 bytes and would get about 5000 more"))
+        #expect("\(found)".contains("uses 1000 bytes and would need about 5000 more"))
     }
 
     @Test func `a node writes to itself at its own listener, and names what it announces`() throws {

@@ -9,7 +9,7 @@ import Testing
 
 /// Wrong bytes before the last flush are no torn end (DESIGN D15).
 @Suite struct DamageTests {
-    enum Harm: CaseIterable { case bit, version, cut, lastFile, allFiles }
+    enum Corruption: CaseIterable { case bit, version, cut, lastFile, allFiles }
 
     private let volume = SimVolume()
 
@@ -21,10 +21,10 @@ import Testing
         return kept
     }
 
-    private func apply(_ harm: Harm, to kept: KeptStore) throws {
+    private func apply(_ corruption: Corruption, to kept: KeptStore) throws {
         let name = try #require(kept.segments.last)
         let size = try #require(try volume.root.byteCount(of: name))
-        switch harm {
+        switch corruption {
         case .bit: try volume.root.write([0xFF], to: name, at: size - 5)
         case .version: try volume.root.write([3], to: name, at: 8)
         case .cut: try volume.root.truncate(name, to: size - 5)
@@ -39,11 +39,11 @@ import Testing
         try volume.root.list().map { try volume.root.read($0, from: 0, count: 1 << 20) }
     }
 
-    @Test(arguments: Harm.allCases)
-    func `a lone node stops, names the file and changes nothing`(harm: Harm) throws {
-        try apply(harm, to: primary())
+    @Test(arguments: Corruption.allCases)
+    func `a lone node stops, names the file and changes nothing`(corruption: Corruption) throws {
+        try apply(corruption, to: primary())
         let before = try contents()
-        let error = #expect(throws: KeyLogError.self) { try KeptStore(volume) }
+        let error = #expect(throws: AppendOnlyLogError.self) { try KeptStore(volume) }
         #expect(error?.description.hasPrefix("keys-0") == true)
         #expect(error?.description.contains("--repair-keys") == true)
         #expect(try contents() == before)
@@ -70,11 +70,13 @@ import Testing
         #expect(repaired.setAside == [])
     }
 
-    @Test(arguments: Harm.allCases)
-    func `a member with peers starts, and knows of the damage whenever it crashes`(harm: Harm)
+    @Test(arguments: Corruption.allCases)
+    func `a member with peers starts, and knows of the damage whenever it crashes`(
+        corruption: Corruption
+    )
         throws
     {
-        try apply(harm, to: primary(isFollowed: true))
+        try apply(corruption, to: primary(isFollowed: true))
         var generator = SplitMix64(seed: 3)
         for operations in 0..<30 {
             volume.operationsUntilCrash = operations
@@ -94,9 +96,11 @@ import Testing
         try volume.root.write([UInt8](repeating: 0, count: 24), to: "checkpoint", at: 0)
     }
 
-    @Test(arguments: [Harm.bit, .cut], [false, true])
-    func `a bad end beside a lost checkpoint is damage`(harm: Harm, isZeroed: Bool) throws {
-        try apply(harm, to: primary(isFollowed: true))
+    @Test(arguments: [Corruption.bit, .cut], [false, true])
+    func `a bad end beside a lost checkpoint is damage`(corruption: Corruption, isZeroed: Bool)
+        throws
+    {
+        try apply(corruption, to: primary(isFollowed: true))
         try loseCheckpoint(isZeroed: isZeroed)
         let kept = try KeptStore(volume)
         #expect(kept.store.isDamaged && kept.store.cutBefore == .max)
@@ -119,7 +123,7 @@ import Testing
         try loseCheckpoint(isZeroed: isZeroed)
         // This process flushes before it has written anything, and ends.
         var log = try KeptStore(volume).log
-        if let flush = log.beginFlush() { try KeyLog.carryOut(flush, on: volume.root) }
+        if let flush = log.beginFlush() { try AppendOnlyLog.carryOut(flush, on: volume.root) }
         let kept = try KeptStore(volume)
         #expect(kept.store.cutBefore == .max && kept.store.keptBoot == .none)
         kept.lead(since: 2)
@@ -139,14 +143,14 @@ import Testing
         try loseCheckpoint(isZeroed: false)
         try apply(.cut, to: kept)
         let next = try KeptStore(volume)
-        #expect(next.repair?.contains("was cut") == true)
+        #expect(next.repair?.contains("was truncated") == true)
         #expect(!next.store.isDamaged && next.store.cutBefore == 0)
     }
 
     @Test func `a segment of a later version is no damage`() throws {
         let name = try #require(try primary(isFollowed: true).segments.last)
         try volume.root.write([2, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3, 4], to: name, at: 8)
-        #expect(throws: KeyLogError.unknownFormat(file: name, offset: 8)) {
+        #expect(throws: AppendOnlyLogError.unknownFormat(file: name, offset: 8)) {
             try KeptStore(volume, acceptsLoss: true)
         }
     }
@@ -179,7 +183,7 @@ import Testing
         try kept.commit()
         try apply(.cut, to: kept)
         let next = try KeptStore(volume)
-        #expect(next.repair?.contains("was cut") == true)
+        #expect(next.repair?.contains("was truncated") == true)
         #expect(!next.store.isDamaged && next.setAside == [])
         #expect(next.store.keptBoot == .none)
     }

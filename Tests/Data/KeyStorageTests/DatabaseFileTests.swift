@@ -6,7 +6,7 @@ import Testing
 
 @testable import Simulator
 
-/// The key log of a cluster with databases (DESIGN D29).
+/// The append-only log of a cluster with databases (DESIGN D29).
 @Suite struct DatabaseFileTests {
     private let volume = SimVolume()
 
@@ -76,7 +76,7 @@ import Testing
         let next = try KeptStore(volume)
         next.use(keyspace)
         next.lead(since: 2)
-        #expect(next.failure?.contains("the cluster has the keyspace '\(keyspace)'") == true)
+        #expect(next.failure?.contains("the cluster uses keyspace '\(keyspace)'") == true)
         #expect(next.send("GET", "{t0}0").hasPrefix("-LOADING"))
     }
 }

@@ -7,7 +7,7 @@ import Testing
 @testable import ShardReplication
 @testable import Simulator
 
-/// The key log on a disk of 16 MiB (DESIGN D15).
+/// The append-only log on a disk of 16 MiB (DESIGN D15).
 @Suite struct FullDiskTests {
     private let volume = SimVolume()
     private let value = String(repeating: "x", count: 50_000)

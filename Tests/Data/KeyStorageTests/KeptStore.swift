@@ -8,7 +8,7 @@ import ShardReplication
 import TestKit
 
 /// A store whose journal goes to a simulated disk, as one process has them.
-final class KeptStore: KeyLogHost {
+final class KeptStore: AppendOnlyLogHost {
     /// The disk has failed, or does not take the journal.
     struct Failure: Error {
         let message: String
@@ -21,7 +21,7 @@ final class KeptStore: KeyLogHost {
     let volume: SimVolume
     let store: ReplicatedStore<UnguardedPartitions, UnguardedBacklog>
     let repair: String?
-    private(set) var writer: KeyLogWriter<SimDisk>
+    private(set) var writer: AppendOnlyLogWriter<SimDisk>
     private(set) var failure: String?
     /// The one that the client has selected; nil in the keyspace `slots`.
     var database: Database?
@@ -29,8 +29,8 @@ final class KeptStore: KeyLogHost {
     private let now: Int64 = 1_700_000_000_000
 
     /// Small segments and bases, so that a short run has many.
-    static var settings: KeyLogSettings {
-        var settings = KeyLogSettings()
+    static var settings: AppendOnlyLogSettings {
+        var settings = AppendOnlyLogSettings()
         settings.segmentByteLimit = 2_000
         settings.baseByteLimit = 5_000
         return settings
@@ -44,7 +44,7 @@ final class KeptStore: KeyLogHost {
     init(
         _ volume: SimVolume, at place: BootPlace = BootPlace(rawValue: 1),
         flushesFirst: Bool = false, acceptsLoss: Bool = false, backlogByteLimit: Int = 1_000
-    ) throws(KeyLogError) {
+    ) throws(AppendOnlyLogError) {
         self.volume = volume
         let partitions = UnguardedPartitions(
             partitionCount: 2, seed: HashSeed(low: 1, high: UInt64(volume.operationCount)))
@@ -54,7 +54,7 @@ final class KeptStore: KeyLogHost {
         signature = JournalWriter(place: place, flushesFirst: flushesFirst)
         let recovered = try Self.recover(store, from: volume.root, as: signature, acceptsLoss)
         self.store = store
-        writer = KeyLogWriter(
+        writer = AppendOnlyLogWriter(
             recovered.log, at: store.offset, on: volume.root, flushesFirst: flushesFirst,
             Self.settings)
         repair = recovered.repair
@@ -64,8 +64,10 @@ final class KeptStore: KeyLogHost {
     private static func recover(
         _ store: ReplicatedStore<UnguardedPartitions, UnguardedBacklog>, from disk: SimDisk,
         as signature: JournalWriter, _ acceptsLoss: Bool
-    ) throws(KeyLogError) -> RecoveredKeyLog<SimDisk> {
-        let recovered = try KeyLog.recover(on: disk, settings: settings, acceptsLoss: acceptsLoss) {
+    ) throws(AppendOnlyLogError) -> RecoveredAppendOnlyLog<SimDisk> {
+        let recovered = try AppendOnlyLog.recover(
+            on: disk, settings: settings, acceptsLoss: acceptsLoss
+        ) {
             kind, body throws(LinkEnd) in try store.recover(kind, body)
         }
         store.endRecovery(as: signature, lacking: recovered.loss, acceptsLoss: acceptsLoss)
@@ -90,7 +92,7 @@ final class KeptStore: KeyLogHost {
     var disk: SimDisk { volume.root }
     var journal: UnguardedBacklog { store.log }
     var keyByteCount: Int { store.keyspace.copyByteCount }
-    var log: KeyLog<SimDisk> { writer.log }
+    var log: AppendOnlyLog<SimDisk> { writer.log }
     var kept: UInt64 { writer.state.written }
     var admission: DiskAdmission { writer.state.admission }
     var mayRewrite: Bool { writer.state.mayRewrite }
@@ -99,7 +101,9 @@ final class KeptStore: KeyLogHost {
         store.keyspace.saveOrphans(hasRoom: hasRoom, write: write)
     }
 
-    func withWriter<Result: Sendable>(_ body: (inout KeyLogWriter<SimDisk>) -> Result) -> Result {
+    func withWriter<Result: Sendable>(_ body: (inout AppendOnlyLogWriter<SimDisk>) -> Result)
+        -> Result
+    {
         body(&writer)
     }
 
@@ -109,7 +113,7 @@ final class KeptStore: KeyLogHost {
     func fail(_ message: String) { failure = message }
 
     func reload() {
-        reload { () throws(KeyLogError) in
+        reload { () throws(AppendOnlyLogError) in
             store.beginRecovery()
             return try Self.recover(store, from: disk, as: signature, false).log
         }

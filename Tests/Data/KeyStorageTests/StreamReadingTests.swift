@@ -7,7 +7,8 @@ import Testing
 @testable import ShardReplication
 @testable import Simulator
 
-/// The archiver's reading of the key log, and the segments that are kept for it (DESIGN D28).
+/// The archiver's reading of the append-only log, and the segments that are kept for it (DESIGN
+/// D28).
 @Suite struct StreamReadingTests {
     private let volume = SimVolume()
 
@@ -44,7 +45,7 @@ import Testing
     /// Up to the first read that gives nothing.
     private func read(_ kept: KeptStore, from start: UInt64 = 1, step: Int = 777) -> [UInt8] {
         var bytes: [UInt8] = []
-        var cursor = KeyLogCursor()
+        var cursor = AppendOnlyLogCursor()
         while let history = kept.store.histories?.current,
             let piece = kept.readStream(
                 of: history, from: start + UInt64(bytes.count), byteLimit: step, &cursor)
@@ -77,7 +78,7 @@ import Testing
         for skipped in stride(from: 0, to: stream.count, by: 1_111) {
             #expect(read(next, from: 1 + UInt64(skipped)) == Array(stream[skipped...]))
         }
-        var cursor = KeyLogCursor()
+        var cursor = AppendOnlyLogCursor()
         let former = try #require(kept.store.histories?.current)
         #expect(next.readStream(of: former, from: 1, byteLimit: 1, &cursor) == nil)
     }

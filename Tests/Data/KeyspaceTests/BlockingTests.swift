@@ -230,7 +230,7 @@ final class BlockedClient: @unchecked Sendable {
         }
         #expect(deadlines == [.max, store.now + 1, store.now + 2_000, store.now + Int64(1e18)])
         let client = BlockedClient(store, "BLPOP a b c d 0", byteLimit: 1_000)
-        #expect(client.reply.hasPrefix("-ERR a blocked command may take 1000 bytes"))
+        #expect(client.reply.contains("bytes of memory, but the limit is 1000;"))
         #expect(waiterCount(store) == 4)
     }
 }

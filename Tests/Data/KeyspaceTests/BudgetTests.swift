@@ -96,7 +96,7 @@ import Testing
             let name = String(repeating: "n", count: count)
             let reply = store.send(
                 line.split(separator: " ").map { $0 == "NAME" ? name : String($0) })
-            #expect(reply.hasPrefix("-ERR the name of a group or a consumer") == (count > 1_024))
+            #expect(reply.hasPrefix("-ERR a group or consumer name") == (count > 1_024))
         }
     }
 
@@ -129,7 +129,7 @@ import Testing
     func `too many random elements are refused at once`(write: String, read: String) {
         var store = makeStore(write, count: 1)
         store.replyByteLimit = 1_000
-        #expect(store.send(line: read).hasPrefix("-ERR value is out of range; ask for at most"))
+        #expect(store.send(line: read).hasPrefix("-ERR value is out of range; request at most"))
     }
 
     @Test func `a long member or a long stream is not read once for each mention`() {

@@ -90,6 +90,6 @@ import Testing
         let value = String(repeating: "v", count: 64)
         _ = store.send(["HSET", "{a}1"] + (0..<512).flatMap { ["\($0)", value] })
         _ = store.send(["RPUSH", "{a}"] + repeatElement("1", count: 40_000))
-        #expect(store.send(line: "SORT {a} \(options)").hasPrefix("-ERR the patterns of SORT"))
+        #expect(store.send(line: "SORT {a} \(options)").hasPrefix("-ERR the BY and GET"))
     }
 }

@@ -41,7 +41,8 @@ private final class RunningCopy {
         case synchronization
         /// The receiver gets the effects on those slots that it has.
         case migration
-        /// A replica writes its keys between the effects that it executes, as for its key log.
+        /// A replica writes its keys between the effects that it executes, as for its append-only
+        /// log.
         case baseOfReplica
     }
 

@@ -8,7 +8,7 @@ import Testing
         let name = String(repeating: "a", count: 2_800)
         for number in 0..<3 { _ = store.send("SET", "{t}\(number)\(name)", "v") }
         var cursor = KeyJobCursor(
-            KeyJobOrder(.count, matching: Array("*\(name.prefix(500))b".utf8)))
+            KeyJobRequest(.count, matching: Array("*\(name.prefix(500))b".utf8)))
         _ = cursor.step(in: keySlot("t"), of: store.keyspace, limit: 128, now: store.now)
         #expect(cursor.slot == keySlot("t"))
         #expect(cursor.matcherSteps / KeyJobCursor.matcherStepLimit == 1)
@@ -25,7 +25,7 @@ import Testing
     @Test func `a count of a database has all keys so far, and its position is its progress`() {
         var store = StoreHarness()
         fill(&store, count: 4_000)
-        var cursor = KeyJobCursor(KeyJobOrder(.count, matching: Array("{t}*".utf8), in: .zero))
+        var cursor = KeyJobCursor(KeyJobRequest(.count, matching: Array("{t}*".utf8), in: .zero))
         repeat {
             _ = cursor.step(in: Database.zero.slot, of: store.keyspace, limit: 128, now: store.now)
             let result = cursor.takeResult()
@@ -37,7 +37,8 @@ import Testing
     @Test func `a job of one database finds nothing in the slot of another`() {
         var store = StoreHarness()
         fill(&store, count: 500)
-        var cursor = KeyJobCursor(KeyJobOrder(.delete, matching: Array("*".utf8), in: Database(4)))
+        var cursor = KeyJobCursor(
+            KeyJobRequest(.delete, matching: Array("*".utf8), in: Database(4)))
         _ = cursor.step(in: Database.zero.slot, of: store.keyspace, limit: 128, now: store.now)
         #expect(cursor.slot == nil && store.keyspace.storedKeyCount() == 500)
     }
@@ -47,11 +48,11 @@ import Testing
         fill(&store, count: 20_000)
         let slot = Database.zero.slot
         let all = Array("*".utf8)
-        var deletion = KeyJobCursor(KeyJobOrder(.delete, matching: all, in: .zero))
+        var deletion = KeyJobCursor(KeyJobRequest(.delete, matching: all, in: .zero))
         while store.keyspace.keyCount(in: slot) > 10_000 {
             _ = deletion.step(in: slot, of: store.keyspace, limit: 128, now: store.now)
         }
-        var count = KeyJobCursor(KeyJobOrder(.count, matching: all, in: .zero))
+        var count = KeyJobCursor(KeyJobRequest(.count, matching: all, in: .zero))
         #expect(count.step(in: slot, of: store.keyspace, limit: 128, now: store.now) == 0)
         while count.slot != nil {
             _ = count.step(in: slot, of: store.keyspace, limit: 128, now: store.now)
@@ -61,7 +62,7 @@ import Testing
 
     @Test func `a negated class counts as a wildcard`() {
         func matchesAnyName(_ pattern: String) -> Bool {
-            KeyJobOrder(.delete, matching: Array(pattern.utf8)).matchesAnyName
+            KeyJobRequest(.delete, matching: Array(pattern.utf8)).matchesAnyName
         }
         for pattern in ["?*", "[^]*", "*[^tmp", "[^a-]b]*", "[^\\]a]*"] {
             #expect(matchesAnyName(pattern))

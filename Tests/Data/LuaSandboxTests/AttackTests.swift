@@ -257,7 +257,7 @@ import Testing
             """#, "name:1: x"
         ),
     ])
-    func `the published faults of Redis do no harm`(name: String, script: String, reply: String) {
+    func `the published faults of Redis are harmless`(name: String, script: String, reply: String) {
         let host = TestHost(memoryLimit: name == "CVE-2025-46819" ? 48 << 20 : 4 << 20)
         #expect(host.eval(script).contains(reply), "\(name)")
         #expect(host.eval("return 1") == ":1")

@@ -189,7 +189,7 @@ private func parse(_ text: String, limits: RequestLimits = RequestLimits()) -> P
         #expect(parsed.requests.last == ["PING"])
     }
 
-    @Test func `a blank or a NUL in an inline request does no harm`() {
+    @Test func `a blank or a NUL in an inline request is harmless`() {
         #expect(parse("\r\n\n   \r\n\t\n").requests.isEmpty)
         #expect(parse("ECHO a\0b\r\n").requests == [["ECHO", "a\0b"]])
         #expect(parse("ECHO a\u{0B}b \"\"\r\n").requests == [["ECHO", "a\u{0B}b", ""]])

@@ -91,7 +91,7 @@ import Testing
         #expect(!world.converge(0, limit: .seconds(1)))
         let reason = world.nodes[1].replicator.ended.last?.end.description ?? ""
         #expect(
-            reason.contains("the primary has the keyspace 'databases', and the replica 'slots'"))
+            reason.contains("primary uses keyspace 'databases', but the replica uses 'slots'"))
         // The replica does not wait for its next attempt once it knows the keyspace.
         world.lead(0, since: 1)
         #expect(world.nodes[1].replicator.primary != nil)

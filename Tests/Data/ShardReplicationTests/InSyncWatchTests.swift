@@ -59,6 +59,21 @@ import Testing
         #expect(left == 1_000)
     }
 
+    @Test func `a member that is expected to stop leaves as soon as its link ends`() {
+        var watch = InSyncWatch(.sync)
+        watch.apply([Self.first, Self.second])
+        watch.stopping = [Self.first]
+        // It still has time for its first link.
+        watch.update([], end: 50, at: time(0))
+        #expect(watch.takeRequest() == nil)
+        watch.update([progress(Self.first, 50), progress(Self.second, 50)], end: 50, at: time(10))
+        #expect(watch.takeRequest() == nil)
+        watch.update([], end: 60, at: time(20))
+        #expect(watch.takeRequest() == [Self.second])
+        // Writes wait for it until the log has removed it.
+        #expect(watch.awaited == [Self.first, Self.second])
+    }
+
     @Test func `a frozen member gets no more time when its silent link ends`() {
         var watch = InSyncWatch(.async)
         watch.apply([Self.first])

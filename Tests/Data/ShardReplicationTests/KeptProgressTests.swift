@@ -92,7 +92,7 @@ import WireCodec
         let replica = world.nodes[1]
         #expect(replica.send("DBSIZE") == ":200\r\n")
         let end = replica.replicator.ended.last?.end.description ?? ""
-        #expect(end.contains("no room for a copy") && end.contains("'keys'"), "\(end)")
+        #expect(end.contains("no room for a full sync") && end.contains("'keys'"), "\(end)")
         disk.room = .max
         #expect(world.converge(0))
         #expect(replica.send("DBSIZE") == ":203\r\n")

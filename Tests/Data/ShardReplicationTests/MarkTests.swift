@@ -160,9 +160,9 @@ private final class Answers<Value: Sendable>: Sendable {
     }
 
     @Test(arguments: ["lease", "stall", "full", "script", "failover"])
-    func `a primary that is held up writes no mark`(by obstacle: String) {
+    func `a primary that is held up writes no mark`(by blocker: String) {
         let node = MarkedNode()
-        switch obstacle {
+        switch blocker {
         case "lease": node.holdsLease = false
         case "stall": node.disk.admission = .stalled
         case "full": node.disk.admission = DiskAdmission(requestByteLimit: 0, admitsDeletions: true)

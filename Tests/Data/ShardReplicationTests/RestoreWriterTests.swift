@@ -225,19 +225,19 @@ private final class RestoredShard {
         #expect(shard.keyspace.keyCount(in: keySlot("a")) == 0)
     }
 
-    enum Obstacle: String, CaseIterable {
-        case lease = "may not serve"
-        case links = "are behind"
+    enum Blocker: String, CaseIterable {
+        case lease = "is not serving"
+        case links = "cannot keep up"
         case disk = "disk is full"
         case replicas = "no replica in sync"
         case pause = "writes are paused"
         case memory = "memory is full"
     }
 
-    private func set(_ obstacle: Obstacle, _ isSet: Bool) {
+    private func set(_ blocker: Blocker, _ isSet: Bool) {
         let serving = shard.serving
         let keyspace = shard.keyspace
-        switch obstacle {
+        switch blocker {
         case .lease:
             serving.publishLease(until: Instant(nanoseconds: isSet ? 0 : .max), orWaitUntil: .zero)
         case .links:
@@ -254,15 +254,15 @@ private final class RestoredShard {
         }
     }
 
-    @Test(arguments: Obstacle.allCases)
-    func `a write waits as that of a client, and fails with the reason`(obstacle: Obstacle) throws {
+    @Test(arguments: Blocker.allCases)
+    func `a write waits as that of a client, and fails with the reason`(blocker: Blocker) throws {
         shard.send("SET", "cached", String(repeating: "v", count: 1_000))
-        set(obstacle, true)
-        #expect(reason(shard.begin([string("a")])).contains(obstacle.rawValue))
+        set(blocker, true)
+        #expect(reason(shard.begin([string("a")])).contains(blocker.rawValue))
         let answers = shard.begin([string("a")])
         shard.tick(by: .seconds(1))
         #expect(answers.all.isEmpty && shard.keyspace.totalKeyCount() == 1)
-        set(obstacle, false)
+        set(blocker, false)
         #expect(try shard.counts(answers) == [1, 0, 0, 0])
     }
 
@@ -288,7 +288,7 @@ private final class RestoredShard {
     @Test(arguments: [10, 200_000])
     func `a damaged value is refused`(byteCount: Int) {
         let key = ImportedKey([1], payload: [UInt8](repeating: 0, count: byteCount) + [1])
-        #expect(reason(shard.begin([key])).hasPrefix("other: a value of slot"))
+        #expect(reason(shard.begin([key])).hasPrefix("other: cannot restore a value in slot"))
         #expect(shard.keyspace.totalKeyCount() == 0)
     }
 
@@ -385,7 +385,7 @@ private final class RestoredShard {
             shard.send("LPOP", staging)
             shard.tick()
         }
-        #expect(reason(answers).contains("changes its pieces"))
+        #expect(reason(answers).contains("evicted or modified"))
         #expect(shard.keyspace.totalKeyCount() == 0)
     }
 
@@ -408,11 +408,11 @@ private final class RestoredShard {
         #expect(shard.send("GET", "k").contains("new") && shard.keyspace.totalKeyCount() == 1)
     }
 
-    @Test(arguments: [Obstacle.memory, .disk])
-    func `a large value that finds no room is removed`(obstacle: Obstacle) {
+    @Test(arguments: [Blocker.memory, .disk])
+    func `a large value that finds no room is removed`(blocker: Blocker) {
         let answers = stage(largeList())
-        set(obstacle, true)
-        #expect(reason(answers).contains(obstacle.rawValue) && shard.keyspace.totalKeyCount() == 0)
+        set(blocker, true)
+        #expect(reason(answers).contains(blocker.rawValue) && shard.keyspace.totalKeyCount() == 0)
     }
 
     @Test func `the pieces in a slot that has left expire, here and at the replica`() throws {

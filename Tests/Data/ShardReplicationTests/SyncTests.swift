@@ -242,4 +242,23 @@ import WireCodec
         #expect(member.proposal(isMoving: false, at: run.world.now) == nil)
         #expect(!member.awaitsReplicas && !member.hasPeers)
     }
+
+    @Test(arguments: [false, true])
+    func `only a replica under maintenance gets no time for a new link`(isStopping: Bool) throws {
+        let run = Run(nodes: 2, seed: 1, .degrade)
+        let member = run.members[0]
+        for _ in 0..<1_000 where member.inSync.committed.isEmpty { run.step() }
+        run.isWriting = false
+        for _ in 0..<500 { run.step() }
+        let replicas = member.inSync.committed
+        try #require(replicas.count == 1)
+        let role = try #require(member.replicator.assignment)
+        let link = try #require(member.replicator.replicas.first?.id)
+        var assignment = MemberAssignment(role, inSync: replicas, run.settings)
+        assignment.stopping = isStopping ? replicas : []
+        member.follow(assignment, at: run.world.now)
+        member.replicator.closed(link, "the process has ended", at: run.world.now)
+        let isProposed = member.proposal(isMoving: false, at: run.world.now) != nil
+        #expect(isProposed == isStopping)
+    }
 }

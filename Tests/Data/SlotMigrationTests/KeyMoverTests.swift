@@ -282,7 +282,10 @@ final class OpenSlotPair {
         pair.pass(milliseconds: 1_000)
         #expect(pair.world.state.jobs[job]?.status == .running)
         pair.pass(milliseconds: 3_000)
-        let reason = "slot \(pair.slot) stays open: the target has answered OOM \(LinkEnd.noMemory)"
+        let reason = """
+            the migration of slot \(pair.slot) cannot finish: the target replied OOM \
+            \(LinkEnd.noMemory)
+            """
         #expect(pair.world.state.jobs[job]?.status == .failed(.notReady(reason)))
         #expect(pair.world.state.openSlots[pair.slot] != nil)
         #expect(pair.keyCounts == [2, 0])
@@ -297,12 +300,12 @@ final class OpenSlotPair {
         pair.pass(milliseconds: 3_000)
         #expect(pair.keyCounts == [1, 1])
         #expect(pair.verdict(on: "{a}1", isWrite: false, at: 0) == .stalled)
-        let obstacles = pair.world.state.jobs[JobID(high: 1, low: 1)]?.obstacles ?? []
+        let blockers = pair.world.state.jobs[JobID(high: 1, low: 1)]?.blockers ?? []
         let reason =
             lack == "OOM"
-            ? "the source has answered OOM command not allowed when used memory > 'maxmemory'."
+            ? "the source replied OOM command not allowed when used memory > 'maxmemory'."
             : "the disk of the source is full"
-        #expect(obstacles.map(\.reason) == [.notReady(reason)])
+        #expect(blockers.map(\.reason) == [.notReady(reason)])
         pair.leaveFree(1_000_000, at: 0)
         pair.disks[0].admission = .unlimited
         pair.pass(milliseconds: 500)

@@ -52,6 +52,22 @@ import Testing
         #expect(world.mistakes == [])
     }
 
+    @Test func `a slot is not copied until the target's disk has room for it`() throws {
+        fill("a", 30)
+        let store = world.movers[1].store
+        store.disk = TargetDisk(
+            admission: .unlimited, freeByteCount: target.copyByteCount + 1_000_000)
+        let before = target.bytesUsed()
+        let job = try #require(world.move(slot, from: 0))
+        #expect(run() == before)
+        let blocker = try #require(world.state.jobs[job]?.blockers.first)
+        #expect("\(blocker.reason)".contains("disk has no room"))
+        store.disk = TargetDisk(admission: .unlimited)
+        _ = run()
+        #expect(world.state.slots.slots(of: world.shard(1)) == slot)
+        #expect(world.mistakes == [])
+    }
+
     @Test func `a slot that grows on its way stops at the limit`() throws {
         let job = try #require(world.move(slot, from: 0, MigrationOptionsChange(cutOver: .manual)))
         var count = 0

@@ -81,23 +81,23 @@ import Testing
         world.isSecuring = false
         let job = try #require(world.move(slots(0...99), from: 0))
         for _ in 0..<40 { world.pass(.milliseconds(100)) }
-        #expect(world.state.jobs[job]?.obstacles == [])
+        #expect(world.state.jobs[job]?.blockers == [])
         for _ in 0..<40 { world.pass(.milliseconds(100)) }
-        #expect(world.state.jobs[job]?.obstacles.count == 1)
+        #expect(world.state.jobs[job]?.blockers.count == 1)
         world.isSecuring = true
         #expect(world.finish())
-        #expect(world.state.jobs[job]?.obstacles == [])
+        #expect(world.state.jobs[job]?.blockers == [])
     }
 
     @Test func `trouble of a former primary ends when slots move`() throws {
         let world = MoveWorld(seed: 1)
         let job = try #require(world.move(slots(0...99), from: 0))
-        let obstacle = JobObstacle(address: "10.0.0.2:7001", reason: .notReady("the old story"))
+        let blocker = JobBlocker(address: "10.0.0.2:7001", reason: .notReady("the old story"))
         // This node becomes the primary only now.
         world.movers[0].follow(nil, at: world.now)
-        #expect(world.commit(.obstructJob(job, [obstacle])) == .changed)
+        #expect(world.commit(.blockJob(job, [blocker])) == .changed)
         #expect(world.finish())
-        #expect(world.state.jobs[job]?.obstacles == [])
+        #expect(world.state.jobs[job]?.blockers == [])
     }
 
     /// Their keys have no other copy, so they stay for as long as those of any slot that is lost.

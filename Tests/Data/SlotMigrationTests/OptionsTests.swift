@@ -163,7 +163,7 @@ import Testing
         }
         try world.changeArrived("{a}7", by: "APPEND", "!", on: 1)
         while world.movers[0].lastFailure == nil { world.pass() }
-        let reason = "refused: the keys of slot \(slot) are not the same here"
+        let reason = "refused: the keys of slot \(slot) differ between source and target"
         #expect(world.movers[0].lastFailure?.description == reason)
         #expect(world.finish())
         #expect(world.movers[0].totals.failureCount == 1)

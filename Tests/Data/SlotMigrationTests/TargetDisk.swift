@@ -11,11 +11,12 @@ struct TargetDisk: StoreDisk {
         admission: DiskAdmission(requestByteLimit: 0, admitsDeletions: true, isRewriting: true))
 
     let admission: DiskAdmission
+    var freeByteCount = Int.max
     var kept: UInt64 { .max }
     var mayRewrite: Bool { false }
     var spillDisk: (any SpillDisk)? { nil }
 
-    func hasRoom(for byteCount: Int) -> Bool { true }
+    func hasRoom(for byteCount: Int) -> Bool { byteCount <= freeByteCount }
     func setAside(writes: [UInt8], commands: [UInt8], as number: UInt64) -> Bool { true }
     func reload() { Issue.record("no copy has broken off") }
     func fail(_ message: String) { Issue.record("\(message)") }

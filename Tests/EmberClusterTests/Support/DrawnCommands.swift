@@ -62,7 +62,7 @@ extension Draw {
         case 2: return .archive(.report(bool() ? nil : ArchiveTrouble(.unavailable, "why")))
         case 3:
             let schedule = BackupSchedule("s", cron: one(of: ["@daily", "*"]), createdAt: 0)
-            return .archive(bool() ? .putSchedule(schedule) : .removeSchedule("s"))
+            return .archive(bool() ? .setSchedule(schedule) : .deleteSchedule("s"))
         case 4, 5: return .assignSlots([assignment(state)])
         case 6: return .unassignSlots(slots(), from: nil)
         case 7: return .releaseSlots(someShard(state), upTo: state.revision)
@@ -78,7 +78,7 @@ extension Draw {
             return .automate(.specify(ClusterSpec(shardCount: int(0...3), replicasPerShard: 1)))
         case 3:
             let revision = state.automation.specRevision + (int(0...3) == 0 ? 1 : 0)
-            return .createJob(job(of: .plan(PlanOrder(specRevision: revision))))
+            return .createJob(job(of: .plan(PlanRequest(specRevision: revision))))
         case 4:
             let pause = AutomationPause(
                 .autopilot, reason: "r", createdBy: "t", createdAt: 0, expiresAt: 1)
@@ -110,7 +110,7 @@ extension Draw {
         let nonce = state.arrivals[id]?.nonce ?? UInt64(int(0...30))
         switch int(0...3) {
         case 0: return .arriveNode(id, nonce: nonce)
-        case 1: return .withdrawNode(id, nonce: nonce)
+        case 1: return .cancelJoin(id, nonce: nonce)
         default:
             return .admitNode(
                 NodeAdmission(
@@ -239,7 +239,7 @@ extension Draw {
         let target = JoinTarget(host: "h", respPort: UInt16(int(1...3)), busPort: 1)
         let kind: Job.Kind =
             switch int(0...4) {
-            case 0: .keyImport(ImportOrder(from: .file("dump.rdb"), by: node(1), boot: 1))
+            case 0: .keyImport(ImportRequest(from: .file("dump.rdb"), by: node(1), boot: 1))
             case 1, 2: .join(target)
             default: .bootstrap(BootstrapManifest(nodes: [target]))
             }

@@ -95,7 +95,7 @@ enum AmplificationTarget: FuzzTarget {
         let words = commands.map { Request($0.prefix(12)).commandLine }.joined(separator: "; ")
         let what = "\(unit[0].name) of size \(size) (\(words))"
         try cost.check(against: bars, what)
-        let isUndone = reply.hasPrefix("-EXECABORT") || reply.contains("is undone")
+        let isUndone = reply.hasPrefix("-EXECABORT") || reply.contains("rolled back")
         if isUndone, let digest, digest != node.digest || cost.effects > 0 {
             throw Flaw("\(what) has left a trace, and answers \(reply)")
         }

@@ -9,7 +9,7 @@ final class MeasuredProcess {
     private static let options = [
         "--persistence", "none", "--witness", "no", "--lease-ms", "7500",
         "--election-timeout-ms", "300", "--heartbeat-interval-ms", "100",
-        "--script-time-limit-ms", "1000", "--client-buffer-mb", "32",
+        "--script-time-limit-ms", "1000", "--client-buffer-limit", "32mb",
     ]
     /// It has no role, and lacks only the commands that act on other clients or servers.
     private static let user = Request(

@@ -16,7 +16,7 @@ import Testing
         // emberctl takes these items from their lists.
         "getToken", "getBackup", "getBackupSchedule", "getPause",
         // emberctl has the same facts from the topology, or from the operation.
-        "listShards", "getSlot", "listSlotAssignments", "listOperationSlots",
+        "listShards", "getSlot", "listOperationSlots",
         // emberctl asks for these by the id of a node.
         "getVersion", "getMetrics",
     ]

@@ -10,15 +10,15 @@ final class TranscriptCluster {
     private var nodeIDs: [String] = []
     private var variables: [String: String] = [:]
     /// Its files go when it does.
-    private var authority: CertificateAuthority?
+    private var ca: CertificateAuthority?
 
     /// Blank nodes in the zones a, b and c, in turn.
     init(count: Int, isSecured: Bool = false, in folder: String) throws {
         let base = try Ports.base(for: count + Self.sparePortCount)
         var options: [String] = []
         if isSecured {
-            let authority = try CertificateAuthority()
-            let pair = try authority.issue("node")
+            let ca = try CertificateAuthority()
+            let pair = try ca.issue("node")
             for name in ["secret", "token"] {
                 try String(repeating: name, count: 8)
                     .write(toFile: "\(folder)/\(name)", atomically: false, encoding: .utf8)
@@ -28,12 +28,12 @@ final class TranscriptCluster {
                 "--cluster-secret-file", folder + "/secret", "--bootstrap-token-file",
                 folder + "/token", "--tls-cert-file", pair.certificate, "--tls-key-file", pair.key,
             ]
-            variables = ["EMBER_CA_FILE": authority.file, "EMBER_TOKEN_FILE": folder + "/token"]
-            let user = try authority.issue("alice")
+            variables = ["EMBER_CA_FILE": ca.file, "EMBER_TOKEN_FILE": folder + "/token"]
+            let user = try ca.issue("alice")
             variables["CERT"] = user.certificate
             variables["KEY"] = user.key
-            self.authority = authority
-            options += ["--tls-ca-cert-file", authority.file, "--tls-auth-clients", "optional"]
+            self.ca = ca
+            options += ["--tls-ca-cert-file", ca.file, "--tls-auth-clients", "optional"]
             options += ["--tls-auth-clients-user", "CN"]
         }
         basePort = base

@@ -25,7 +25,7 @@ tests:
         values: '1x400'
       - series: 'ember_raft_failure_tolerance{job="c",instance="a"}'
         values: '1x400'
-      - series: 'ember_raft_members{status="voter",job="c",instance="a"}'
+      - series: 'ember_raft_members{role="voter",job="c",instance="a"}'
         values: '3x400'
       - series: 'ember_raft_is_leader{job="c",instance="a"}'
         values: '1x400'
@@ -55,11 +55,11 @@ tests:
         values: '0x400'
       - series: 'ember_cluster_paused{scope="failover",job="c",instance="a"}'
         values: '0x400'
-      - series: 'ember_disk_flush_seconds_bucket{le="0.1",job="c",instance="a"}'
+      - series: 'ember_disk_fsync_duration_seconds_bucket{le="0.1",job="c",instance="a"}'
         values: '0+60x400'
-      - series: 'ember_disk_flush_seconds_bucket{le="1",job="c",instance="a"}'
+      - series: 'ember_disk_fsync_duration_seconds_bucket{le="1",job="c",instance="a"}'
         values: '0+60x400'
-      - series: 'ember_disk_flush_seconds_bucket{le="+Inf",job="c",instance="a"}'
+      - series: 'ember_disk_fsync_duration_seconds_bucket{le="+Inf",job="c",instance="a"}'
         values: '0+60x400'
       - series: 'ember_disk_available_bytes{job="c",instance="a"}'
         values: '500000000x400'
@@ -132,7 +132,7 @@ tests:
         values: '0x400'
       - series: 'ember_raft_failure_tolerance{job="c",instance="a"}'
         values: '0x400'
-      - series: 'ember_raft_members{status="voter",job="c",instance="a"}'
+      - series: 'ember_raft_members{role="voter",job="c",instance="a"}'
         values: '3x400'
       - series: 'ember_raft_is_leader{job="c",instance="a"}'
         values: '1x400'
@@ -162,11 +162,11 @@ tests:
         values: '0+100x400'
       - series: 'ember_cluster_paused{scope="failover",job="c",instance="a"}'
         values: '1x400'
-      - series: 'ember_disk_flush_seconds_bucket{le="0.1",job="c",instance="a"}'
+      - series: 'ember_disk_fsync_duration_seconds_bucket{le="0.1",job="c",instance="a"}'
         values: '0x400'
-      - series: 'ember_disk_flush_seconds_bucket{le="1",job="c",instance="a"}'
+      - series: 'ember_disk_fsync_duration_seconds_bucket{le="1",job="c",instance="a"}'
         values: '0+60x400'
-      - series: 'ember_disk_flush_seconds_bucket{le="+Inf",job="c",instance="a"}'
+      - series: 'ember_disk_fsync_duration_seconds_bucket{le="+Inf",job="c",instance="a"}'
         values: '0+60x400'
       - series: 'ember_disk_available_bytes{job="c",instance="a"}'
         values: '30000000x400'
@@ -288,7 +288,7 @@ tests:
   - name: a shard has one of two replicas, and another one has none
     interval: 1m
     input_series:
-      - series: 'ember_cluster_wanted_replicas{job="j"}'
+      - series: 'ember_cluster_desired_replicas{job="j"}'
         values: '2x20'
       - series: 'ember_shard_slots{job="j",shard_id="short"}'
         values: '9x20'
@@ -349,7 +349,7 @@ tests:
       - expr: count by (alertname, goal, code) (ALERTS{alertstate="firing",job="j"})
         eval_time: 65m
         exp_samples:
-          - { labels: '{alertname="SpecNotMet",goal="copies"}', value: 1 }
+          - { labels: '{alertname="SpecNotConverged",goal="copies"}', value: 1 }
           - { labels: '{alertname="AutopilotBlocked",code="needs_nodes"}', value: 1 }
 
   - name: a node that is down is no trouble until its maintenance expires
@@ -369,7 +369,7 @@ tests:
         values: '0 1x59'
       - series: 'ember_raft_failure_tolerance{job="m",instance="a"}'
         values: '1 0x59'
-      - series: 'ember_raft_members{status="voter",job="m",instance="a"}'
+      - series: 'ember_raft_members{role="voter",job="m",instance="a"}'
         values: '3x60'
       - series: 'ember_shard_slots{shard_id="s",job="m",instance="a"}'
         values: '100x60'

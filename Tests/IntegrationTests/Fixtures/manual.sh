@@ -12,10 +12,19 @@ mkdir -p deploy .build/release tmp
 ln -s "$1/openapi" openapi
 ln -s "$1/deploy/prometheus" deploy/prometheus
 ln -s "$2" .build/release/ember-node
-ln -s "${2%/*}/emberctl" .build/release/emberctl
+# `emberctl dev up` gets the test's ports, unless a later --base-port of the page overrides them.
+# This is a script and not a function, because other programs call emberctl too.
+cat >.build/release/emberctl <<END
+#!/bin/bash
+if [[ \$1 == dev && \$2 == up ]]; then
+    export EMBER_NODE=${2@Q}
+    set -- dev up --base-port $4 "\${@:3}"
+fi
+exec $(printf %q "${2%/*}/emberctl") "\$@"
+END
 printf '#!/bin/bash\nEMBER_NODE=%q exec %q "$@" --base-port %q\n' \
     "$2" "$1/deploy/local-cluster" "$4" >deploy/local-cluster
-chmod +x deploy/local-cluster
+chmod +x deploy/local-cluster .build/release/emberctl
 export PATH=$PWD/.build/release:${3%/*}:$PATH TMPDIR=$PWD/tmp XDG_CONFIG_HOME=$PWD/config
 
 # Both programs take an error reply for a success. `curl -sf` checks the status itself.

@@ -6,7 +6,7 @@ enum Cluster {
     static func manifest(_ clients: [NodeClient], hasSpec: Bool = false, keyspace: String? = nil)
         -> String
     {
-        let nodes = clients.map { #"{"address":"\#($0.address)"}"# }
+        let nodes = clients.map { "\"\($0.address)\"" }
         var option = hasSpec ? "" : #","write_spec":false"#
         if let keyspace { option += #","keyspace":"\#(keyspace)""# }
         return #"{"nodes":[\#(nodes.joined(separator: ","))]\#(option)}"#

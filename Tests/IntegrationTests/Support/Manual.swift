@@ -5,9 +5,9 @@ import TestKit
 enum Manual {
     static let tour = "README.md"
 
-    /// The references are left out, because they are made from the code and show no commands.
     static func pages() throws -> [String] {
-        try [tour, "openapi/README.md"] + markdown(in: "deploy/docs")
+        let manual = try markdown(in: "deploy/docs") + markdown(in: "deploy/docs/reference")
+        return [tour, "openapi/README.md"] + manual
     }
 
     static func markdown(in folder: String) throws -> [String] {

@@ -10,6 +10,10 @@ import TestKit
 ///     ini NAME         It is saved as the file NAME. The same holds for `yaml`.
 ///     ini, yaml, swift It is only shown.
 ///
+/// A task may be shown as a pair of alternatives: an `sh` block that begins with `# With emberctl`,
+/// and directly after it one that begins with `# With curl`. Each may be followed directly by its
+/// own output. A page with pairs is run once for each tool, and all other steps are in both runs.
+///
 /// Comments, each on one line, steer the test:
 ///
 ///     <!-- test: COMMAND -->      The command runs once, and must succeed.
@@ -19,12 +23,22 @@ import TestKit
 ///     <!-- not run: REASON -->    The block on the next line cannot be run.
 ///     <!-- run by: SCRIPT -->     The page needs more than CI has. This script runs its commands.
 struct ManualPage {
+    /// What the reader operates the cluster with.
+    enum Tool: String, CaseIterable {
+        case emberctl
+        case curl
+    }
+
     struct Step {
         /// Where it begins in the page, from 1.
         var line: Int
         var heading: String
         var script: String
         var shown: ShownOutput?
+        /// Nil unless the step is one of a pair of alternatives.
+        var tool: Tool?
+        /// Whether the reader sees nothing between the previous step, or its output, and this one.
+        var isAdjacent: Bool
     }
 
     private(set) var steps: [Step] = []
@@ -36,6 +50,8 @@ struct ManualPage {
     private(set) var runner: String?
     /// The lines outside of blocks.
     private var prose: [String] = []
+    /// Whether the last thing parsed is a step or its output.
+    private var isAfterStep = false
 
     init(_ text: String) {
         let lines = text.components(separatedBy: "\n")
@@ -48,6 +64,7 @@ struct ManualPage {
                 let end = lines[index...].firstIndex(of: "```") ?? lines.count
                 if let reason = Self.comment("not run", in: previous) {
                     skipped.append(reason)
+                    isAfterStep = false
                 } else {
                     addBlock(Array(lines[(index - 1)..<end]), at: index, after: previous)
                 }
@@ -63,8 +80,10 @@ struct ManualPage {
                 faults.append("line \(index): an indented block is not run; use a fence")
             } else {
                 prose.append(line)
+                if !line.isEmpty, !line.hasPrefix("<!--") { isAfterStep = false }
             }
         }
+        checkPairs()
     }
 
     /// - Parameter block: The opening fence, and the lines of the body.
@@ -74,10 +93,15 @@ struct ManualPage {
         let text = block.dropFirst().joined(separator: "\n")
         switch words.first {
         case "sh":
-            addStep(text, at: line)
+            let mark = block.dropFirst().first ?? ""
+            let tool = Tool.allCases.first { mark == "# With \($0.rawValue)" }
+            addStep(text, at: line, tool: tool)
         case "python":
             addStep("python3 - <<'END'\n\(text)\nEND", at: line)
         case "text" where !steps.isEmpty && steps.last?.shown == nil:
+            if steps.last?.tool != nil, !isAfterStep {
+                faults.append("line \(line): the output of an alternative must follow it directly")
+            }
             let fragments = Self.comment("varies", in: previous)?.components(separatedBy: " | ")
             do {
                 steps[steps.count - 1].shown = try ShownOutput(text, varying: fragments ?? [])
@@ -85,6 +109,7 @@ struct ManualPage {
                 faults.append("line \(line): \(error)")
             }
         case "ini", "yaml", "swift":
+            isAfterStep = false
             guard words.count == 2 else { return }
             addStep("cat >\(words[1]) <<'END'\n\(text)\nEND", at: line)
         default:
@@ -92,10 +117,24 @@ struct ManualPage {
         }
     }
 
-    private mutating func addStep(_ script: String, at line: Int) {
+    private mutating func addStep(_ script: String, at line: Int, tool: Tool? = nil) {
         let heading = prose.last { $0.hasPrefix("#") } ?? ""
         let title = String(heading.drop { $0 == "#" || $0 == " " })
-        steps.append(Step(line: line, heading: title, script: script))
+        steps.append(
+            Step(line: line, heading: title, script: script, tool: tool, isAdjacent: isAfterStep))
+        isAfterStep = true
+    }
+
+    private mutating func checkPairs() {
+        var pairedLines: Set<Int> = []
+        for (first, second) in zip(steps, steps.dropFirst()) {
+            guard first.tool == .emberctl, second.tool == .curl, second.isAdjacent else { continue }
+            pairedLines.formUnion([first.line, second.line])
+        }
+        for step in steps where step.tool != nil && !pairedLines.contains(step.line) {
+            faults.append(
+                "line \(step.line): a pair is '# With emberctl' directly followed by '# With curl'")
+        }
     }
 
     private static func quoted(_ command: String) -> String {
@@ -134,6 +173,23 @@ struct ManualPage {
     /// The ports from 7001 that the pages may use, with their Sentinel ports from 7501 and their
     /// HTTP ports from 8001.
     static let portCount = 20
+
+    /// One tool for each run that the page needs. Without pairs, either tool gives the same run.
+    ///
+    /// - Parameter chosen: The only tool to test, or nil for both.
+    func runs(limitedTo chosen: Tool?) -> [Tool] {
+        guard !steps.isEmpty else { return [] }
+        if let chosen { return [chosen] }
+        let hasPairs = steps.contains { $0.tool != nil }
+        return hasPairs ? Tool.allCases : [Tool.emberctl]
+    }
+
+    /// The page without the alternatives for the other tool.
+    func variant(for tool: Tool) -> ManualPage {
+        var page = self
+        page.steps = steps.filter { $0.tool == nil || $0.tool == tool }
+        return page
+    }
 
     /// Moves the ports of the pages to `base` and on, and their hosts 10.0.0.x to loopback.
     static func relocated(_ text: String, to base: Int) -> String {

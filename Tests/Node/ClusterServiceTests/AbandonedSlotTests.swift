@@ -23,7 +23,7 @@ import Testing
         let error = await #expect(throws: ClusterError.self) {
             try await ClusterService(control).abandonSlot(of: id.description).commit()
         }
-        #expect("\(String(describing: error))".contains("let it take over"))
+        #expect("\(String(describing: error))".contains("promote the replica"))
         #expect(control.calls.isEmpty)
     }
 

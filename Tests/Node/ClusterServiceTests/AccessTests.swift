@@ -53,7 +53,7 @@ import Testing
         #expect(SecretHash(hex: hex.dropLast()) == nil)
         #expect(hash("").hex.hasPrefix("e3b0c442"))
         let word = String(hash("abc").words[0])
-        let shown = String(describing: AccessChange.addToken(token("abc", role: .admin)))
+        let shown = String(describing: AccessChange.createToken(token("abc", role: .admin)))
         #expect(shown.contains("<hash>") && !shown.contains(word))
     }
 
@@ -82,7 +82,7 @@ import Testing
         try await put("ann", role: .operator)
         let tokens = [token("high", role: .admin), token("low", role: .viewer)]
         control.publish { draft in
-            for each in tokens { draft.apply(.changeAccess(.addToken(each))) }
+            for each in tokens { draft.apply(.changeAccess(.createToken(each))) }
         }
         let roles = ["high", "low", "none"].map {
             login(service.authenticate(token: $0.utf8, from: "h"))?.principal.role
@@ -104,7 +104,7 @@ import Testing
             token("new", role: .admin, expiresAt: now + 1),
         ]
         control.publish { draft in
-            for each in tokens { draft.apply(.changeAccess(.addToken(each))) }
+            for each in tokens { draft.apply(.changeAccess(.createToken(each))) }
         }
         #expect(service.authenticate(token: "old".utf8, from: "h") == .refused)
         let held = try #require(login(service.authenticate(token: "new".utf8, from: "h")))
@@ -206,7 +206,7 @@ import Testing
             attempts += 1
             var other = user
             other.rules = ["+get"]
-            if attempts == 1 { control.publish { $0.apply(.changeAccess(.putUsers([other]))) } }
+            if attempts == 1 { control.publish { $0.apply(.changeAccess(.setUsers([other]))) } }
             user.role = .admin
         }.commit()
         let ann = service.view.state.access.users["ann"]

@@ -10,7 +10,7 @@ import Testing
 
 /// The stream of a node that archives nothing.
 private struct SilentStream: PrimaryStream {
-    var hasKeyLog: Bool { true }
+    var hasAppendOnlyLog: Bool { true }
 
     func history() -> History? { nil }
     func status(comparedWith history: History?) -> StreamStatus? { nil }
@@ -62,7 +62,7 @@ private struct SilentStream: PrimaryStream {
 
     /// Gives the leader a reason for another manifest.
     @Sendable private static func addRequest(to draft: inout ViewDraft) {
-        draft.apply(.archive(.request(.removePoint("p"))))
+        draft.apply(.archive(.request(.deletePoint("p"))))
     }
 
     @Test func `a clone stops at the manifests of the original, until it is reset`() async throws {
@@ -134,7 +134,7 @@ private struct SilentStream: PrimaryStream {
         let backup = JobID(high: 0x7001, low: 1 << 63)
         let index = BackupIndex(backup, of: cluster, state: SavedState(bytes: [], wasClosed: false))
         try await store.location().write(index, to: names.backup(backup, after: 0))
-        let order = ArchiveOrder(.verify(ArchiveReading(backup, of: cluster, at: 0)))
+        let order = ArchiveRequest(.verify(ArchiveReading(backup, of: cluster, at: 0)))
         let id = JobID(high: 0x7002, low: 1 << 63)
         let job = Job(id: id, kind: .archive(order), createdAt: 1, createdBy: "test")
         control.publish { draft in
@@ -218,7 +218,7 @@ private struct SilentStream: PrimaryStream {
     @Test func `a full location is freed without a manifest`() async throws {
         let (id, object) = try await addBackup()
         store.fail { $0.kind == .create ? .refusal : nil }
-        control.publish { $0.apply(.archive(.request(.removeBackup(id)))) }
+        control.publish { $0.apply(.archive(.request(.deleteBackup(id)))) }
         try await lead(control) { [store] in store[object] == nil && $0.summary.backupCount == 0 }
         store.heal()
         try await lead(control) { $0.pending.isEmpty && $0.trouble == nil }
@@ -228,9 +228,9 @@ private struct SilentStream: PrimaryStream {
     @Test func `refused deletions are reported until they work`() async throws {
         let (id, object) = try await addBackup()
         store.fail { $0.kind == .remove ? .refusal : nil }
-        control.publish { $0.apply(.archive(.request(.removeBackup(id)))) }
+        control.publish { $0.apply(.archive(.request(.deleteBackup(id)))) }
         try await lead(control) { $0.summary.maintenanceError != nil }
-        #expect(archive.summary.maintenanceError?.hasPrefix("old objects cannot be") == true)
+        #expect(archive.summary.maintenanceError?.hasPrefix("cannot delete old") == true)
         store.heal()
         try await lead(control) { [store] in
             $0.summary.maintenanceError == nil && store[object] == nil
@@ -241,7 +241,7 @@ private struct SilentStream: PrimaryStream {
         let (id, object) = try await addBackup()
         let copy = store.names
         store.fail { $0.kind == .remove ? .refusal : nil }
-        control.publish { $0.apply(.archive(.request(.removeBackup(id)))) }
+        control.publish { $0.apply(.archive(.request(.deleteBackup(id)))) }
         let rounds = Atomic(0)
         try await lead(control) { [store] archive in
             guard archive.summary.maintenanceError != nil else { return false }

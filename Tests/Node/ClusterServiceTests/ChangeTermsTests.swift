@@ -170,7 +170,8 @@ extension ChangeTerms {
             draft.learners = [last]
         }
         let refusal = ClusterError.unsupported(
-            "node \(node(3)) has no vote; promote it first, and wait")
+            "node \(node(3)) is not a voter; promote it to a voter, and retry when the "
+                + "promotion has finished")
         await #expect(throws: refusal) {
             try await service.run(on: ChangeTerms(isDryRun: true)) {
                 try $0.transferLeadership(to: node(3))

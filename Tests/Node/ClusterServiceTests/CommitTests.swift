@@ -91,7 +91,8 @@ import Testing
         }
         await expectInternal { _ = try await $0.linearizableView() }
         let control = ScriptedControl(draft, answers: [.success(.readable(1))])
-        await #expect(throws: ClusterError.internal("a meeting was answered as something else")) {
+        let unexpected = ClusterError.internal("unexpected response to a request to add a node")
+        await #expect(throws: unexpected) {
             try await ClusterService(control).meet(host: "h", respPort: 7_001)
         }
     }

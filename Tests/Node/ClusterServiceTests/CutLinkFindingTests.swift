@@ -30,7 +30,7 @@ import Testing
         draft.leader = draft.state.nodes[node(6)]?.raftID
         let links = (1...3).flatMap { one in (4...6).map { CutLink(node(one), node($0)) } }
         let clauses = try evidence(view(draft, cutting: links)).split(separator: "; ")
-        #expect(clauses.count == 6 && clauses.last == "9 links are cut in total")
+        #expect(clauses.count == 6 && clauses.last == "9 links are down in total")
         #expect(clauses.prefix(3).allSatisfy { $0.contains("the leader") })
     }
 

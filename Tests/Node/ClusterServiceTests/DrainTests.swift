@@ -72,7 +72,7 @@ import Testing
         var draft = ViewDraft.replicated
         draft.synchronize()
         let job = try await drain(1, ScriptedControl(draft))
-        #expect(job.kind == .failover(FailoverOrder(shard: shard(1), mode: .graceful)))
+        #expect(job.kind == .failover(FailoverRequest(shard: shard(1), mode: .graceful)))
     }
 
     @Test func `several nodes are drained onto the others`() async throws {

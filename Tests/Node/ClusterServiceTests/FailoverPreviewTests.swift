@@ -17,7 +17,7 @@ import Testing
         draft.selfNumber = 2
         draft.health = [1: primary, 3: replica]
         return try ClusterService.planFailover(
-            FailoverOrder(shard: shard(1), mode: mode), idempotencyKey: nil, in: draft.view)
+            FailoverRequest(shard: shard(1), mode: mode), idempotencyKey: nil, in: draft.view)
     }
 
     private func codes(_ plan: ChangePlan) -> [Blocker.Code] {
@@ -72,7 +72,7 @@ import Testing
         #expect(after.candidates.map(\.verdict) == [.restarted])
         #expect(after.skipReason(in: draft.view, at: 0) == .noCandidate)
         // It may be in sync again before the operation gives up, but not without its primary.
-        let order = FailoverOrder(shard: shard(1), mode: .forced)
+        let order = FailoverRequest(shard: shard(1), mode: .forced)
         #expect(
             codes(
                 try ClusterService.planFailover(order, idempotencyKey: nil, in: draft.view)) == [])
@@ -89,7 +89,7 @@ import Testing
         var draft = ViewDraft.replicated
         draft.synchronize()
         draft.selfNumber = 2
-        let order = FailoverOrder(shard: shard(1), mode: .graceful)
+        let order = FailoverRequest(shard: shard(1), mode: .graceful)
         let control = ScriptedControl(draft)
         let service = ClusterService(control)
         let job = try await service.startFailover(order, createdBy: "t", idempotencyKey: "k")
@@ -100,7 +100,7 @@ import Testing
         let count = control.calls.count
         await #expect(throws: ClusterError.self) {
             try await service.startFailover(
-                FailoverOrder(shard: shard(1), successor: node(3), mode: .graceful),
+                FailoverRequest(shard: shard(1), successor: node(3), mode: .graceful),
                 createdBy: "t", idempotencyKey: nil)
         }
         #expect(control.calls.count == count)

@@ -104,7 +104,8 @@ extension ViewDraft {
         draft.health[2] = .dead
         let own = findings(draft.view).filter { $0.code != .noPromotableReplica }
         #expect(own.map(\.code) == [.slotsUnserved])
-        #expect(own.first?.evidence.hasSuffix("is down; no further voter may be lost") == true)
+        let ending = "is down; losing another voter would break the quorum"
+        #expect(own.first?.evidence.hasSuffix(ending) == true)
     }
 
     @Test func `a founder that waits is failing, with one finding`() {
@@ -131,9 +132,9 @@ extension ViewDraft {
             draft.apply(.announceTLS(node(number), TLSPorts(resp: UInt16(resp), http: 1)))
         }
         for number in 1...5 { announce(number, resp: 7_100 + number) }
-        #expect(findings(draft.view).map { $0.evidence.contains("no port with TLS") } == [true])
+        #expect(findings(draft.view).map { $0.evidence.contains("no TLS port") } == [true])
         announce(6, resp: 7_006)
-        #expect(findings(draft.view).map { $0.evidence.contains("no plain port") } == [true])
+        #expect(findings(draft.view).map { $0.evidence.contains("no plaintext port") } == [true])
         announce(6, resp: 7_106)
         #expect(findings(draft.view).isEmpty)
     }

@@ -19,7 +19,7 @@ import Testing
     }
 
     @Test func `a primary is offered a handover, and a replica its replacement`() {
-        #expect(findings(draft(node(1), .diskSlow).view).first?.remedy.contains("hand its") == true)
+        #expect(findings(draft(node(1), .diskSlow).view).first?.remedy.contains("failover") == true)
         var replica = draft(node(3), .diskFull)
         replica.apply(.automate(.specify(ClusterSpec(replicasPerShard: 1))))
         let leave = Finding.Command.request(

@@ -41,7 +41,9 @@ import Testing
         var libraries = ImportedLibraries()
         let codes = [code("a", "f"), code("b", "F"), Array("#!js name=c\n".utf8), code("d", "d")]
         libraries.note(.load(codes, deletingOthers: false), of: 0)
-        let reasons = ["Engine 'js' not found", "another library has a function with the name 'F'"]
+        let reasons = [
+            "Engine 'js' not found", "a function named 'F' already exists in another library",
+        ]
         #expect(await libraries.write(with: service) == reasons.map { LeftOut(.functions($0)) })
         #expect(functions == ["f", "d"] && libraries.isWritten)
     }

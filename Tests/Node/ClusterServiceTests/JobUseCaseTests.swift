@@ -53,7 +53,7 @@ import Testing
         #expect(try await join(3, key: key).idempotencyKey == key)
     }
 
-    @Test func `a manifest names each node once, and not too many`() async throws {
+    @Test func `must list each node once, and not too many`() async throws {
         func expectRefusal(_ nodes: [JoinTarget], _ message: String) async {
             await #expect(
                 throws: ClusterError.invalidArgument(pointer: "/nodes", message: message)
@@ -62,12 +62,12 @@ import Testing
                     BootstrapManifest(nodes: nodes), createdBy: "test", idempotencyKey: nil)
             }
         }
-        await expectRefusal([], "a manifest names 1 to 1000 nodes")
+        await expectRefusal([], "must list 1 to 1000 nodes")
         let tooMany = (1...1_001).map {
             JoinTarget(host: "h", respPort: UInt16($0), busPort: UInt16($0))
         }
-        await expectRefusal(tooMany, "a manifest names 1 to 1000 nodes")
-        await expectRefusal([target(1), target(2), target(1)], "a node is named twice")
+        await expectRefusal(tooMany, "must list 1 to 1000 nodes")
+        await expectRefusal([target(1), target(2), target(1)], "the same node is listed twice")
         #expect(control.calls.isEmpty)
         let manifest = BootstrapManifest(nodes: Array(tooMany.dropLast()))
         let job = try await service.startBootstrap(
@@ -111,7 +111,7 @@ import Testing
 
     /// An import by this node, which may still write keys.
     private func importing() throws -> Job {
-        let order = ImportOrder(from: .file("dump.rdb"), by: node(1), boot: 1)
+        let order = ImportRequest(from: .file("dump.rdb"), by: node(1), boot: 1)
         let job = Job(
             id: JobID(high: 1, low: 2), kind: .keyImport(order), createdAt: 1, createdBy: "test")
         control.publish { draft in
@@ -126,7 +126,8 @@ import Testing
         let steps = Mutex(0)
         // The clock is stopped, so only the node can end the wait.
         let ended = try await ticking { [control] in
-            guard control.published.view.state.jobs[job.id]?.phase == ImportOrder.cancelPhase else {
+            guard control.published.view.state.jobs[job.id]?.phase == ImportRequest.cancelPhase
+            else {
                 return
             }
             // At first it has not heard of it, and notes a phase of its own.
@@ -144,7 +145,7 @@ import Testing
             try await service.cancelJob(job.id.description).commit()
         }
         #expect(ended.status == .cancelled && ended.endedAt == 7)
-        let asking = EngineCall.propose(.advanceJob(job.id, phase: ImportOrder.cancelPhase))
+        let asking = EngineCall.propose(.advanceJob(job.id, phase: ImportRequest.cancelPhase))
         #expect(control.calls == [asking, asking])
     }
 

@@ -20,11 +20,12 @@ import Testing
         .acting(for: .alice)
     }
 
-    private func request(_ numbers: Int...) -> JobRequest {
-        .maintenance(MaintenanceOrder(.nodes(numbers.map(node))))
+    private func request(_ numbers: Int...) -> JobSubmission {
+        .maintenance(MaintenanceRequest(.nodes(numbers.map(node))))
     }
 
-    private func dryRun(_ service: ClusterService, _ job: JobRequest) async throws -> ChangePlan {
+    private func dryRun(_ service: ClusterService, _ job: JobSubmission) async throws -> ChangePlan
+    {
         let outcome = try await service.outcome(on: ChangeTerms(.topology, isDryRun: true)) {
             try await $0.submit(job, createdBy: "test", waiting: .zero)
         }
@@ -32,7 +33,7 @@ import Testing
         return plan
     }
 
-    private func start(_ service: ClusterService, _ job: JobRequest) async throws -> Job {
+    private func start(_ service: ClusterService, _ job: JobSubmission) async throws -> Job {
         try await service.submit(job, createdBy: "test", waiting: .zero).commit()
     }
 
@@ -40,7 +41,7 @@ import Testing
     private func granting(_ number: Int, in draft: ViewDraft = six) -> (ViewDraft, JobID) {
         var draft = draft
         let id = JobID(high: 1, low: 1)
-        let order = MaintenanceOrder(.nodes([node(number)]))
+        let order = MaintenanceRequest(.nodes([node(number)]))
         draft.apply(.createJob(Job(id: id, kind: .maintenance(order), createdAt: 1, createdBy: "")))
         let grant = MaintenanceUpdate.grant([InSyncMember(node: node(number), boot: 1)], at: 1)
         #expect(draft.apply(.updateJob(id, .maintenance(grant))) == .changed)
@@ -56,7 +57,7 @@ import Testing
 
     @Test func `a dry run asks the nodes that gossip still takes for alive`() async throws {
         let plan = try await dryRun(service(silent: 5), request(2))
-        #expect(plan.steps == [] && "\(plan.blockers)".contains("does not answer"))
+        #expect(plan.steps == [] && "\(plan.blockers)".contains("is not responding"))
     }
 
     @Test func `a request waits for a node that is down, and is refused for a whole shard`()
@@ -68,7 +69,7 @@ import Testing
         let error = await #expect(throws: ClusterError.self) {
             try await start(service(), request(2, 5))
         }
-        #expect("\(error!)".contains("would not be served"))
+        #expect("\(error!)".contains("would be unavailable"))
     }
 
     @Test func `an end can be repeated, and a renewal after it is refused`() async throws {
@@ -98,7 +99,7 @@ import Testing
         #expect(try ClusterService.planRemoval(of: replicas[1], in: draft.view).blockers == [])
         let view = granting(Int(replicas[0].high), in: draft).0.view
         let plan = try ClusterService.planRemoval(of: replicas[1], in: view)
-        #expect("\(plan.blockers)".contains("with the nodes under maintenance stopped"))
+        #expect("\(plan.blockers)".contains("while the nodes under maintenance are stopped"))
     }
 
     @Test func `one of three voters is not removed while another may be down`() throws {
@@ -126,7 +127,7 @@ import Testing
         var bob = Caller.alice
         bob.principal = Principal(name: "bob", role: .operator)
         let busy = admin.acting(for: bob)
-        for _ in 0..<MaintenanceOrder.openLimit { _ = try await start(busy, request(5)) }
+        for _ in 0..<MaintenanceRequest.openLimit { _ = try await start(busy, request(5)) }
         await #expect(throws: ClusterError.self) { try await start(busy, request(5)) }
         #expect(try await start(admin, request(6)).phase == "waiting")
     }

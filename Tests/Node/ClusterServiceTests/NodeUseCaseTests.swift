@@ -156,7 +156,7 @@ import Testing
         var empty = ViewDraft.replicated
         empty.apply(.unassignSlots(.all, from: nil))
         let advice = empty.state.blockerOfReplicas(in: shard(1))?.message
-        #expect(advice?.contains("remove its replica first") == true)
+        #expect(advice?.contains("remove the node's replica first") == true)
         let blocker = ViewDraft.replicated.state.blockerOfReplicas(in: shard(1))
         await #expect(throws: ClusterError.blocked([blocker!])) {
             try await ClusterService(control).resetThisNode()
@@ -178,7 +178,8 @@ import Testing
         _ = try await ticking {
             control.advance(by: .seconds(1))
         } during: {
-            await #expect(throws: ClusterError.notReady("the node has no cluster yet")) {
+            let refusal = ClusterError.notReady("the node is not a member of a cluster yet")
+            await #expect(throws: refusal) {
                 try await ClusterService(control).resetThisNode()
             }
         }

@@ -51,7 +51,7 @@ import WireCodec
         }
         let reading = ArchiveReading(
             JobID(high: 1, low: 2), of: ViewDraft.two.state.id, cuts: cuts, at: 5)
-        let question = NodeQuestion.archive(.preview(RestoreOrder(reading)))
+        let question = NodeQuestion.archive(.preview(RestoreRequest(reading)))
         let request = ServiceRequest.question(question.wireBytes, to: node(2))
         #expect(try ServiceRequest(wireBytes: request.wireBytes) == request)
         #expect(try NodeQuestion(message: question.wireBytes) == question)

@@ -83,7 +83,8 @@ import Testing
         let job = try await service.startJoin(target, createdBy: "test", idempotencyKey: nil)
         await #expect(
             throws: ClusterError.unsupported(
-                "operation \(job.id) moves no slots, so this does not apply to it")
+                "this change applies only to slot migrations, and operation \(job.id) does not "
+                    + "move slots")
         ) {
             try await service.controlMigration(job.id, MigrationOptionsChange(isPaused: true))
                 .commit()

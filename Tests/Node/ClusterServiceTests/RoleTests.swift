@@ -37,7 +37,7 @@ import Testing
         #expect(service(joining).primaryRole.reason.contains("is joining cluster"))
         var empty = ViewDraft.one
         empty.apply(.unassignSlots(empty.state.slots(servedBy: node(1)), from: nil))
-        #expect(service(empty).primaryRole.reason == "no slot belongs to this node")
+        #expect(service(empty).primaryRole.reason == "this node owns no slots")
 
         let full = service(.three)
         full.published.effects.admit(.stalled)
@@ -101,7 +101,7 @@ import Testing
         draft.quorumDeadline = now.advanced(by: .nanoseconds(1))
         #expect(service(draft).leaderRole.holds)
         draft.quorumDeadline = now
-        #expect(service(draft).leaderRole.reason.contains("no quorum answers"))
+        #expect(service(draft).leaderRole.reason.contains("cannot reach a quorum"))
         draft.quorumDeadline = .distantFuture
         draft.raftRole = .follower
         #expect(!service(draft).leaderRole.holds)

@@ -27,7 +27,7 @@ import Testing
         let alone = shard.inSync.filter { $0.node == shard.primary }
         draft.apply(.setInSync(shard.id, primarySince: shard.primarySince, alone))
         #expect(deferrals() == [false, true])
-        let backup = Job.Kind.archive(ArchiveOrder(.backup(BackupOrder())))
+        let backup = Job.Kind.archive(ArchiveRequest(.backup(BackupRequest())))
         let id = JobID(high: 0x7001, low: 1 << 63)
         draft.apply(.createJob(Job(id: id, kind: backup, createdAt: 1, createdBy: "test")))
         #expect(deferrals() == [false, false])

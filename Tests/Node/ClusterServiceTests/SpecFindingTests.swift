@@ -34,10 +34,10 @@ struct SpecFindingTests {
         }
     }
 
-    private func plan(with code: ClusterPlan.Obstacle.Code, _ message: String) -> ClusterPlan {
-        let obstacle = ClusterPlan.Obstacle(
+    private func plan(with code: ClusterPlan.Blocker.Code, _ message: String) -> ClusterPlan {
+        let blocker = ClusterPlan.Blocker(
             code: code, goal: .copies, subject: "shard:\(shard(3))", message: message)
-        return ClusterPlan(obstacles: [obstacle])
+        return ClusterPlan(blockers: [blocker])
     }
 
     @Test func `a converged cluster has no finding, also with a replica too many`() async {
@@ -111,7 +111,7 @@ struct SpecFindingTests {
             instant: Instant.zero.advanced(by: .seconds(86_400)))
         let remedies = rules.findings(.nodeDown).map(\.remedy)
         #expect(remedies.count { $0.hasSuffix("until its shard has a primary again") } == 2)
-        #expect(remedies.count { $0.hasSuffix("shows what the autopilot can do") } == 1)
+        #expect(remedies.count { $0.hasSuffix("shows which repairs are possible") } == 1)
     }
 
     @Test func `without replicas no remedy promises a replacement, or names a replica`() async {
@@ -122,7 +122,7 @@ struct SpecFindingTests {
         let remedies = rules.findings(.nodeDown).map(\.remedy)
         #expect(remedies.count == 2)
         #expect(remedies.contains { $0.hasSuffix("the cluster cannot replace it") })
-        #expect(remedies.contains { $0.contains("the plan for the spec removes it") })
+        #expect(remedies.contains { $0.contains("the autopilot's plan removes the node") })
 
         let elsewhere = cluster(replicas: [0, 0, 0], wanted: 0) {
             $0.primariesMode = .auto
@@ -135,7 +135,7 @@ struct SpecFindingTests {
     @Test func `a node that is down under its maintenance is no warning`() async {
         var draft = cluster(replicas: [1, 1, 1])
         let id = JobID(high: 1, low: 1)
-        let order = MaintenanceOrder(.nodes([node(6)]))
+        let order = MaintenanceRequest(.nodes([node(6)]))
         draft.apply(.createJob(Job(id: id, kind: .maintenance(order), createdAt: 1, createdBy: "")))
         let grant = MaintenanceUpdate.grant([InSyncMember(node: node(6), boot: 1)], at: 1)
         draft.apply(.updateJob(id, .maintenance(grant)))
@@ -185,8 +185,8 @@ struct SpecFindingTests {
     @Test func `the leader reports three blockers of a kind, and the steps for the load`() {
         let state = cluster(replicas: [1, 1, 1]) { $0.loadMode = .advise }.state
         var plan = plan(with: .needsNodes, "known to all")
-        plan.obstacles += ["a", "a", "b", "c", "d"].map {
-            ClusterPlan.Obstacle(code: .hotSlot, goal: .load, subject: "slot:1", message: $0)
+        plan.blockers += ["a", "a", "b", "c", "d"].map {
+            ClusterPlan.Blocker(code: .hotSlot, goal: .load, subject: "slot:1", message: $0)
         }
         let move = Job.Kind.migration(MigrationPlan([]))
         plan.steps = [ClusterPlan.Step(goal: .load, job: move, reason: "uneven", isReady: true)]
@@ -220,10 +220,10 @@ struct SpecFindingTests {
         var draft = cluster(replicas: [1, 1, 1])
         let impairment = Impairment(of: node(number), .diskSlow, noticedAt: 5)
         draft.apply(.automate(.diagnose([impairment], clocks: [])))
-        let obstacle = ClusterPlan.Obstacle(
-            code: .faultPersists, goal: goal, subject: "shard:\(shard(3))", message: "again")
+        let blocker = ClusterPlan.Blocker(
+            code: .impairmentPersists, goal: goal, subject: "shard:\(shard(3))", message: "again")
         var rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 10)
-        rules.plan = ClusterPlan(obstacles: [obstacle])
+        rules.plan = ClusterPlan(blockers: [blocker])
         #expect(rules.findings(.nodeImpaired).map(\.commands) == [[FindingRules.showPlan]])
     }
 
@@ -263,7 +263,7 @@ struct SpecFindingTests {
         let cache = PlanCache()
         func isBlocked(at milliseconds: Int) -> Bool {
             let now = Instant.zero.advanced(by: .milliseconds(milliseconds))
-            return cache.localPlan(in: draft.view, at: now)?.blockers.isEmpty == false
+            return cache.localPlan(in: draft.view, at: now)?.lastingBlockers.isEmpty == false
         }
         #expect([59_500, 60_400, 60_500].map(isBlocked) == [false, false, true])
         draft.health[6] = nil

@@ -48,7 +48,7 @@ import Testing
 
     private func perform(_ change: ChangeRequest) -> UseCase { { try $0.change(change) } }
 
-    private func submit(_ job: JobRequest) -> UseCase {
+    private func submit(_ job: JobSubmission) -> UseCase {
         { try await $0.submit(job, createdBy: "test", waiting: .zero).then { _ in } }
     }
 
@@ -60,13 +60,13 @@ import Testing
 
     @Test func `a spec is in the audit with its values`() async throws {
         let service = service(nil)
-        try await service.run(on: ChangeTerms()) { try $0.putSpec(spec(replicas: 2)) }
+        try await service.run(on: ChangeTerms()) { try $0.setSpec(spec(replicas: 2)) }
         #expect(service.view.state.automation.spec == spec(replicas: 2))
         let record = try #require(service.view.state.audit.changes.last)
         #expect(record.detail.contains("shards=3 replicas_per_shard=2 failure_domain=host"))
-        #expect(try await service.run(on: ChangeTerms()) { try await $0.removeSpec() } == true)
+        #expect(try await service.run(on: ChangeTerms()) { try await $0.deleteSpec() } == true)
         #expect(service.view.state.automation.spec == nil)
-        #expect(try await service.run(on: ChangeTerms()) { try await $0.removeSpec() } == false)
+        #expect(try await service.run(on: ChangeTerms()) { try await $0.deleteSpec() } == false)
     }
 
     @Test(arguments: [false, true])
@@ -93,20 +93,20 @@ import Testing
         let service = ClusterService(control)
         let terms = ChangeTerms(.spec, revision: service.view.state.automation.specRevision)
         control.publish { $0.apply(.replicate(node(7), shard(1), expecting: nil)) }
-        try await service.run(on: terms) { try $0.putSpec(spec(replicas: 2)) }
+        try await service.run(on: terms) { try $0.setSpec(spec(replicas: 2)) }
         await #expect(throws: ClusterError.self) {
-            try await service.run(on: terms) { try $0.putSpec(spec(replicas: 3)) }
+            try await service.run(on: terms) { try $0.setSpec(spec(replicas: 3)) }
         }
         #expect(service.view.state.automation.spec == spec(replicas: 2))
     }
 
     @Test func `a dry run shows the planner's steps, and warns of its blockers`() async throws {
         let service = service(nil)
-        let plan = try await dryRun(service) { try $0.putSpec(spec(replicas: 2)) }
+        let plan = try await dryRun(service) { try $0.setSpec(spec(replicas: 2)) }
         let expected = await service.plan(for: spec(replicas: 2), in: service.view)
-        #expect(!expected.steps.isEmpty && !expected.blockers.isEmpty)
+        #expect(!expected.steps.isEmpty && !expected.lastingBlockers.isEmpty)
         #expect(Array(plan.steps.dropFirst()) == expected.steps.map(ChangePlan.Step.planned))
-        #expect(plan.warnings == expected.blockers.map { .waits($0.message) })
+        #expect(plan.warnings == expected.lastingBlockers.map { .waits($0.message) })
         #expect(plan.blockers == [] && plan.revision == 0)
         #expect(service.view.state.automation.spec == nil)
     }
@@ -114,16 +114,16 @@ import Testing
     @Test func `a spec without replicas is warned of only where writes need one`() async throws {
         for (draft, warns) in [(Self.seven, false), (Self.seven.synchronous, true)] {
             let plan = try await dryRun(service(nil, in: draft)) {
-                try $0.putSpec(spec(replicas: 0))
+                try $0.setSpec(spec(replicas: 0))
             }
             #expect(plan.warnings.contains(.keepsOneReplica) == warns)
         }
     }
 
     @Test func `a spec that releases the last replicas says so`() async throws {
-        let plan = try await dryRun(service(spec())) { try $0.putSpec(spec(replicas: 0)) }
+        let plan = try await dryRun(service(spec())) { try $0.setSpec(spec(replicas: 0)) }
         let shards = [shard(1), shard(2), shard(3)].sorted().names
-        #expect(plan.warnings == [.harm("\(shards) would have no replica in sync")])
+        #expect(plan.warnings == [.risk("\(shards) would have no replica in sync")])
     }
 
     @Test func `a shrink that loses keys needs an override, which holds for that spec`()
@@ -135,7 +135,7 @@ import Testing
         description.isLeaving = true
         for number in [1, 4, 7] { draft.apply(.describeNode(node(number), description)) }
         let service = service(spec(), in: draft)
-        let shrink: UseCase = { try $0.putSpec(spec(shards: 2)) }
+        let shrink: UseCase = { try $0.setSpec(spec(shards: 2)) }
         #expect(try await dryRun(service, shrink).blockers.count == 1)
         await #expect(throws: ClusterError.self) {
             try await service.run(on: ChangeTerms(), shrink)
@@ -146,7 +146,7 @@ import Testing
             try await service.run(on: terms, shrink)
             #expect(service.view.state.automation.spec?.acceptsKeyLoss == true)
         }
-        try await service.run(on: ChangeTerms()) { try $0.putSpec(spec()) }
+        try await service.run(on: ChangeTerms()) { try $0.setSpec(spec()) }
         #expect(service.view.state.automation.spec == spec())
     }
 
@@ -154,7 +154,7 @@ import Testing
 
     @Test func `a plan is applied by one job, and only with a spec`() async throws {
         let service = service(spec(replicas: 2, .advise))
-        let order = PlanOrder(specRevision: service.view.state.automation.specRevision)
+        let order = PlanRequest(specRevision: service.view.state.automation.specRevision)
         #expect(try await !dryRun(service, submit(.plan(order))).steps.isEmpty)
         for _ in 1...2 { try await service.run(on: ChangeTerms(), submit(.plan(order))) }
         #expect(service.view.state.jobs.map(\.kind) == [.plan(order)])
@@ -167,10 +167,10 @@ import Testing
         #expect(try await service(nil).specPlan() == nil)
         let control = control(spec())
         let service = ClusterService(control)
-        #expect(try await service.specPlan()?.plan.isInShape == true)
+        #expect(try await service.specPlan()?.plan.isConverged == true)
         control.publish { $0.apply(.automate(.specify(spec(replicas: 2)))) }
         control.advance(by: .milliseconds(500))
-        #expect(try await service.specPlan()?.plan.isInShape == false)
+        #expect(try await service.specPlan()?.plan.isConverged == false)
     }
 
     @Test func `readers share a plan for a second`() async throws {
@@ -284,7 +284,7 @@ import Testing
             move(slots(0, 9), to: 7), move(all, to: 2), submit(.migration(rebalance)),
         ]
         for useCase in useCases {
-            try await expectRefusal(naming: "shards is 3", service(spec()), useCase)
+            try await expectRefusal(naming: "the spec requires 3", service(spec()), useCase)
             try await service(spec(shards: nil)).run(on: ChangeTerms(), useCase)
         }
         try await service(spec()).run(on: ChangeTerms(), move(slots(0, 9), to: 2))

@@ -28,8 +28,8 @@ func ring(_ secrets: String...) throws -> KeyRing {
 
     @Test(arguments: [
         ("", nil, "no secret"), ("# nothing\n", nil, "no secret"),
-        ("\nshort\n", 2, "the secret has 5 characters, and needs at least 22"),
-        ("\(firstSecret)\n\(firstSecret)", 2, "stands above already"),
+        ("\nshort\n", 2, "the secret has 5 characters but needs at least 22"),
+        ("\(firstSecret)\n\(firstSecret)", 2, "duplicate secret"),
         ((0...8).map { "\($0)\(firstSecret)" }.joined(separator: "\n"), nil, "9 secrets"),
     ])
     func `what is wrong with a file is named, and no secret is repeated`(

@@ -27,9 +27,9 @@ private final class ObservingApplication: HTTPApplication {
 
 /// The client is `curl`, which has another library of TLS.
 @Suite struct HTTPSTests {
-    private let authority: CertificateAuthority
+    private let ca: CertificateAuthority
 
-    init() throws { authority = try CertificateAuthority() }
+    init() throws { ca = try CertificateAuthority() }
 
     private func withServer(
         _ settings: TLSSettings, hasPlainPort: Bool = false, requestTimeout: Int = 30,
@@ -61,7 +61,7 @@ private final class ObservingApplication: HTTPApplication {
     ) throws -> Tool {
         let url = "https://127.0.0.1:\(server.tlsPort ?? 0)\(path)"
         let shown = pair.map { ["--cert", $0.certificate, "--key", $0.key] } ?? []
-        return try Tool(["curl", "-s", "--cacert", authority.file, url] + shown + options)
+        return try Tool(["curl", "-s", "--cacert", ca.file, url] + shown + options)
     }
 
     /// Nil if there is no reply.
@@ -74,7 +74,7 @@ private final class ObservingApplication: HTTPApplication {
     }
 
     @Test func `a port with TLS speaks versions 1_2 and 1_3, and nothing else`() async throws {
-        try await withServer(authority.nodeSettings()) { server, _ in
+        try await withServer(ca.nodeSettings()) { server, _ in
             #expect(server.tlsPort == server.port)
             for (version, isSpoken) in [("1_1", false), ("1_2", true), ("1_3", true)] {
                 let client = try Tool([
@@ -89,7 +89,7 @@ private final class ObservingApplication: HTTPApplication {
     }
 
     @Test func `a plain port stands beside it, and large bodies pass`() async throws {
-        try await withServer(authority.nodeSettings(), hasPlainPort: true) { server, _ in
+        try await withServer(ca.nodeSettings(), hasPlainPort: true) { server, _ in
             let plain = try await HTTPClient(port: server.port).get("/livez")
             #expect(plain.body == "alive")
             let body = String(repeating: "1", count: 100_000)
@@ -101,17 +101,17 @@ private final class ObservingApplication: HTTPApplication {
     func `only a valid certificate names a client, and probes need none`(
         version: [String]
     ) async throws {
-        var settings = try authority.nodeSettings(clients: .required)
+        var settings = try ca.nodeSettings(clients: .required)
         settings.userField = .commonName
-        let otherAuthority = try CertificateAuthority()
+        let otherCA = try CertificateAuthority()
         try await withServer(settings) { server, context in
-            #expect(try get(server, "/name", as: authority.issue("alice"), version) == "alice")
+            #expect(try get(server, "/name", as: ca.issue("alice"), version) == "alice")
             #expect(try get(server, "/livez", version) == "alive")
             #expect(try get(server, "/name", version)?.contains("client certificate") == true)
             let refused = [
-                try otherAuthority.issue("admin"), otherAuthority.root,
-                try authority.issue("old", days: -1),
-                try authority.issue("server", purposes: "serverAuth"),
+                try otherCA.issue("admin"), otherCA.root,
+                try ca.issue("old", days: -1),
+                try ca.issue("server", purposes: "serverAuth"),
             ]
             for pair in refused { #expect(try get(server, "/name", as: pair, version) == nil) }
             try await eventually { context.status.handshakeFailures == refused.count }
@@ -120,12 +120,12 @@ private final class ObservingApplication: HTTPApplication {
 
     @Test func `the application learns of a missing certificate, for its audit`() async throws {
         let application = ObservingApplication()
-        let context = try TLSContext(authority.nodeSettings(clients: .required))
+        let context = try TLSContext(ca.nodeSettings(clients: .required))
         var configuration = HTTPServerConfiguration()
         configuration.tls = TLSListening(context, separatePort: nil)
         let server = try MHDServer.start(configuration, serving: application)
         _ = try? get(server, "/name")
-        _ = try? get(server, "/name", as: authority.issue("alice"))
+        _ = try? get(server, "/name", as: ca.issue("alice"))
         await server.stop(draining: .zero)
         let lacks = application.lacks.withLock { $0 }
         #expect(lacks == [true, false])
@@ -134,37 +134,37 @@ private final class ObservingApplication: HTTPApplication {
     @Test func `an optional certificate names its client by URI, through an intermediate`()
         async throws
     {
-        var settings = try authority.nodeSettings(clients: .optional)
+        var settings = try ca.nodeSettings(clients: .optional)
         settings.userField = .uri
-        let intermediate = try CertificateAuthority(below: authority)
+        let intermediate = try CertificateAuthority(below: ca)
         let pair = try intermediate.issue("x", names: "DNS:a.example,URI:spiffe://example/app")
         let chain = try intermediate.write("chain.crt", from: pair.certificate, intermediate.file)
         try await withServer(settings) { server, _ in
             #expect(try get(server, "/name") == "nobody")
-            #expect(try get(server, "/name", as: authority.issue("alice")) == "nobody")
+            #expect(try get(server, "/name", as: ca.issue("alice")) == "nobody")
             let name = try get(server, "/name", ["--cert", chain, "--key", pair.key])
             #expect(name == "spiffe://example/app")
         }
     }
 
-    @Test func `an authority is replaced in two steps, and its clients are closed`() async throws {
+    @Test func `a CA is replaced in two steps, and its clients are closed`() async throws {
         let next = try CertificateAuthority()
-        let old = try authority.issue("old")
+        let old = try ca.issue("old")
         let new = try next.issue("new")
-        try await withServer(authority.nodeSettings(clients: .required)) { server, context in
+        try await withServer(ca.nodeSettings(clients: .required)) { server, context in
             let waiting = try start(server, "/never", as: old)
             try await eventually { server.requestsSuspended == 1 }
             #expect(try get(server, "/name", as: new) == nil)
-            try authority.write("ca.crt", from: authority.file, next.file)
+            try ca.write("ca.crt", from: ca.file, next.file)
             #expect(context.reload() == .replaced(closed: 0))
             #expect(try get(server, "/name", as: new) == "nobody")
 
-            try authority.write("ca.crt", from: next.file)
+            try ca.write("ca.crt", from: next.file)
             #expect(context.reload() == .replaced(closed: 1))
             #expect(waiting.finish().text == "")
             #expect(try get(server, "/name", as: old) == nil)
 
-            try authority.install(next.issue("node"))
+            try ca.install(next.issue("node"))
             context.reload()
             #expect(try get(server, "/name", as: new) == nil)
             #expect(try get(server, "/name", as: new, ["--cacert", next.file]) == "nobody")
@@ -172,7 +172,7 @@ private final class ObservingApplication: HTTPApplication {
     }
 
     @Test func `a handshake that stops is closed in time`() async throws {
-        try await withServer(authority.nodeSettings(), requestTimeout: 1) { server, _ in
+        try await withServer(ca.nodeSettings(), requestTimeout: 1) { server, _ in
             let client = try HTTPClient(port: server.port)
             client.send("\u{16}\u{3}\u{1}\u{2}\u{0}\u{1}")
             #expect(try await client.isClosed())
@@ -180,7 +180,7 @@ private final class ObservingApplication: HTTPApplication {
     }
 
     @Test func `a hello of megabytes is not read`() async throws {
-        try await withServer(authority.nodeSettings()) { server, context in
+        try await withServer(ca.nodeSettings()) { server, context in
             let client = try HTTPClient(port: server.port)
             let header = "\u{16}\u{3}\u{1}\u{40}\u{0}"
             let filling = String(repeating: "a", count: 16_380)

@@ -289,7 +289,8 @@ private func withServer(
             #expect(absent.status == 400 && absent.body.contains("A JSON body is required."))
             client.send(HTTPClient.request("GET", "/v1/ready", body: "x"))
             let unexpected = try await client.reply()
-            #expect(unexpected.status == 400 && unexpected.body.contains("takes no body"))
+            #expect(unexpected.status == 400)
+            #expect(unexpected.body.contains("not accept a request body"))
             let faulty = try await client.post("/v1/items", #"{"text":1,"x":0}"#)
             #expect(faulty.status == 400)
             #expect(

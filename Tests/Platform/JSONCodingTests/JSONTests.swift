@@ -282,7 +282,7 @@ private func complaints<T: Decodable>(_ type: T.Type, _ text: String) -> [String
         let error = #expect(throws: JSONReadError.self) {
             try read(Move.self, #"{"slots":[{"start":-1,"end":0}],"target":"b","mode":"rude"}"#)
         }
-        #expect(error?.issues[0].message == "-1 is not from 0 to 65535.")
+        #expect(error?.issues[0].message == "-1 is out of range; it must be from 0 to 65535.")
         let mode = #expect(throws: JSONReadError.self) { try read([Mode].self, #"["rude"]"#) }
         #expect(
             mode?.description == #"/0: "rude" is not one of "graceful", "forced", "unsafe"."#)

@@ -29,14 +29,14 @@ private struct StubImports: KeyImports {
     }
 
     func begin(
-        _ job: JobID, _ order: ImportOrder, _ credentials: ImportCredentials,
+        _ job: JobID, _ order: ImportRequest, _ credentials: ImportCredentials,
         reportingTo service: ClusterService
     ) {}
-    func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService) {}
+    func resume(_ job: JobID, _ order: ImportRequest, reportingTo service: ClusterService) {}
     func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async {}
     func fence(_ routes: ImportRoutes) async {}
     func survey(
-        _ order: ImportOrder, _ credentials: ImportCredentials, _ routes: ImportRoutes
+        _ order: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey {
         await NoImports().survey(order, credentials, routes)
     }

@@ -102,7 +102,7 @@ extension RunningAPI {
             }
             #expect(try await api.send(.get("/v1/backups")).status == 422)
             api.cluster.apply(
-                .archive(.putSchedule(BackupSchedule("s", cron: "@daily", createdAt: 0))))
+                .archive(.setSchedule(BackupSchedule("s", cron: "@daily", createdAt: 0))))
             let findings = try await api.send(.get("/v1/cluster/findings")).text
             #expect(!findings.contains("archive_") && !findings.contains("backup_"))
             let metrics = try await api.send(.get("/metrics")).text
@@ -163,7 +163,8 @@ extension RunningAPI {
             api.cluster.archive.follow { $0.failure = .notReady("no such directory") }
             let plan = try await api.send(.post("/v1/backups?dry_run", ""))
             #expect(plan.blockers == ["archive_unavailable", "archive_unavailable"])
-            #expect(plan.text.contains("127.0.0.1:7002 cannot use the location: no such directory"))
+            let message = "127.0.0.1:7002 cannot use the archive location: no such directory"
+            #expect(plan.text.contains(message))
             #expect(!api.cluster.archive.memory.names.contains { $0.contains("probes") })
         }
     }
@@ -171,10 +172,10 @@ extension RunningAPI {
     @Test func `the dry run of a backup warns of a location that refuses deletes`() async throws {
         try await withArchive { api in
             let request = Request.post("/v1/backups?dry_run", "")
-            #expect(try await !api.send(request).text.contains("cannot be deleted"))
+            #expect(try await !api.send(request).text.contains("cannot delete objects"))
             api.cluster.archive.memory.fail { $0.kind == .remove ? .refusal : nil }
             let plan = try await api.send(request)
-            #expect(plan.blockers == [] && plan.text.contains("cannot be deleted"))
+            #expect(plan.blockers == [] && plan.text.contains("cannot delete objects"))
         }
     }
 
@@ -263,7 +264,7 @@ extension RunningAPI {
             api.cluster.archive.follow { $0.lags = true }
             let request = Request.post("/v1/restore_points", #"{"name":"now"}"#)
             let reply = try await api.sendInVain(request)
-            #expect(reply.status == 422 && reply.text.contains("taken back"), "\(reply.text)")
+            #expect(reply.status == 422 && reply.text.contains("rolled back"), "\(reply.text)")
             api.cluster.archive.follow { $0.lags = false }
             #expect(try await api.send(request).status == 201)
         }
@@ -273,7 +274,7 @@ extension RunningAPI {
         try await withArchive { api in
             _ = try await api.send(.post("/v1/archive/reset", ""))
             let reply = try await api.sendInVain(.post("/v1/restore_points", #"{"name":"now"}"#))
-            #expect(reply.text.contains("in no restorable window"), "\(reply.text)")
+            #expect(reply.text.contains("outside the restorable window"), "\(reply.text)")
             Exchanges.start(.migration(MigrationPlan([])), api.cluster)
             try await api.expectRefusal(
                 "archive_unavailable", of: #"{"name":"now"}"#, to: "/v1/restore_points")
@@ -290,7 +291,7 @@ extension RunningAPI {
         (#"{"at":"latest","with":["users","keys"]}"#, "/with/1"),
         (#"{"at":"latest","on_conflict":"merge"}"#, "/on_conflict"),
         (#"{"at":"latest","slots":[]}"#, "/slots"),
-        (#"{"at":"latest","with":["users"],"skip":["users"]}"#, "skip leaves them out"),
+        (#"{"at":"latest","with":["users"],"skip":["users"]}"#, "also listed in skip"),
         (#"{"at":"latest","pattern":""}"#, "/pattern"),
     ])
     func `a wrong restore is refused with its fault`(body: String, hint: String) async throws {
@@ -323,7 +324,7 @@ extension RunningAPI {
         try await withArchive { api in
             api.cluster.archive.follow { $0.memory.limit.byteCount = 1_492 }
             let plan = try await api.send(.post("/v1/restores?dry_run", keep))
-            #expect(plan.blockers == [] && plan.text.contains("the last keys may not fit"))
+            #expect(plan.blockers == [] && plan.text.contains("some keys may not fit"))
             api.cluster.archive.follow { $0.memory.limit.byteCount = 1_491 }
             try await api.expectRefusal("no_memory", of: keep)
             #expect(
@@ -417,7 +418,8 @@ extension RunningAPI {
         #expect(rules.findings(.archiveBehind) == [])
         rules.windowMissingSince = StubCluster.created - 601_000
         let evidence =
-            "there has been no restorable window for 601 s, because slot 16000 has no owner"
+            "point-in-time recovery has been unavailable for 601 s, "
+            + "because slot 16000 is unassigned"
         #expect(rules.findings(.archiveBehind).map(\.evidence) == [evidence])
     }
 
@@ -440,11 +442,11 @@ extension RunningAPI {
         try await withArchive { api in
             _ = try await api.send(.post("/v1/backups", ""))
             let job = try #require(api.state.archiveJobs.first).job
-            let obstacle = JobObstacle(address: "h:1", reason: .notReady("the bucket is full"))
-            api.cluster.apply(.obstructJob(job.id, [obstacle]))
+            let blocker = JobBlocker(address: "h:1", reason: .notReady("the bucket is full"))
+            api.cluster.apply(.blockJob(job.id, [blocker]))
             #expect(api.state.archiveDefect(at: job.createdAt + 30_000) == nil)
             let defect = api.state.archiveDefect(at: job.createdAt + 30_001)
-            #expect(defect?.hasSuffix("has failed on node h:1: the bucket is full") == true)
+            #expect(defect?.hasSuffix("failed on node h:1: the bucket is full") == true)
             StubArchive.saveParts(of: job.id, in: api.cluster)
             #expect(api.state.archiveDefect(at: job.createdAt + 30_001) == nil)
         }

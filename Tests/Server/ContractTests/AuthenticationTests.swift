@@ -98,7 +98,7 @@ extension RunningAPI {
                     "restoreUsers", "listSlotKeys", "listKeys", "getHotKeys",
                     "getLibrary", "setLibrary", "deleteLibrary", "restoreFunctions",
                     "deleteSetAside", "listNodeLogs", "getShardRDB",
-                    "startKeyOperation", "updateKeyOperation", "getKeyOperationResult",
+                    "startKeyOperation", "getKeyOperationResult",
                     "dismissFinding",
                 ]
                 .contains(operation.id)
@@ -107,10 +107,26 @@ extension RunningAPI {
         }
     }
 
+    @Test func `only an admin changes the rate of a key operation`() async throws {
+        try await RunningAPI.run { api async throws in
+            let order = KeyJobRequest(.delete, matching: Array("a:*".utf8))
+            Exchanges.start(.keyJob(order), api.cluster)
+            api.cluster.close()
+            let path = "/v1/operations/\(Exchanges.job)"
+            let rate = #"{"keys_per_second":5}"#
+            for target in [path + "?dry_run", path] {
+                #expect(try await api.status(.patch(target, rate), as: "operator") == 403)
+                #expect(try await api.status(.patch(target, rate), as: "admin") == 200)
+            }
+            let mixed = #"{"keys_per_second":5,"priority":1}"#
+            #expect(try await api.status(.patch(path, mixed), as: "admin") == 400)
+        }
+    }
+
     @Test func `only an admin sees the pattern of a key operation`() async throws {
         try await RunningAPI.run { api async throws in
             Exchanges.allowKeyJobs(api.cluster)
-            let order = KeyJobOrder(.delete, matching: Array("secret".utf8))
+            let order = KeyJobRequest(.delete, matching: Array("secret".utf8))
             let job = Job(
                 id: Exchanges.job, kind: .keyJob(order), createdAt: StubCluster.created,
                 createdBy: "rest:127.0.0.1")

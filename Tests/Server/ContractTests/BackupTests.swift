@@ -34,7 +34,7 @@ import Testing
             return try await handlers.getShardRDB(request).headers.first?.value
         }
         let refusal = await #expect(throws: Problem.self) { try await location(isTLS: true) }
-        #expect(refusal?.detail.contains("no port with TLS") == true)
+        #expect(refusal?.detail.contains("no HTTPS port") == true)
         cluster.apply(.announceTLS(StubCluster.nodeIDs[0], TLSPorts(resp: 7_101, http: 8_101)))
         #expect(try await location(isTLS: true) == "https://127.0.0.1:8101" + path)
         #expect(try await location(isTLS: false) == "http://127.0.0.1:8001" + path)
@@ -44,7 +44,7 @@ import Testing
         try await RunningAPI.run { api in
             api.cluster.published.publishLease(until: .zero)
             let reply = try await api.send(.get(path))
-            #expect(reply.status == 503 && reply.text.contains("no lease"))
+            #expect(reply.status == 503 && reply.text.contains("does not hold the lease"))
         }
     }
 

@@ -4,22 +4,23 @@ import Testing
 
 /// Refuses changes of the contract that break clients of `/v1`.
 struct CompatibilityTests {
-    private static let file = Repository.url("openapi/v1-baseline.txt")
+    private static let fixtures = "Tests/Compatibility"
 
-    @Test func `the contract keeps every promise of the baseline`() throws {
+    @Test func `the contract keeps every promise of every release`() throws {
         let present = Baseline(try Contract.load())
-        let baseline = try Baseline(text: String(contentsOf: Self.file, encoding: .utf8))
-        let breaks = baseline.breaks(in: present)
-        try #require(breaks == [], "this breaks /v1; see Compatibility in openapi/README.md")
-        // Only additions come this far, so rewriting cannot hide a break.
-        if Repository.isRewriting {
-            try present.text.write(to: Self.file, atomically: true, encoding: .utf8)
+        let names = try FileManager.default.contentsOfDirectory(
+            atPath: Repository.url(Self.fixtures).path)
+        let releases = names.filter { $0.first?.isNumber == true }
+        #expect(releases.contains("0.8.0"))
+        for release in releases {
+            let frozen = try Contract(reading: "\(Self.fixtures)/\(release)/openapi.json")
+            let breaks = Baseline(frozen).breaks(in: present)
+            #expect(breaks == [], "this breaks clients of \(release); see .github/RELEASING.md")
         }
     }
 
-    @Test func `the baseline of the real contract survives its text`() throws {
+    @Test func `the baseline of the real contract has its fields and roles`() throws {
         let baseline = Baseline(try Contract.load())
-        #expect(try Baseline(text: baseline.text) == baseline)
         #expect(baseline.locations["out Node > zone"]?["type"] == .string("string"))
         #expect(baseline.locations["GET /v1/cluster/findings"]?["role"] == .string("viewer"))
     }
@@ -54,8 +55,7 @@ struct CompatibilityTests {
         func baseline(_ text: String) throws -> Baseline {
             Baseline(try Contract(bytes: Array(text.utf8)))
         }
-        return try Baseline(text: baseline(Self.sample).text)
-            .breaks(in: baseline(Self.sample.replacing(old, with: new)))
+        return try baseline(Self.sample).breaks(in: baseline(Self.sample.replacing(old, with: new)))
     }
 
     @Test(arguments: [

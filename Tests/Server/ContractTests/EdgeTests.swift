@@ -53,11 +53,11 @@ import Testing
 
     @Test(arguments: [
         (#"{"address":"127.0.0.1:7005","adress":1}"#, "/adress"),
-        (#"{"bus_port":17005}"#, "/address"), (#"{"address":7005}"#, "/address"),
+        (#"{}"#, "/address"), (#"{"address":7005}"#, "/address"),
         (#"{"address":"127.0.0.1"}"#, "/address"), (#"{"address":":7005"}"#, "/address"),
         (#"{"address":"::1:7005"}"#, "/address"), (#"{"address":"h:0"}"#, "/address"),
-        (#"{"address":"h:7005","bus_port":70000}"#, "/bus_port"),
-        (#"{"address":"h:60000"}"#, "/bus_port"),
+        (#"{"address":"h:7005@70000"}"#, "/address"), (#"{"address":"h:7005@"}"#, "/address"),
+        (#"{"address":"h:60000"}"#, "/address"),
     ])
     func `a bad node target is refused with a pointer`(body: String, pointer: String) async throws {
         try expectProblem(
@@ -83,7 +83,7 @@ import Testing
         (#"{"databases":0}"#, "/databases"),
         (#"{"lease_ms":199}"#, "/lease_ms"),
         (#"{"max_lag_ms":999}"#, "/max_lag_ms"), (#"{"durability":"maybe"}"#, "/durability"),
-        (#"{"voters":"four"}"#, "/voters"),
+        (#"{"voters":"4"}"#, "/voters"),
     ])
     func `a setting out of its range is refused with a pointer`(
         body: String, pointer: String
@@ -97,12 +97,12 @@ import Testing
         let path = "/v1/cluster/bootstrap"
         try expectProblem(
             try await reply(.post(path, #"{"nodes":[]}"#)), 400, "invalid_argument", at: "/nodes")
-        let twice = #"{"nodes":[{"address":"h:1"},{"address":"h:1"}]}"#
+        let twice = #"{"nodes":["h:1","h:1@10001"]}"#
         try expectProblem(
             try await reply(.post(path, twice)), 400, "invalid_argument", at: "/nodes")
-        let bad = #"{"nodes":[{"address":"h:1"},{"address":"h"}]}"#
+        let bad = #"{"nodes":["h:1","h"]}"#
         try expectProblem(
-            try await reply(.post(path, bad)), 400, "invalid_argument", at: "/nodes/1/address")
+            try await reply(.post(path, bad)), 400, "invalid_argument", at: "/nodes/1")
     }
 
     @Test(arguments: [

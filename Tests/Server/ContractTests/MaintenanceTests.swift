@@ -16,8 +16,8 @@ import Testing
         try await RunningAPI.run { [path, own, body] api in
             _ = Provocation(api.cluster)
             Exchanges.askForMaintenance(api.cluster)
-            let obstacle = JobObstacle(address: "127.0.0.1:7004", reason: .notReady("it is needed"))
-            api.cluster.apply(.obstructJob(Exchanges.job, [obstacle]))
+            let blocker = JobBlocker(address: "127.0.0.1:7004", reason: .notReady("it is needed"))
+            api.cluster.apply(.blockJob(Exchanges.job, [blocker]))
             let early = try await api.send(.post(path + "?wait=20ms", body))
             #expect(early.status == 202 && early.fields["location"] == own)
             #expect(try early.json()["blockers"]?[0]?["message"]?.string == "it is needed")
@@ -66,7 +66,7 @@ import Testing
         }
     }
 
-    @Test func `harm that no waiting avoids is refused until the request names it`() async throws {
+    @Test func `risk that no waiting avoids is refused until the request names it`() async throws {
         try await RunningAPI.run { [path] api in
             _ = Provocation(api.cluster)
             let body = #"{"nodes":["127.0.0.1:7002"]}"#
@@ -135,7 +135,7 @@ import Testing
     @Test func `the longest wait is that of the oldest maintenance without a grant`() async throws {
         try await RunningAPI.run { api in
             _ = Provocation(api.cluster)
-            let order = MaintenanceOrder(.nodes([StubCluster.nodeIDs[3]]))
+            let order = MaintenanceRequest(.nodes([StubCluster.nodeIDs[3]]))
             let job = Job(
                 id: Exchanges.job, kind: .maintenance(order),
                 createdAt: StubCluster.created - 90_000, createdBy: "test")
@@ -149,7 +149,7 @@ import Testing
     }
 
     @Test func `the contract and the documents have the statuses of the log`() throws {
-        let names = Maintenance.Status.allCases.map(\.rawValue)
+        let names = Maintenance.State.allCases.map(\.rawValue)
         #expect(MaintenanceState.allCases.map(\.rawValue) == names)
         #expect(try Contract.load().enumeration("MaintenanceState") == Set(names))
     }

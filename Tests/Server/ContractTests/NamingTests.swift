@@ -63,13 +63,18 @@ struct NamingTests {
         }
         names.formUnion(queryParameters.map { $0.name })
         names.formUnion(["ProblemCode", "BlockerCode"].flatMap(contract.enumeration))
+        for (schema, field) in [("SpecBlocker", "code"), ("PlanStep", "action")] {
+            let property = contract.resolved(contract.schema(schema))["properties"]?[field]
+            let values = try #require(property?["x-extensible-enum"]?.array)
+            names.formUnion(values.compactMap { $0.string })
+        }
         #expect(names.contains("/v1/cluster/findings") && names.contains("SpecBlocker"))
 
         // RFC 9457 calls the body of an error a problem. An expiry has a condition, as in Redis.
         let allowed: Set = [
             "Problem", "ProblemCode", "application/problem+json", "x-ember-problems", "condition",
         ]
-        let retired = /problem|obstacle|condition|fault|guard|harm|in.?shape/
+        let retired = try Regex("problem|obstacle|condition|fault|guard|harm|in.?shape")
         let found = names.subtracting(allowed).filter { name in
             name.lowercased().replacing(/default|precondition/, with: "").contains(retired)
         }

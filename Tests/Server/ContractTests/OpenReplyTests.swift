@@ -25,13 +25,32 @@ struct OpenReplyTests {
 
     @Test func `a reply may gain fields and enum values`() {
         let parts = replyParts
-        let closedEnums: [[String]] = parts.compactMap { $0["enum"]?.strings }
-        #expect(closedEnums == [["plan"]], "use x-extensible-enum in replies")
+        let discriminators: [JSONValue] = parts.compactMap { $0["properties"]?["object"] }
+        let closedEnums = parts.filter { $0["enum"] != nil && !discriminators.contains($0) }
+        #expect(closedEnums.isEmpty, "use x-extensible-enum in replies")
         let closedObjects = parts.filter { $0["additionalProperties"] == .bool(false) }
         #expect(closedObjects.isEmpty)
     }
 
-    /// A generated client takes the first alternative that fits, and only a plan fits `Plan`.
+    @Test func `a reply that may be a plan has a discriminator`() throws {
+        let plan = contract.schema("Plan")
+        for union in replyParts {
+            guard let choices = union["oneOf"]?.array, choices.contains(plan) else { continue }
+            #expect(union["discriminator"]?["propertyName"]?.string == "object")
+            let mapping = try #require(union["discriminator"]?["mapping"]?.object)
+            #expect(mapping.count == choices.count)
+            for choice in choices {
+                let schema = contract.resolved(choice)
+                let required: [String] = schema["required"]?.strings ?? []
+                let names: [String] = schema["properties"]?["object"]?["enum"]?.strings ?? []
+                #expect(required.contains("object"))
+                try #require(names.count == 1)
+                #expect(mapping[names[0]] == choice["$ref"])
+            }
+        }
+    }
+
+    /// Some generators ignore the discriminator, and take the first alternative that fits.
     @Test func `a plan is the first alternative of a reply`() {
         let plan = contract.schema("Plan")
         let unions = replyParts.compactMap { $0["oneOf"]?.array }.filter { $0.contains(plan) }

@@ -51,7 +51,7 @@ struct PlanTests {
         var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
         _ = state.apply(.form(founder: nodes[0], address: StubCluster.address(0)), at: 1)
         func request(_ ports: [Int]) -> Request {
-            let nodes = ports.map { #"{"address":"127.0.0.1:\#($0)"}"# }.joined(separator: ",")
+            let nodes = ports.map { "\"127.0.0.1:\($0)\"" }.joined(separator: ",")
             return .post(
                 "/v1/cluster/bootstrap?dry_run=true",
                 #"{"nodes":[\#(nodes)],"replicas_per_shard":1}"#)
@@ -66,13 +66,13 @@ struct PlanTests {
             #expect(
                 lines == [
                     "replicate 7012 b 7011", "replicate 7013 a 7014", "assign_slots 7011 a",
-                    "assign_slots 7014 b", "put_spec cluster:\(state.id)",
+                    "assign_slots 7014 b", "set_spec cluster:\(state.id)",
                 ])
             let silent = JoinTarget(host: "127.0.0.1", respPort: 7_017, busPort: 17_017).address
             api.cluster.follow { $0.reports[silent] = .some(nil) }
             let crowded = try await api.send(request([7_011, 7_013, 7_015, 7_017])).text
-            #expect(crowded.contains("1 shards get two members in one zone"))
-            #expect(crowded.contains("not named their zone, such as 127.0.0.1:7017"))
+            #expect(crowded.contains("1 shards will have two members in the same zone"))
+            #expect(crowded.contains("such as 127.0.0.1:7017, have not reported their zone"))
             #expect(try await api.send(request([7_011, 7_012, 7_013])).status == 400)
         }
     }

@@ -141,7 +141,7 @@ import Testing
         let refusal = ClusterError.joinRefused(
             .apart(here: Self.outline(2), there: Self.outline(9)))
         let detail = Problem(refusal).detail
-        #expect(detail.contains("that of h:1, h:2 and that of h:1, h:2, h:3, h:4 and 5 more"))
+        #expect(detail.contains("one with h:1, h:2 and one with h:1, h:2, h:3, h:4 and 5 more"))
         #expect(detail.contains("CLUSTER RESET"))
     }
 

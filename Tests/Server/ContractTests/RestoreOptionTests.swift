@@ -34,7 +34,7 @@ import WireCodec
             let job = try await start(#"{"at":"latest-per-shard","slots":["0-9"]}"#, at: api)
             let slots = SlotSet([StubCluster.range(0, 9)])
             #expect(job.remaining == slots)
-            #expect(try ArchiveOrder(wireBytes: job.order.wireBytes) == job.order)
+            #expect(try ArchiveRequest(wireBytes: job.order.wireBytes) == job.order)
             beginWriting(job, in: api.cluster)
             let writing = api.cluster.published.view.state.archiveJob(job.id)
             #expect(writing?.record.isWriting == true && writing?.remaining == slots)
@@ -52,7 +52,7 @@ import WireCodec
             api.cluster.apply(.endJob(job.id, .cancelled, at: StubCluster.created))
             #expect(try await findingCount(at: api) == 1)
             let other = try await api.send(.post("/v1/restores", #"{"point":"deploy"}"#))
-            #expect(other.status == 422 && other.text.contains("to finish operation \(job.id)"))
+            #expect(other.status == 422 && other.text.contains("to resume operation \(job.id)"))
 
             // A repeat that ends before it writes does not use the permission up.
             let second = try await start(latest, at: api)
@@ -69,7 +69,7 @@ import WireCodec
             api.cluster.follow { $0.hasKeys = false }
             let id = JobID(high: 0x7100, low: 1 << 63)
             let old = try #require(ClusterID(hex: String(repeating: "c", count: 40)))
-            let order = ArchiveOrder(.restore(RestoreOrder(ArchiveReading(id, of: old, at: 0))))
+            let order = ArchiveRequest(.restore(RestoreRequest(ArchiveReading(id, of: old, at: 0))))
             api.cluster.apply(
                 .createJob(Job(id: id, kind: .archive(order), createdAt: 1, createdBy: "test")))
             api.cluster.apply(.endJob(id, .cancelled, at: StubCluster.created))
@@ -88,10 +88,10 @@ import WireCodec
         ] {
             var view = cluster.published.view
             let id = JobID(high: 0x7100 + UInt64(number), low: 1 << 63)
-            var order = RestoreOrder(ArchiveReading(id, of: view.state.id, at: time))
+            var order = RestoreRequest(ArchiveReading(id, of: view.state.id, at: time))
             order.slots = SlotSet([StubCluster.range(start, end)])
             order.isOfPartialBackup = number == 4
-            let kind = Job.Kind.archive(ArchiveOrder(.restore(order)))
+            let kind = Job.Kind.archive(ArchiveRequest(.restore(order)))
             cluster.apply(.createJob(Job(id: id, kind: kind, createdAt: loss, createdBy: "test")))
             cluster.apply(.steerArchiveJob(id, .verified(order.slots, ArchiveCounts())))
             cluster.apply(.steerArchiveJob(id, .beginWriting))
@@ -126,7 +126,7 @@ import WireCodec
         for (number, (origin, count)) in uploads.enumerated() {
             let id = JobID(high: 0x7100 + UInt64(number), low: 1 << 63)
             let upload = ImportUpload(name: "monday", byteCount: 10, keyCount: 1, origin: origin)
-            let order = ImportOrder(
+            let order = ImportRequest(
                 from: .upload(upload), by: StubCluster.nodeIDs[0], boot: 3, merges: true)
             cluster.apply(
                 .createJob(Job(id: id, kind: .keyImport(order), createdAt: loss, createdBy: "test"))
@@ -155,7 +155,7 @@ import WireCodec
             api.cluster.follow { $0.hasKeys = false }
             let job = try await start(#"{"at":"latest","allow_eviction":true}"#, at: api)
             #expect(job.order.restore?.allowsEviction == true)
-            #expect(try ArchiveOrder(wireBytes: job.order.wireBytes) == job.order)
+            #expect(try ArchiveRequest(wireBytes: job.order.wireBytes) == job.order)
         }
     }
 

@@ -51,7 +51,8 @@ import Testing
         }
         try await withFormedCluster { api in
             try await expect(
-                Self.upload(merges: true), blockedBy: nil, warnings: ["3 keys are there"], at: api)
+                Self.upload(merges: true), blockedBy: nil, warnings: ["3 keys already exist"],
+                at: api)
         }
     }
 
@@ -61,14 +62,14 @@ import Testing
     {
         try await RunningAPI.run { api in
             Exchanges.startUpload(in: api.cluster, at: 1, merges: merged)
-            try await expect(Self.upload(), blockedBy: nil, warnings: ["goes on"], at: api)
+            try await expect(Self.upload(), blockedBy: nil, warnings: ["resumes"], at: api)
             #expect(api.cluster.published.view.state.jobs.count == 1)
             try await expect(Self.upload("tuesday"), blockedBy: "conflicting_operation", at: api)
             api.cluster.apply(.endJob(Exchanges.job, .failed(.noLeader), at: StubCluster.created))
             try await expect(Self.upload("tuesday"), blockedBy: "holds_keys", at: api)
             try await expect(
                 Self.upload(), blockedBy: merged ? "holds_keys" : nil,
-                warnings: merged ? [] : ["it is repeated"], at: api)
+                warnings: merged ? [] : ["it will be repeated"], at: api)
         }
     }
 
@@ -77,7 +78,7 @@ import Testing
             Exchanges.startUpload(in: api.cluster)
             api.cluster.apply(.endJob(Exchanges.job, .succeeded, at: StubCluster.created))
             try await expect(Self.upload(), blockedBy: "holds_keys", at: api)
-            #expect(try await api.send(Self.upload()).text.contains("has finished this upload"))
+            #expect(try await api.send(Self.upload()).text.contains("already imported this"))
         }
     }
 
@@ -235,7 +236,8 @@ import Testing
                 [Self.token("old", secret: "kept")])
             request.fields["Authorization"] = "Bearer bootstrap"
             let warnings = [
-                "would open", "users are created: old (admin)", "tokens are created: old (admin)",
+                "unauthenticated access",
+                "users are created: old (admin)", "tokens are created: old (admin)",
             ]
             try await expect(request, blockedBy: nil, warnings: warnings, at: api)
             #expect(try await status(of: nil, at: api) == 401)
@@ -273,7 +275,7 @@ import Testing
                     [Self.user("admin", role)], [Self.token("admin", secret: "former")])
                 request.fields["Authorization"] = "Bearer admin"
                 try await expect(
-                    request, blockedBy: code, warnings: code == nil ? ["stays"] : [], at: api)
+                    request, blockedBy: code, warnings: code == nil ? ["is skipped"] : [], at: api)
             }
             #expect(try await status(of: "admin", at: api) == 200)
             #expect(try await status(of: "former", at: api) == 401)

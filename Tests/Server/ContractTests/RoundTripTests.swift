@@ -11,6 +11,7 @@ import Testing
 
     private static let resources = [
         ("/v1/cluster/config", #"{"max_lag_ms":2000,"parameters":{"maxmemory":"100"}}"#),
+        ("/v1/cluster/config", #"{"voters":"7"}"#),
         ("/v1/users/app", #"{"role":"viewer","passwords":["a","b"],"rules":["allkeys","+GET"]}"#),
         ("/v1/users/open", #"{"is_enabled":false,"needs_password":false}"#),
         ("/v1/users/idle", #"{"rules":["-@all"]}"#),

@@ -12,7 +12,7 @@ import Testing
     @Test func `every field comes back as it was sent, and a reply is a request`() async throws {
         let body = """
             {"shards":null,"replicas_per_shard":2,"failure_domain":"host","preferred_zones":["b"],\
-            "repair_wait_ms":2000,"hold_ms":0,\
+            "repair_wait_ms":2000,"hold_ms":0,"object":"spec",\
             "balance":{"measure":"memory","threshold_percent":20,"window_ms":5000},\
             "modes":{"shape":"advise","primaries":"off","load":"auto"}}
             """
@@ -197,6 +197,6 @@ import Testing
         #expect(contract.enumeration("SpecGoal") == Set(ClusterSpec.Goal.allCases.map(\.name)))
         #expect(contract.enumeration("SpecMode") == Set(ClusterSpec.Mode.allCases.map(\.name)))
         let code = contract.resolved(contract.schema("SpecBlocker"))["properties"]?["code"]
-        #expect(code?.knownValues?.strings == ClusterPlan.Obstacle.Code.allCases.map(\.rawValue))
+        #expect(code?.knownValues?.strings == ClusterPlan.Blocker.Code.allCases.map(\.rawValue))
     }
 }

@@ -1,4 +1,5 @@
 import APIDocuments
+import ClusterService
 import EmberCluster
 import JSONCoding
 import Testing
@@ -15,6 +16,21 @@ import Testing
             #expect(nodes.map(\.node_id) == StubCluster.nodeIDs.map(\.description))
             #expect(nodes.map { $0.usage?.key_count } == [3, 3, nil, nil])
             #expect(nodes.first?.usage?.replicas.map(\.lag_bytes) == [100])
+        }
+    }
+
+    @Test func `each node that answers returns its own history, but only on request`() async throws
+    {
+        try await RunningAPI.runPair { first, second in
+            for api in [first, first, second] { await api.service.sampleUsage() }
+            let full = try await second.send(.get("/v1/nodes/stats?include_history=true"))
+            let nodes = try JSONReader.read(NodeStatisticsListDocument.self, from: full.body).nodes
+            let counts: [Int?] = nodes.map { $0.history?.count }
+            #expect(counts == [2, 1, nil, nil])
+            #expect(nodes.first?.history?.first?.usage.key_count == 3)
+            let plain = try await second.send(.get("/v1/nodes/stats"))
+            let list = try JSONReader.read(NodeStatisticsListDocument.self, from: plain.body)
+            #expect(list.nodes.allSatisfy { $0.history == nil })
         }
     }
 

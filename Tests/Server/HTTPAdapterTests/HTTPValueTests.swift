@@ -51,7 +51,7 @@ private enum Consistency: String, CaseIterable {
         for (name, misuse) in misuses {
             let problem = #expect(throws: Problem.self) { try misuse() }
             #expect(problem?.code == .invalidArgument)
-            #expect(problem?.faults.map(\.parameter) == [name])
+            #expect(problem?.fieldErrors.map(\.parameter) == [name])
         }
     }
 
@@ -59,9 +59,9 @@ private enum Consistency: String, CaseIterable {
         let problem = #expect(throws: Problem.self) {
             try request(("wiat", "1"), ("wait", "1s"), ("wait", "2s"), ("x", nil)).query("wait")
         }
-        #expect(problem?.faults.map(\.parameter) == ["wiat", "wait", "x"])
+        #expect(problem?.fieldErrors.map(\.parameter) == ["wiat", "wait", "x"])
         #expect(
-            problem?.faults.map(\.code)
+            problem?.fieldErrors.map(\.code)
                 == ["unknown_parameter", "duplicate_parameter", "unknown_parameter"])
     }
 }

@@ -64,7 +64,7 @@ import WireCodec
         let error = #expect(throws: LogError.unknownLevel(level)) {
             _ = try data.openLog(generation: 1)
         }
-        #expect(error?.description.contains("emberctl restore --merge") == true)
+        #expect(error?.description.contains("emberctl restore --on-conflict replace") == true)
     }
 
     /// A directory whose log is a snapshot of that level, followed by `extra` bytes.
@@ -109,7 +109,7 @@ import WireCodec
             #expect(
                 error.description
                     == "\(path) is in use by another ember-node; "
-                    + "stop it, or give this one a --data-dir of its own")
+                    + "stop that process, or use a different --data-dir")
         }
         holder = nil
         _ = try DataDirectory(path)
@@ -121,7 +121,7 @@ import WireCodec
             _ = try DataDirectory(directory("file/data"))
             Issue.record("a file was taken for a directory")
         } catch {
-            #expect(error.description.contains("cannot make \(directory("file/data"))"))
+            #expect(error.description.contains("cannot create \(directory("file/data"))"))
         }
     }
 
@@ -198,8 +198,8 @@ import WireCodec
         let stored = try voterOfThree("a")
         let report = try DataDirectory.forceNewConfiguration(in: directory("a"))
         #expect(report[0].contains("is now the only voter of cluster \(stored.identity.cluster)"))
-        #expect(report.contains("  formerly a voter: \(stored.identity.node) at [::1]:7001"))
-        #expect(report.contains { $0.hasPrefix("WARNING: force no other node") })
+        #expect(report.contains("  former voter: \(stored.identity.node) at [::1]:7001"))
+        #expect(report.contains { $0.hasPrefix("WARNING: Do not run this command on any other") })
         let log = try DataDirectory(directory("a")).openLog(generation: 1).recovered
         #expect(
             log.snapshot?.point.configuration
@@ -223,7 +223,7 @@ import WireCodec
         let missing = #expect(throws: DataDirectoryError.self) {
             try DataDirectory.forceNewConfiguration(in: directory("nothing"))
         }
-        #expect(missing?.description == "there is no node in \(directory("nothing"))")
+        #expect(missing?.description == "no node data found in \(directory("nothing"))")
         #expect(!FileManager.default.fileExists(atPath: directory("nothing")))
         #expect(holder.path == directory("a"))
     }
@@ -260,8 +260,8 @@ import WireCodec
             try directory.write(damaged, to: "a/identity")
             let error = try #require(try openError("a"))
             #expect(error.hasPrefix("identity is damaged at byte "), "\(error)")
-            #expect(error.contains("The node does not start"), "\(error)")
-            #expect(error.contains("Restore the data directory as a whole"), "\(error)")
+            #expect(error.contains("The node cannot start"), "\(error)")
+            #expect(error.contains("Restore the whole data directory"), "\(error)")
         }
     }
 

@@ -22,7 +22,7 @@ import Testing
         disk.isReadable.store(false, ordering: .relaxed)
         let keyspace = NodeKeyspace(LockedPartitions(seed: HashSeed(low: 1, high: 2)))
         let replication = ReplicationService(keyspace, backlogByteLimit: 1 << 20, log: quietLog)
-        _ = replication.keep(on: disk, at: .unknown, .everysec, KeyLogSettings())
+        _ = replication.keep(on: disk, at: .unknown, .everysec, AppendOnlyLogSettings())
         let node = try await TestNode.start(folder("node"), data: replication)
         await node.sees("it leads") { $0.raft.leader != nil && $0.selfNode != nil }
         #expect(node.runtime.published.leaseDeadline <= .zero)

@@ -25,7 +25,7 @@ import Testing
     @Test func `no file is begun in the space that is kept for the log`() async throws {
         try await files.save()
         disk.leave(127 << 20)
-        #expect(files.obstacle == .noRoom)
+        #expect(files.blocker == .noRoom)
         await #expect(throws: KeyFilesError.noRoom) { try await files.save() }
         await #expect(throws: KeyFilesError.noRoom) { _ = try await files.copy() }
         #expect(!files.status.hasSucceeded)
@@ -36,7 +36,7 @@ import Testing
 
     @Test func `a part of a primary's keys is not saved`() async throws {
         keyspace.beginLoading()
-        #expect(files.obstacle == .loading)
+        #expect(files.blocker == .loading)
         await #expect(throws: KeyFilesError.loading) { try await files.save() }
         await #expect(throws: KeyFilesError.loading) { _ = try await files.copy() }
         keyspace.take(.replica)

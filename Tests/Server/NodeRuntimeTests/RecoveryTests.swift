@@ -25,10 +25,10 @@ import Testing
     /// A primary, and the files of its keys.
     private struct Writer {
         let store = RecoveryTests.store()
-        private var log: KeyLog<FileDisk>
+        private var log: AppendOnlyLog<FileDisk>
 
         init(to disk: FileDisk) throws {
-            log = try KeyLog.recover(on: disk, settings: settings) { _, _ in }.log
+            log = try AppendOnlyLog.recover(on: disk, settings: settings) { _, _ in }.log
             store.endRecovery()
             let shard = ShardID(high: 1, middle: 2, low: 3)
             store.lead(
@@ -85,25 +85,26 @@ import Testing
     }
 
     /// A file has several batches for each worker.
-    private static var settings: KeyLogSettings {
-        var settings = KeyLogSettings()
+    private static var settings: AppendOnlyLogSettings {
+        var settings = AppendOnlyLogSettings()
         settings.segmentByteLimit = 4 << 20
         return settings
     }
 
     private func recover(
         from disk: FileDisk, skip: ((SkippedEffects) -> Void)? = nil
-    ) throws(KeyLogError) -> Store {
+    ) throws(AppendOnlyLogError) -> Store {
         let store = Self.store()
         store.keyspace.takeRecovered(in: nil)
         _ = try store.recover(from: disk, Self.settings, skip: skip, isEnded: { false })
         return store
     }
 
-    private func recoverAlone(from disk: FileDisk) throws(KeyLogError) -> Store {
+    private func recoverAlone(from disk: FileDisk) throws(AppendOnlyLogError) -> Store {
         let store = Self.store()
         store.keyspace.takeRecovered(in: nil)
-        _ = try KeyLog.recover(on: disk, settings: Self.settings) { kind, body throws(LinkEnd) in
+        _ = try AppendOnlyLog.recover(on: disk, settings: Self.settings) {
+            kind, body throws(LinkEnd) in
             try store.recover(kind, body)
         }
         return store
@@ -186,13 +187,13 @@ import Testing
         writer.forge(effect, in: keySlot("text"))
         try writer.fill(4_000, using: &generator)
 
-        let alone = #expect(throws: KeyLogError.self) { _ = try recoverAlone(from: disk) }
+        let alone = #expect(throws: AppendOnlyLogError.self) { _ = try recoverAlone(from: disk) }
         guard case .contradictory(let file, let offset, let why) = alone else {
             Issue.record("\(String(describing: alone))")
             return
         }
         #expect(try [disk.list().first, disk.list().last].contains(file) == false)
-        let error = #expect(throws: KeyLogError.self) { _ = try recover(from: disk) }
+        let error = #expect(throws: AppendOnlyLogError.self) { _ = try recover(from: disk) }
         guard case .contradictory(file, let faultOffset, why) = error else {
             Issue.record("\(String(describing: error)), and not \(String(describing: alone))")
             return
@@ -219,7 +220,7 @@ import Testing
         try writer.commit()
 
         if isFault {
-            let error = #expect(throws: KeyLogError.self) { _ = try recover(from: disk) }
+            let error = #expect(throws: AppendOnlyLogError.self) { _ = try recover(from: disk) }
             #expect(error?.description.contains("index out of range") == true)
         }
         var skipped: [String] = []
@@ -258,7 +259,7 @@ import Testing
         var generator = SplitMix64(seed: 3)
         try writer.fill(1_000, using: &generator)
         var count = 0
-        #expect(throws: KeyLogError.self) {
+        #expect(throws: AppendOnlyLogError.self) {
             _ = try Self.store().recover(
                 from: disk, Self.settings,
                 isEnded: {

@@ -12,9 +12,9 @@ import Testing
     @Test func `the node keeps no file open that it has set aside`() throws {
         let folder = try TemporaryDirectory()
         let disk = try FileDisk("keys", in: folder)
-        var settings = KeyLogSettings()
+        var settings = AppendOnlyLogSettings()
         settings.segmentByteLimit = 100
-        var log = try KeyLog.recover(on: disk, settings: settings) { _, _ in }.log
+        var log = try AppendOnlyLog.recover(on: disk, settings: settings) { _, _ in }.log
         var journal = StoreJournal()
         var batch = StoreJournal.Batch()
         for _ in 0..<3 {
@@ -24,10 +24,10 @@ import Testing
             batch.removeAll()
         }
         let flush = log.beginFlush()
-        try KeyLog.carryOut(try #require(flush), on: disk)
+        try AppendOnlyLog.carryOut(try #require(flush), on: disk)
         try disk.write([0], to: "keys-0000000000000002", at: 100)
 
-        _ = try KeyLog.recover(on: disk, acceptsLoss: true) { _, _ in }
+        _ = try AppendOnlyLog.recover(on: disk, acceptsLoss: true) { _, _ in }
         #expect(try SetAsideFiles.list(on: disk).map(\.names.count) == [2])
         let files = FileManager.default
         let paths = try files.contentsOfDirectory(atPath: "/proc/self/fd")

@@ -53,13 +53,13 @@ import Testing
 
     @Test(arguments: [
         ("backups", "file:///DIRECTORY"), ("https://id:hidden@host/b", "s3://BUCKET/PREFIX"),
-        ("s3://id:hidden@b", "variables of AWS"), ("s3://b/../c", "s3://BUCKET/PREFIX"),
+        ("s3://id:hidden@b", "AWS environment"), ("s3://b/../c", "s3://BUCKET/PREFIX"),
         ("s3://b --archive-endpoint host:9000", "https://HOST:PORT"),
         ("s3://b --archive-endpoint https://id:hidden@host", "https://HOST:PORT"),
-        ("s3://b --archive-region a:b", "is no region"),
+        ("s3://b --archive-region a:b", "invalid region"),
         ("s3://b --archive-addressing virtual", "auto, path or host"),
         ("s3://b --archive-ca-file /no/file", "PEM"),
-        ("s3://b --archive-sse yes", "AES256"), ("/d --archive-sse AES256", "needs a bucket"),
+        ("s3://b --archive-sse yes", "AES256"), ("/d --archive-sse AES256", "an S3 bucket"),
         ("s3://b --archive-sse-kms-key-id k", "--archive-sse aws:kms"),
         ("/d --archive-key-file /no/keys", "/no/keys"),
         ("/d --restore-memory 12", "from 1mb"),
@@ -87,11 +87,15 @@ import Testing
             chmod(directory("keys"), mode)
             watch.reloadKeys(isRequested: false)
         }
-        #expect(lines.take() == ["archive keys stay as they were", "archive keys read again"])
+        #expect(
+            lines.take() == [
+                "cannot reload the archive encryption keys; keeping the previous keys",
+                "archive encryption keys reloaded",
+            ])
         for message in [nil, "a", "a", "b", nil, nil] {
             watch.report(message.map { ArchiveTrouble(.unavailable, $0) }, at: .zero)
         }
-        #expect(lines.take() == ["archive is unavailable", "archive trouble has ended"])
+        #expect(lines.take() == ["archive is unavailable", "archive has recovered"])
     }
 
     @Test func `the archive's tasks run on its own threads`() async throws {

@@ -44,7 +44,8 @@ import Testing
         let lines = pipe.lines(until: "dropped")
         #expect(lines.first == "now info line 0 of many")
         #expect(
-            lines.last?.hasSuffix("log lines dropped: nobody read them times=\(dropped)") == true)
+            lines.last?.hasSuffix(
+                "log lines dropped because the log output was blocked times=\(dropped)") == true)
         #expect(lines.count - 1 + dropped == total)
         queue.append(" info room again\n", after: "now")
         #expect(pipe.lines(until: "again") == ["now info room again"])
@@ -58,7 +59,7 @@ import Testing
         let lines = pipe.lines(until: "another")
         #expect(lines.count == 3)
         #expect(lines[0] == "0 warning the same")
-        #expect(lines[1].hasSuffix("notice the line before was repeated times=49"))
+        #expect(lines[1].hasSuffix("notice last message repeated times=49"))
         #expect(lines[2] == "50 info another")
         #expect(queue.recent.lines.map(\.text) == lines.map(String.init))
     }

@@ -43,7 +43,7 @@ import Testing
         #expect(uncommented.values["port"] == nil)
         // A setting such as cluster-secret-phase may be given only beside another one.
         let problems = SettingsReader(uncommented).problems
-        #expect(problems.filter { !$0.contains(": needs --") } == [])
+        #expect(problems.filter { !$0.contains(": requires --") } == [])
     }
 
     private static let head = """
@@ -51,12 +51,12 @@ import Testing
 
         <!-- Generated: EMBER_REWRITE=1 deploy/test --filter SettingsReferenceTests -->
 
-        [Node settings](#node-settings) belong to one process and are read at its start.
-        [Cluster settings](#cluster-settings) hold for all nodes and change while the cluster runs.
+        [Node settings](#node-settings) apply to one node and are read at startup.
+        [Cluster settings](#cluster-settings) apply to all nodes and can be changed at runtime.
 
         ## Node settings
 
-        A setting can stand in three places. The first of them wins:
+        You can configure a node in three places, in this order of precedence:
 
         | place | example |
         |---|---|
@@ -65,17 +65,17 @@ import Testing
         | the file that `--config` or `EMBER_CONFIG` names | `port = 7001` |
 
         In the file, `#` begins a comment, and a value with a space or a `#` needs quotes.
-        A node with wrong settings prints all errors and ends with status 64.
-        An unknown variable is only a warning.
+        If a setting is invalid, the node prints all errors and exits with status 64.
+        An unknown environment variable only causes a warning.
         `ember-node --help` also lists the options that are not settings, such as `--repair-keys`.
         """
 
     private static let clusterHead = """
         ## Cluster settings
 
-        `GET /v1/cluster/config` shows them. `PATCH /v1/cluster/config` changes those that its JSON
-        body names, on all nodes and without a restart.
-        The Raft log holds them, so they outlive restarts.
+        `GET /v1/cluster/config` returns these settings. `PATCH /v1/cluster/config` changes the
+        settings in its JSON body on all nodes, without a restart.
+        They are stored in the Raft log, so they persist across restarts.
         """
 
     private func nodeTable(_ title: String, _ settings: [Setting]) -> String {
@@ -97,7 +97,7 @@ import Testing
             .reduce(contract) { ($0 as? [String: Any])?[$1] }
         let properties = try #require(found as? [String: [String: Any]])
         let names = ClusterSetting.all.map(\.name) + ["parameters"]
-        #expect(Set(names) == Set(properties.keys))
+        #expect(Set(names + ["object"]) == Set(properties.keys))
         let defaults = ClusterConfigDocument(ClusterSettings(), at: .highest).values
         let rows = try names.map { name -> [String] in
             let schema = try #require(properties[name])

@@ -44,8 +44,8 @@ import Testing
 
     @Test(arguments: [
         ("--sentinel-port 6379", "--port and --sentinel-port are both 6379"),
-        ("--sentinel-tls-port 26379", "needs both --port and --tls-port"),
-        ("--announce-sentinel-port 26379", "needs --sentinel-port"),
+        ("--sentinel-tls-port 26379", "requires both --port and --tls-port"),
+        ("--announce-sentinel-port 26379", "requires --sentinel-port"),
         ("--sentinel-name ä", "is not a name"),
     ])
     func `settings of Sentinel that cannot work are refused`(options: String, message: String) {
@@ -82,15 +82,15 @@ import Testing
     }
 
     @Test(arguments: [
-        ("--founders a,b,A:6379", "A:6379 is named twice"),
-        ("--founders a,b,c --replicas-per-shard 1", "3 nodes make no whole shards of 2"),
-        ("--replicas-per-shard 1", "needs --founders"),
-        ("--keyspace databases", "needs --founders"),
-        ("--founders a,b --keyspace databases --replicas-per-shard 2", "make no shard of 3"),
+        ("--founders a,b,A:6379", "A:6379 is listed twice"),
+        ("--founders a,b,c --replicas-per-shard 1", "3 nodes cannot be divided into shards of 2"),
+        ("--replicas-per-shard 1", "requires --founders"),
+        ("--keyspace databases", "requires --founders"),
+        ("--founders a,b --keyspace databases --replicas-per-shard 2", "few for a shard of 3"),
         ("--founders a,b:0", "'b:0' is not HOST"),
         ("--founders redis://a", "'redis://a' is not HOST"),
-        ("--founders a:60000", "a:60000 needs its ports"),
-        ("--founders a --port 0", "a needs its ports"),
+        ("--founders a:60000", "the ports of a:60000;"),
+        ("--founders a --port 0", "the ports of a;"),
     ])
     func `founders that make no cluster are refused`(options: String, message: String) {
         let words = options.split(separator: " ").map(String.init)
@@ -111,7 +111,7 @@ import Testing
             environment: ["EMBER_ZONE=rack-7"])
         #expect(problems == [])
         #expect(settings.engine.zone == "rack-7")
-        #expect(settings.engine.autopilot.stabilizationTime == .seconds(2))
+        #expect(settings.engine.voterControl.stabilizationTime == .seconds(2))
         #expect(read(["--data-dir", "/tmp/d", "--zone", "two words"]).problems.count == 1)
     }
 
@@ -261,7 +261,7 @@ import Testing
     func `a host that cannot be is not announced`(host: String) {
         let (_, problems) = read(["--data-dir", "/tmp/d", "--announce-host", host])
         #expect(problems.count == 1)
-        #expect(problems.first?.contains("is not a host") == true)
+        #expect(problems.first?.contains("is not a valid host") == true)
         let good = read(["--data-dir", "/tmp/d", "--announce-host", "[::1]"])
         #expect(good.settings.announceHost == "::1")
     }
@@ -295,7 +295,7 @@ import Testing
         #expect(settings.secretFile == path)
         #expect(read(arguments + ["--cluster-secret-phase", "on"]).1.count == 1)
         let alone = ["--data-dir", "/tmp/d", "--cluster-secret-phase", "sending"]
-        #expect(read(alone).1.first?.contains("needs --cluster-secret-file") == true)
+        #expect(read(alone).1.first?.contains("requires --cluster-secret-file") == true)
     }
 
     @Test func `a group may read a secret file of root, and no other`() {
@@ -329,7 +329,7 @@ import Testing
         #expect(problem(both) == "")
         #expect(try BootstrapTokens.read(path).count == 2)
         for arguments in [token, both + ["--cluster-secret-phase", "sending"]] {
-            #expect(problem(arguments).contains("needs --cluster-secret-file"))
+            #expect(problem(arguments).contains("requires --cluster-secret-file"))
         }
         // Without a certificate, tokens would cross the network in clear.
         #expect(problem(both + ["--bind", "10.0.0.1"]).contains("--insecure-bind"))
@@ -365,18 +365,28 @@ import Testing
         #expect(Setting.all.filter { $0.defaultText == nil }.map(\.name) == ["data-dir"])
     }
 
-    @Test func `a number is taken up to its limits, in the unit of its field`() {
-        let base = ["--data-dir", "/tmp/d", "--client-buffer-mb"]
+    @Test func `a size is taken up to its limits, with or without a unit`() {
+        let base = ["--data-dir", "/tmp/d", "--client-buffer-limit"]
         #expect(read(base + ["0"]).settings.resp.heldInputLimit == 0)
-        #expect(read(base + ["1024"]).settings.resp.heldInputLimit == 1 << 30)
-        for text in ["1025", "-1", "+1", ""] {
+        #expect(read(base + ["1024mb"]).settings.resp.heldInputLimit == 1 << 30)
+        for text in ["1025mb", "-1", "+1", ""] {
             #expect(
                 read(base + [text]).problems
-                    == ["--client-buffer-mb: '\(text)' is not a number from 0 to 1024"])
+                    == ["--client-buffer-limit: '\(text)' is not a size from 0mb to 1gb"])
         }
         #expect(
-            read(base + ["8", "--client-buffers-mb", "7"]).problems
-                == ["client-buffers-mb must not be below client-buffer-mb"])
+            read(base + ["8", "--max-memory-clients", "7"]).problems
+                == ["max-memory-clients must not be below client-buffer-limit"])
+    }
+
+    @Test func `a number is taken up to its limits, and has no sign`() {
+        let base = ["--data-dir", "/tmp/d", "--io-threads"]
+        #expect(read(base + ["64"]).settings.resp.threads == 64)
+        for text in ["65", "-1", "+1", ""] {
+            #expect(
+                read(base + [text]).problems
+                    == ["--io-threads: '\(text)' is not a number from 1 to 64"])
+        }
     }
 
     @Test func `persistence can be turned off`() {
@@ -405,6 +415,6 @@ import Testing
         #expect(wan.settings.engine.gossip == expected)
         let wrong = read(base + ["--gossip-profile", "moon", "--probe-timeout-ms", "900"]).problems
         #expect(wrong.contains { $0.contains("'moon'") && $0.contains("lan, wan or local") })
-        #expect(wrong.contains { $0.contains("is not below the probe interval") })
+        #expect(wrong.contains { $0.contains("must be shorter than the probe interval") })
     }
 }

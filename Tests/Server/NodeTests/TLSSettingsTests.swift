@@ -6,12 +6,12 @@ import TransportSecurity
 @testable import ember_node
 
 @Suite struct TLSSettingsTests {
-    private let authority: CertificateAuthority
+    private let ca: CertificateAuthority
     private let files: String
 
     init() throws {
-        authority = try CertificateAuthority()
-        let pair = try authority.issue("node")
+        ca = try CertificateAuthority()
+        let pair = try ca.issue("node")
         files = "--tls-cert-file \(pair.certificate) --tls-key-file \(pair.key)"
     }
 
@@ -39,8 +39,8 @@ import TransportSecurity
         #expect(found.hasPlainPort == (ports[1] != nil || ports[3] != nil))
     }
 
-    @Test func `an authority makes client certificates required, unless it is said otherwise`() {
-        let line = "\(files) --tls-ca-cert-file \(authority.file)"
+    @Test func `a CA makes client certificates required, unless it is said otherwise`() {
+        let line = "\(files) --tls-ca-cert-file \(ca.file)"
         #expect(read(files).settings.tls.clientAuthentication == .off)
         #expect(read(line).settings.tls.clientAuthentication == .required)
         #expect(read(line + " --tls-auth-clients no").settings.tls.clientAuthentication == .off)
@@ -48,12 +48,12 @@ import TransportSecurity
 
     @Test func `settings that would protect nothing are refused`() {
         for (line, problem) in [
-            ("--tls-port 7101", "--tls-port: needs --tls-cert-file"),
-            ("\(files) --tls-auth-clients yes", "--tls-auth-clients: needs --tls-ca-cert-file"),
+            ("--tls-port 7101", "--tls-port: requires --tls-cert-file"),
+            ("\(files) --tls-auth-clients yes", "--tls-auth-clients: requires --tls-ca-cert-file"),
             ("\(files) --tls-auth-clients-user CN", "--tls-auth-clients-user: needs"),
             ("\(files) --port 7001 --tls-port 8001", "--http-port and --tls-port are both 8001"),
             ("--tls-cert-file /none", "TLS: /none: No such file"),
-            ("\(files) --tls-key-file \(authority.root.key)", "is not the key of"),
+            ("\(files) --tls-key-file \(ca.root.key)", "does not match the certificate"),
         ] {
             #expect(read(line).problems.map { $0.contains(problem) } == [true], "\(line)")
         }
@@ -61,7 +61,7 @@ import TransportSecurity
     }
 
     @Test func `a certificate near its end, and files that are not used, are reported`() throws {
-        let context = try TLSContext(authority.nodeSettings())
+        let context = try TLSContext(ca.nodeSettings())
         let end = context.status.certificates[0].validUntil
         func message(at now: Int64) -> String? {
             let condition = CertificateWatch.condition(context.status, at: now)
@@ -70,8 +70,8 @@ import TransportSecurity
         #expect(message(at: end - 20 * 86_400) == nil)
         #expect(message(at: end - 5 * 86_400) == "the server certificate expires in 5 days")
         #expect(message(at: end) == "the server certificate has expired")
-        try authority.write("node.key", from: authority.root.key)
+        try ca.write("node.key", from: ca.root.key)
         context.reload()
-        #expect(message(at: TLSContext.now)?.hasPrefix("the former certificates stay") == true)
+        #expect(message(at: TLSContext.now)?.hasPrefix("cannot reload the certificates") == true)
     }
 }

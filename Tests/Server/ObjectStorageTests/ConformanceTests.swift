@@ -90,7 +90,8 @@ import Testing
     func `no name leads out of the location`(kind: StoreKind) async throws {
         try await kind.with { store in
             for name in ["../x", "a/../../x", "/x", "a//b", "a/", "", ".x", "a?b", "a\0"] {
-                let refusal = ArchiveError.refused("\(name.debugDescription) names no object")
+                let refusal = ArchiveError.refused(
+                    "\(name.debugDescription) is not a valid object name")
                 await #expect(throws: refusal) { try await store.create(name, [0]) }
                 await #expect(throws: refusal) { try await store.whole(name) }
                 await #expect(throws: refusal) { try await store.remove([name]) }

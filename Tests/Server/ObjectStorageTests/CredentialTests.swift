@@ -81,7 +81,7 @@ import Testing
         world.isDown.store(true, ordering: .relaxed)
         #expect(try await key(afterMinutes: 57) == "key1")
         let text = try await unavailability { try await key(afterMinutes: 4) as Any }
-        #expect(text.contains("no credentials"))
+        #expect(text.contains("no S3 credentials") || text.contains("cannot get credentials"))
         world.isDown.store(false, ordering: .relaxed)
         #expect(try await key(afterMinutes: 1) != "key1")
         withExtendedLifetime(agent) {}
@@ -122,9 +122,9 @@ import Testing
 
     @Test(arguments: [
         (["AWS_EC2_METADATA_DISABLED": "true"], "set AWS_ACCESS_KEY_ID"),
-        (["AWS_ACCESS_KEY_ID": "id"], "needs AWS_SECRET_ACCESS_KEY"),
-        (["AWS_PROFILE": "lost"], "no profile 'lost'"),
-        (["AWS_CONTAINER_CREDENTIALS_FULL_URI": "http://127.0.0.1.example/"], "needs https"),
+        (["AWS_ACCESS_KEY_ID": "id"], "requires AWS_SECRET_ACCESS_KEY"),
+        (["AWS_PROFILE": "lost"], "profile 'lost' not found"),
+        (["AWS_CONTAINER_CREDENTIALS_FULL_URI": "http://127.0.0.1.example/"], "use https"),
     ])
     func `without credentials nothing is sent`(
         environment: [String: String], advice: String

@@ -58,7 +58,7 @@ import Testing
         #expect(try keys.reload())
         #expect(codec.encode(plain, context: []).key != oldID)
         try directory.file("keys", "")
-        #expect(throws: SecretProblem.self) { try keys.reload() }
+        #expect(throws: SecretError.self) { try keys.reload() }
         #expect(codec.decode(stored, key: oldID, context: [], byteCount: plain.count) == plain)
         try directory.file("keys", Self.new)
         #expect(try keys.reload())
@@ -77,13 +77,13 @@ import Testing
 
     @Test(arguments: [
         ("\n\(old)0", 0o600, "line 2 is neither"), ("\(old) \(new)", 0o600, "line 1 is neither"),
-        ("# later", 0o600, "has no key"), (old, 0o644, "chmod 600"),
+        ("# later", 0o600, "contains no key"), (old, 0o644, "chmod 600"),
     ])
     func `a bad key file is refused, and its keys are not shown`(
         text: String, mode: Int, advice: String
     ) throws {
         let file = try directory.file("keys", text, mode: UInt32(mode))
-        let error = try #require(throws: SecretProblem.self) { try ArchiveKeys(file: file) }
+        let error = try #require(throws: SecretError.self) { try ArchiveKeys(file: file) }
         #expect(error.description.contains(advice))
         #expect(!error.description.contains("0a0a0a"))
     }

@@ -148,7 +148,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (FakeServer.Reply.error(404, "NoSuchBucket"), "make the bucket"),
+        (FakeServer.Reply.error(404, "NoSuchBucket"), "create the bucket"),
         (.http(404), "check the endpoint"), (.error(403, "AccessDenied"), "s3:ListBucket"),
         (.error(403, "SignatureDoesNotMatch"), "check the secret key"),
         (.http(301, headers: ["x-amz-bucket-region: eu-west-1"]), "--archive-region eu-west-1"),
@@ -182,7 +182,7 @@ import Testing
         }
         let store = try server.store()
         #expect(try await store.list("a/", after: nil) == ["a/1"])
-        #expect(try await unavailability { try await store.folders() }.contains("as S3 does"))
+        #expect(try await unavailability { try await store.folders() }.contains("valid S3"))
     }
 
     @Test func `a silent server is given up, and at once by a cancelled task`() async throws {
@@ -192,13 +192,13 @@ import Testing
         try await eventually("eight requests at once") { server.requests.count == 8 }
         for read in reads {
             read.cancel()
-            await #expect(throws: ArchiveError.interrupted("the work was cancelled")) {
+            await #expect(throws: ArchiveError.interrupted("the archive request was cancelled")) {
                 try await read.value
             }
         }
         let hasty = try server.store { $0.stallTime = .milliseconds(50) }
         let text = try await unavailability { try await hasty.read("a", from: 0, count: 1) }
-        #expect(text.contains("no answer in time"))
+        #expect(text.contains("the request timed out"))
     }
 
     @Test func `the bucket stands in the host name at AWS, and elsewhere in the path`() throws {

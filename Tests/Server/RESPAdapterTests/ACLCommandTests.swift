@@ -51,7 +51,7 @@ import Testing
             try await admin.setUser("u", "role=operator")
             try await admin.setUser("u", "+acl")
             try await admin.expectInline("ACL LIST", shows: "user u on role=operator #")
-            try await admin.expectInline("ACL SETUSER u role=root", shows: "The roles are")
+            try await admin.expectInline("ACL SETUSER u role=root", shows: "valid roles are")
             let user = try await cluster.client(of: "u")
             try await user.expectInline("ACL LIST", shows: "user u on role=operator resetchannels")
             try await user.expectInline("ACL GETUSER u", shows: "passwords\r\n*0\r\n")

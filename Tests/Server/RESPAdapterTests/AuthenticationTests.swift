@@ -170,7 +170,7 @@ import Testing
             let token = Token(
                 name: "t", user: "ops", role: .viewer, hash: SecretHash(hashing: "token".utf8),
                 createdAt: 0, createdBy: "ops", expiresAt: nil)
-            cluster.apply(.changeAccess(.addToken(token)))
+            cluster.apply(.changeAccess(.createToken(token)))
             let client = try await cluster.nodes[0].client()
             try await client.expectInline("AUTH ops token", is: ok)
             try await admin.expectInline("ACL SETUSER ops role=admin", is: ok)

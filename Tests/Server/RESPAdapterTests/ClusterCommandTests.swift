@@ -115,7 +115,7 @@ import WireCodec
         try await withNode(.alone(slots: [(0, 100)])) { node, client in
             try await client.expectInline(
                 "CLUSTER RESET HARD",
-                begins: "-ERR CLUSTER RESET HARD is not supported: a node keeps its id")
+                begins: "-ERR CLUSTER RESET HARD is not supported: a node ID never changes")
             try await client.expectInline("CLUSTER RESET FOO", is: "-ERR syntax error\r\n")
             try await client.expectInline("CLUSTER RESET", is: "+OK\r\n")
             #expect(node.control.calls.count == 1)

@@ -23,7 +23,8 @@ import Testing
         fixture.seal = ClusterSeal(
             target: ClusterID(high: 9, middle: 9, low: 9), contact: .none, nonce: 1)
         let refusal =
-            "-TRYAGAIN The node is not ready: it is joining a cluster, and does not know it yet\r\n"
+            "-TRYAGAIN The node is not ready: the node is joining a cluster and has not "
+            + "received the cluster state yet\r\n"
         try await withNode(fixture) { _, client in
             for request in ["FUNCTION LIST", "FUNCTION DUMP", "ACL USERS", "ACL GETUSER a"] {
                 try await client.expectInline(request, is: refusal)

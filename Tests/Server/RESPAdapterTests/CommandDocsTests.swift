@@ -44,7 +44,7 @@ import Testing
             let words = reply.split(separator: "\r\n").filter { $0.first != "$" }
             #expect(
                 words.joined(separator: " ") == """
-                    *2 lpop *8 summary Takes elements from the head. since 1.0.0 group list \
+                    *2 lpop *8 summary Pops list elements from the head. since 1.0.0 group list \
                     arguments *2 *8 name key type key display_text key key_spec_index :0 \
                     *8 name count type integer display_text count flags *1 +optional
                     """)

@@ -169,7 +169,7 @@ import Testing
             #expect(!node.server.context.pushLimits.admits(1_024))
             try await client.expect(
                 "CONFIG", "SET", "client-output-buffer-limit", "replica 1mb 0 0",
-                shows: "--replication-backlog-mb")
+                shows: "--replication-backlog-size")
         },
         Proof(name: "maxclients", reported: "2") { node, _ in
             let second = try await node.client()
@@ -178,7 +178,7 @@ import Testing
         },
         Proof(name: "maxmemory-clients", reported: "20000") { _, client in
             for _ in 0..<18 { try await client.expect("WATCH", text(1_000), is: "+OK\r\n") }
-            try await client.expect("WATCH", "k", begins: "-ERR the watched keys take more")
+            try await client.expect("WATCH", "k", begins: "-ERR the watched keys exceed")
         },
         Proof(name: "tcp-backlog", reported: "77") { node, _ in
             let listener = node.server.context.acceptors.withLock { $0.listeners[0].1 }

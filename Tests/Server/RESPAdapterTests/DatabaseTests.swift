@@ -91,7 +91,7 @@ extension RESPClient {
                 try await client.expectInline(line, shows: " is not supported")
             }
             for rule in ["db=0,1", "(~a db=0 +get)", "resetdbs"] {
-                try await client.expect("ACL", "SETUSER", "u", rule, shows: "are not enforced")
+                try await client.expect("ACL", "SETUSER", "u", rule, shows: "are not supported")
             }
         }
     }
@@ -215,7 +215,7 @@ extension RESPClient {
                 "GET a", "SET a 1", "WATCH a", "EVAL \"redis.call('GET', 'a')\" 0", "FLUSHDB",
                 "FLUSHALL", "KEYS *", "SCAN 0", "DBSIZE", "EVAL \"redis.call('DBSIZE')\" 0",
             ] {
-                try await expectRefusal(of: line, "is not a primary")
+                try await expectRefusal(of: line, "is not an active primary")
             }
             for line in ["SAVE", "BGSAVE", "SYNC"] {
                 try await expectRefusal(of: line, "has no databases")
@@ -310,7 +310,7 @@ extension RESPClient {
         try await withNode(.alone(slots: [])) { node, client in
             let misled = try await node.client()
             try await misled.expect("SELECT", "1", begins: "-ERR")
-            try await client.expect("ACL", "SETUSER", "u", "db=0", shows: "are not enforced")
+            try await client.expect("ACL", "SETUSER", "u", "db=0", shows: "are not supported")
             var fixture = ClusterFixture.databases()
             fixture.revision += 1
             node.publish(fixture)

@@ -138,10 +138,10 @@ import Testing
             try await client.expect("FUNCTION", "LOAD", Self.code("one"), shows: "not allowed")
             try await client.expect("EXEC", begins: "-EXECABORT")
             let large = Self.code("one") + String(repeating: " ", count: 1 << 20)
-            try await client.expect("FUNCTION", "LOAD", large, shows: "at most 1048576 bytes")
+            try await client.expect("FUNCTION", "LOAD", large, shows: "not exceed 1048576 bytes")
             let long = String(repeating: "n", count: 201)
             for code in [Self.code(long), Self.code("one", long)] {
-                try await client.expect("FUNCTION", "LOAD", code, shows: "a name has 1 to 200")
+                try await client.expect("FUNCTION", "LOAD", code, shows: "a name must be 1 to 200")
             }
             // One compressed byte claims to be 256 MiB.
             var bomb: [UInt8] = [0xF5, 0xC3, 1, 0x80, 0x10, 0, 0, 0, 0, 10, 0]
@@ -154,7 +154,7 @@ import Testing
     @Test func `a node whose scripts are off compiles no library`() async throws {
         try await run { cluster, client in
             cluster.nodes[0].control.published.serving.scripts.settings.isEnabled = false
-            try await client.expect("FUNCTION", "LOAD", Self.code("one"), shows: "turned off")
+            try await client.expect("FUNCTION", "LOAD", Self.code("one"), shows: "disabled")
         }
     }
 

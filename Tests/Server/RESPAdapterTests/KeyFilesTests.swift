@@ -6,19 +6,19 @@ import Testing
 /// `SAVE`, `BGSAVE` and `SYNC`, with files that the test makes.
 @Suite struct KeyFilesTests {
     private final class Files: KeyFiles {
-        let obstacle: KeyFilesError?
+        let blocker: KeyFilesError?
         let byteCount: Int
         let openCount = Atomic<Int>(0)
 
-        init(_ obstacle: KeyFilesError? = nil, byteCount: Int = 0) {
-            self.obstacle = obstacle
+        init(_ blocker: KeyFilesError? = nil, byteCount: Int = 0) {
+            self.blocker = blocker
             self.byteCount = byteCount
         }
 
         var status: SaveStatus { SaveStatus(lastSuccess: 7) }
-        func save() async throws(KeyFilesError) { if let obstacle { throw obstacle } }
+        func save() async throws(KeyFilesError) { if let blocker { throw blocker } }
         func copy() async throws(KeyFilesError) -> any KeyFile {
-            if let obstacle { throw obstacle }
+            if let blocker { throw blocker }
             return File(self)
         }
     }
@@ -60,9 +60,9 @@ import Testing
         (.isSaving, "-ERR Background save already in progress\r\n"),
     ])
     func `a file that cannot be made gets the error text of Redis`(
-        obstacle: KeyFilesError, line: String
+        blocker: KeyFilesError, line: String
     ) async throws {
-        try await withFiles(Files(obstacle)) { client in
+        try await withFiles(Files(blocker)) { client in
             try await client.expect("SAVE", is: line)
             try await client.expect("BGSAVE", is: line)
             try await client.expect("SYNC", is: line)

@@ -39,7 +39,7 @@ import Testing
         "acl.md root": Promise(
             allowed: handshake + ["ACL SETUSER x", "FUNCTION FLUSH"], refused: []),
         "acl.md shop": application("shop"), "emberctl.md app": application("app"),
-        "openapi.json app": application("app"), "archive.md app": application("price"),
+        "openapi.json app": application("app"),
         "acl.md exporter": Promise(
             allowed: handshake + ["CONFIG GET *", "SLOWLOG GET", "SLOWLOG LEN", "LATENCY LATEST"],
             refused: harmful + clusterChanges + reads + ["SCAN 0", "RANDOMKEY", "SLOWLOG RESET"]),

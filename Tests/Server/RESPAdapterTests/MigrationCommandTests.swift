@@ -157,7 +157,7 @@ import Testing
             ("MIGRATESLOTS SLOTSRANGE 1 2 NODE abc", "Unknown node abc"),
             ("MIGRATESLOTS SLOTSRANGE 1 2 NODE \(ClusterFixture.replica)", "Target node is not"),
             ("MIGRATESLOTS SLOTSRANGE 6000 6001 NODE \(second)", "Slot 6000 is not served by this"),
-            ("MIGRATION IMPORT 5460 5461", "This node has slot 5460 already"),
+            ("MIGRATION IMPORT 5460 5461", "This node already owns slot 5460"),
             ("MIGRATION IMPORT 6000", "wrong number of arguments"),
             ("MIGRATION CANCEL", "syntax error"),
             ("MIGRATION HALT ALL", "syntax error"),
@@ -183,7 +183,7 @@ import Testing
         try await withNode(fixture) { _, client in
             try await client.expectInline(
                 "CLUSTER MIGRATION IMPORT 5999 6001",
-                is: "-ERR Slot 6000 has no owner; take it with CLUSTER ADDSLOTS\r\n")
+                is: "-ERR Slot 6000 has no owner; assign it with CLUSTER ADDSLOTS\r\n")
         }
     }
 

@@ -408,7 +408,7 @@ import Testing
     @Test func `a name that is too long refuses the whole request`() async throws {
         try await withNode { _, client in
             let long = String(repeating: "x", count: 65_537)
-            try await client.expect("SUBSCRIBE", "a", long, begins: "-ERR a channel or pattern")
+            try await client.expect("SUBSCRIBE", "a", long, begins: "-ERR a channel name or")
             try await client.expect("PUBLISH", long, "x", is: ":0\r\n")
             try await client.expectInline("PUBLISH a x", is: ":0\r\n")
         }

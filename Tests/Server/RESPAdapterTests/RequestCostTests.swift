@@ -31,7 +31,7 @@ import Testing
     private struct StoreFiles: KeyFiles {
         let keyspace: NodeKeyspace
         var status: SaveStatus { SaveStatus(lastSuccess: 7) }
-        var obstacle: KeyFilesError? { keyspace.isWhole ? nil : .loading }
+        var blocker: KeyFilesError? { keyspace.isWhole ? nil : .loading }
         func save() async throws(KeyFilesError) {}
         func copy() async throws(KeyFilesError) -> any KeyFile { throw .noRoom }
     }
@@ -191,7 +191,7 @@ import Testing
         ) { node, client in
             let watch = ["WATCH"] + Array(repeating: "k", count: 10_000)
             let other = try await node.client()
-            for (sender, reply) in [(other, "+OK"), (client, "-ERR the watched keys take")] {
+            for (sender, reply) in [(other, "+OK"), (client, "-ERR the watched keys exceed")] {
                 try await sender.send(words: watch)
                 #expect(try await sender.reply().hasPrefix(reply))
             }
@@ -229,7 +229,7 @@ import Testing
     @Test func `requests without keys and values have limits of their own`() async throws {
         try await withNode { _, client in
             let long = String(repeating: "a", count: 2 << 20)
-            try await client.expect("INFO", long, begins: "-ERR this command takes at most")
+            try await client.expect("INFO", long, begins: "-ERR the request is too large;")
             try await client.expect("ECHO", long, begins: "$2097152\r\n")
             try await client.expect(
                 "CLIENT", "SETNAME", String(long.prefix(1_025)),

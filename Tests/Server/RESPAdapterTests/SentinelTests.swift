@@ -327,10 +327,10 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
     @Test func `subscribers hear of a new primary, and of nothing that clients publish`()
         async throws
     {
-        let authority = try CertificateAuthority()
-        let settings = TLSSettings(showing: try authority.issue("node"), trusting: authority.file)
+        let ca = try CertificateAuthority()
+        let settings = TLSSettings(showing: try ca.issue("node"), trusting: ca.file)
         let own = try TLSContext(settings)
-        let trust = try TLSContext(TLSSettings(showing: nil, trusting: authority.file))
+        let trust = try TLSContext(TLSSettings(showing: nil, trusting: ca.file))
         try await withSentinel(configure: {
             $0.tls = TLSListening(own, separatePort: 0)
             $0.sentinelTLSPort = 0

@@ -69,7 +69,7 @@ import Testing
 
     @Test func `a server of Redis is refused as a replica`() async throws {
         try await withNode { _, client in
-            let refusal = "-ERR this node sends its keys once, to redis-cli --rdb"
+            let refusal = "-ERR Redis replication is not supported, except for snapshots"
             try await client.expectInline("REPLCONF listening-port", is: "-ERR syntax error\r\n")
             try await client.expectInline("REPLCONF listening-port 1", is: "+OK\r\n")
             try await client.expectInline("PSYNC ? -1", begins: refusal)
@@ -173,14 +173,14 @@ import Testing
             (.unknownShard(shard), "ERR Unknown shard \(shard)"),
             (.slotBusy(slot, owner: shard), "ERR Slot 1 is already busy"),
             (.slotUnassigned(slot), "ERR Slot 1 is already unassigned"),
-            (.slotQuarantined(slot, shard: shard), "TRYAGAIN Slot 1 was just taken"),
+            (.slotQuarantined(slot, shard: shard), "TRYAGAIN Slot 1 was just unassigned"),
             (.noLeader, "CLUSTERDOWN "),
             (.overloaded, "TRYAGAIN "),
             (.joining(target: ClusterID(high: 1, middle: 1, low: 1)), "TRYAGAIN "),
             (.notReady("starting"), "TRYAGAIN The node is not ready: starting"),
-            (.outcomeUnknown, "ERR The change was handed in"),
+            (.outcomeUnknown, "ERR Timed out waiting for the change"),
             (.conflictingJob(job), "ERR Operation \(job)"),
-            (.joinRefused(.bothHaveSeveralNodes), "ERR Both clusters have several nodes"),
+            (.joinRefused(.bothHaveSeveralNodes), "ERR Cannot merge two clusters"),
             (.joinRefused(.overlap([.all])), "ERR Both clusters own the slots 0-16383"),
             (.internal("x"), "ERR Internal error: x"),
         ]

@@ -16,8 +16,8 @@ private final class WalkedNode {
     var walk: SlotWalk
     private(set) var time = Instant(nanoseconds: 1_000_000_000)
 
-    init(_ action: KeyJobOrder.Action, type: String? = nil) {
-        let order = KeyJobOrder(action, matching: Array("*}a*".utf8), type: type)
+    init(_ action: KeyJobRequest.Action, type: String? = nil) {
+        let order = KeyJobRequest(action, matching: Array("*}a*".utf8), type: type)
         walk = SlotWalk(order, over: SlotSet(keySlot(Array("t".utf8))))
         published.publishLease(until: .distantFuture)
         keyspace.follow(published.routing.owned, at: time)
@@ -62,8 +62,9 @@ private final class WalkedNode {
         #expect(node.keyspace.storedKeyCount() == 600)
     }
 
-    @Test(arguments: zip(KeyJobOrder.ExpiryCondition.allCases, ["10 50", "10 90", "50 50"]))
-    func `an expiry follows its condition`(condition: KeyJobOrder.ExpiryCondition, times: String) {
+    @Test(arguments: zip(KeyJobRequest.ExpiryCondition.allCases, ["10 50", "10 90", "50 50"]))
+    func `an expiry follows its condition`(condition: KeyJobRequest.ExpiryCondition, times: String)
+    {
         let node = WalkedNode(.expire(milliseconds: 50, condition))
         node.send("PEXPIRE {t}a1 10")
         node.send("PEXPIRE {t}a2 90")
@@ -74,16 +75,16 @@ private final class WalkedNode {
 
     @Test func `a deletion waits for the lease, for links, for replicas and for CLIENT PAUSE`() {
         let node = WalkedNode(.delete)
-        let obstacles: [(Bool) -> Void] = [
+        let blockers: [(Bool) -> Void] = [
             { node.published.publishLease(until: $0 ? .zero : .distantFuture) },
             { node.published.effects.limitWrites(to: $0 ? 0 : .max) },
             { node.keyspace.setLacksReplicas($0) }, { node.keyspace.setExpiryPaused($0) },
         ]
-        for setObstacle in obstacles {
-            setObstacle(true)
+        for setBlocker in blockers {
+            setBlocker(true)
             node.run(turns: 3)
             #expect(node.keyspace.storedKeyCount() == 600)
-            setObstacle(false)
+            setBlocker(false)
         }
         node.run()
         #expect(node.keyspace.storedKeyCount() == 300)

@@ -295,9 +295,9 @@ import TransportSecurity
     }
 
     @Test func `a new client kills a script over TLS`() async throws {
-        let authority = try CertificateAuthority()
-        let server = try TLSContext(TLSSettings(showing: authority.issue("node")))
-        let trust = try TLSContext(TLSSettings(showing: nil, trusting: authority.file))
+        let ca = try CertificateAuthority()
+        let server = try TLSContext(TLSSettings(showing: ca.issue("node")))
+        let trust = try TLSContext(TLSSettings(showing: nil, trusting: ca.file))
         try await withNode(configure: {
             soonBusy(&$0)
             $0.tls = TLSListening(server, separatePort: 0)

@@ -126,7 +126,7 @@ private func counts(_ value: String?) -> [Int] {
             try await client.run("CONFIG SET slowlog-log-slower-than 0")
             try await client.expectInline("CLUSTER ADDSLOTS 1", is: "+OK\r\n")
             try await client.expectInline("SLOWLOG GET 1", shows: "ADDSLOTS\r\n$1\r\n1\r\n")
-            try await client.expectInline("SAVE", begins: "-ERR The keys cannot be written")
+            try await client.expectInline("SAVE", begins: "-ERR Cannot write the snapshot")
             try await client.run("MULTI", "CLUSTER ADDSLOTS 2", "CLUSTER ADDSLOTS 3", "EXEC")
             let fields = try await client.info("all")
             #expect(counts(fields["cmdstat_cluster|addslots"]) == [3, 0, 0])

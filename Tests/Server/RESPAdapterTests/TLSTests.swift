@@ -8,9 +8,9 @@ import Testing
 import TransportSecurity
 
 @Suite struct TLSTests {
-    private let authority: CertificateAuthority
+    private let ca: CertificateAuthority
 
-    init() throws { authority = try CertificateAuthority() }
+    init() throws { ca = try CertificateAuthority() }
 
     /// The node has a plain port too.
     private func withTLSNode(
@@ -33,7 +33,7 @@ import TransportSecurity
         _ node: TestNode, as pair: CertificateAuthority.Pair? = nil, to host: String = "127.0.0.1",
         trusting file: String? = nil, tap: Tap? = nil
     ) async throws -> RESPClient {
-        let context = try TLSContext(TLSSettings(showing: pair, trusting: file ?? authority.file))
+        let context = try TLSContext(TLSSettings(showing: pair, trusting: file ?? ca.file))
         return try await RESPClient.connect(port: node.server.tlsPort ?? 0) { pipeline in
             if let tap { try pipeline.addHandler(tap) }
             try pipeline.addHandler(TLSHandler(connectingTo: [host], context))
@@ -43,12 +43,12 @@ import TransportSecurity
     /// What `redis-cli` prints, which has another library of TLS.
     private func ping(_ node: TestNode, as pair: CertificateAuthority.Pair?) throws -> String {
         let shown = pair.map { ["--cert", $0.certificate, "--key", $0.key] } ?? []
-        let server = ["--tls", "--cacert", authority.file, "-p", "\(node.server.tlsPort ?? 0)"]
+        let server = ["--tls", "--cacert", ca.file, "-p", "\(node.server.tlsPort ?? 0)"]
         return try Tool(["redis-cli"] + server + shown + ["PING"]).finish().text
     }
 
     @Test func `a subscriber gets its messages`() async throws {
-        let settings = TLSSettings(showing: try authority.issue("node"), trusting: authority.file)
+        let settings = TLSSettings(showing: try ca.issue("node"), trusting: ca.file)
         try await withTLSNode(settings) { node, _ in
             let subscriber = try await connect(node)
             let publisher = try await node.client()
@@ -59,7 +59,7 @@ import TransportSecurity
     }
 
     @Test func `a blocked client is served, and is not popped for when it has gone`() async throws {
-        let settings = TLSSettings(showing: try authority.issue("node"), trusting: authority.file)
+        let settings = TLSSettings(showing: try ca.issue("node"), trusting: ca.file)
         try await withTLSNode(settings) { node, _ in
             let client = try await node.client()
             let worker = try await connect(node)
@@ -75,15 +75,15 @@ import TransportSecurity
     }
 
     @Test func `a certificate that names a user logs its client in`() async throws {
-        var settings = try authority.nodeSettings(clients: .optional)
+        var settings = try ca.nodeSettings(clients: .optional)
         settings.userField = .commonName
         let tls = TLSListening(try TLSContext(settings), separatePort: 0)
         try await SecuredCluster.run(configure: { $0.tls = tls }) { cluster, admin in
             try await admin.setUser("app", "+acl|whoami")
             try await admin.expectInline("CONFIG SET requirepass x", is: "+OK\r\n")
-            let other = try await connect(cluster.nodes[0], as: authority.issue("other"))
+            let other = try await connect(cluster.nodes[0], as: ca.issue("other"))
             try await other.expect("ACL", "WHOAMI", begins: "-NOAUTH")
-            let app = try await connect(cluster.nodes[0], as: authority.issue("app"))
+            let app = try await connect(cluster.nodes[0], as: ca.issue("app"))
             try await app.expect("RESET", is: "+RESET\r\n")
             try await app.expect("ACL", "WHOAMI", is: "$3\r\napp\r\n")
             try await admin.expectInline("ACL SETUSER app off", is: "+OK\r\n")
@@ -92,7 +92,7 @@ import TransportSecurity
     }
 
     @Test func `a record full of guesses does not wait in the node`() async throws {
-        let settings = try authority.nodeSettings()
+        let settings = try ca.nodeSettings()
         let tls = TLSListening(try TLSContext(settings), separatePort: 0)
         try await SecuredCluster.run(configure: { $0.tls = tls }) { cluster, admin in
             try await admin.expectInline("CONFIG SET requirepass x", is: "+OK\r\n")
@@ -107,7 +107,7 @@ import TransportSecurity
     }
 
     @Test func `only records leave, one for each flush`() async throws {
-        try await withTLSNode(authority.nodeSettings()) { node, _ in
+        try await withTLSNode(ca.nodeSettings()) { node, _ in
             let tap = Tap()
             let client = try await connect(node, tap: tap)
             try await client.expect("SET", "k", "top secret", is: "+OK\r\n")
@@ -133,7 +133,7 @@ import TransportSecurity
     @Test func `a client that writes all before it reads, and then closes, gets all replies`()
         async throws
     {
-        try await withTLSNode(authority.nodeSettings()) { node, _ in
+        try await withTLSNode(ca.nodeSettings()) { node, _ in
             let client = try await connect(node)
             let value = String(repeating: "v", count: 10_000)
             try await client.expect("SET", "k", value, is: "+OK\r\n")
@@ -153,12 +153,12 @@ import TransportSecurity
     }
 
     @Test func `missing, foreign, expired and server certificates are refused`() async throws {
-        let otherAuthority = try CertificateAuthority()
-        try await withTLSNode(authority.nodeSettings(clients: .required)) { node, _ in
-            #expect(try ping(node, as: authority.issue("alice")) == "PONG\n")
+        let otherCA = try CertificateAuthority()
+        try await withTLSNode(ca.nodeSettings(clients: .required)) { node, _ in
+            #expect(try ping(node, as: ca.issue("alice")) == "PONG\n")
             for pair in [
-                nil, try otherAuthority.issue("alice"), try authority.issue("alice", days: -1),
-                try authority.issue("alice", purposes: "serverAuth"),
+                nil, try otherCA.issue("alice"), try ca.issue("alice", days: -1),
+                try ca.issue("alice", purposes: "serverAuth"),
             ] {
                 #expect(try !ping(node, as: pair).contains("PONG"))
             }
@@ -166,12 +166,11 @@ import TransportSecurity
         }
     }
 
-    @Test func `our client sends nothing to another name, or under another authority`() async throws
-    {
-        let otherAuthority = try CertificateAuthority()
-        try await withTLSNode(authority.nodeSettings()) { node, _ in
+    @Test func `our client sends nothing to another name, or under another CA`() async throws {
+        let otherCA = try CertificateAuthority()
+        try await withTLSNode(ca.nodeSettings()) { node, _ in
             for (host, file) in [
-                ("example.com", authority.file), ("127.0.0.1", otherAuthority.file),
+                ("example.com", ca.file), ("127.0.0.1", otherCA.file),
             ] {
                 let client = try await connect(node, to: host, trusting: file)
                 client.pour("PING\r\n")
@@ -182,16 +181,16 @@ import TransportSecurity
         }
     }
 
-    @Test func `connections outlive a reload, unless their authority is gone`() async throws {
+    @Test func `connections outlive a reload, unless their CA is gone`() async throws {
         let next = try CertificateAuthority()
-        let settings = try authority.nodeSettings(clients: .required)
-        try authority.write("ca.crt", from: authority.file, next.file)
+        let settings = try ca.nodeSettings(clients: .required)
+        try ca.write("ca.crt", from: ca.file, next.file)
         try await withTLSNode(settings) { node, context in
-            let old = try await connect(node, as: authority.issue("old"))
+            let old = try await connect(node, as: ca.issue("old"))
             let new = try await connect(node, as: next.issue("new"))
             for client in [old, new] { try await client.expect("PING", is: "+PONG\r\n") }
-            try authority.install(next.issue("node"))
-            try authority.write("ca.crt", from: next.file)
+            try ca.install(next.issue("node"))
+            try ca.write("ca.crt", from: next.file)
             #expect(context.reload() == .replaced(closed: 1))
             try await old.waitForClose()
             let serial = context.status.certificates[0].serial
@@ -203,7 +202,7 @@ import TransportSecurity
     }
 
     @Test func `a handshake that stops is closed in time`() async throws {
-        var settings = try authority.nodeSettings()
+        var settings = try ca.nodeSettings()
         settings.handshakeTimeout = .milliseconds(50)
         try await withTLSNode(settings) { node, _ in
             for bytes in [[], [0x16, 3, 1, 2, 0, 1]] as [[UInt8]] {
@@ -215,7 +214,7 @@ import TransportSecurity
     }
 
     @Test func `plain requests and a hello of megabytes are refused`() async throws {
-        var settings = try authority.nodeSettings()
+        var settings = try ca.nodeSettings()
         settings.handshakeTimeout = .seconds(600)
         let record: [UInt8] =
             [0x16, 3, 1, 0x40, 0, 1, 0x7F, 0, 0] + repeatElement(0, count: 16_380)
@@ -233,7 +232,7 @@ import TransportSecurity
     @Test func `both ports count towards the limit, and the refusal is not sent in clear`()
         async throws
     {
-        try await withTLSNode(authority.nodeSettings(), configure: { $0.connectionLimit = 1 }) {
+        try await withTLSNode(ca.nodeSettings(), configure: { $0.connectionLimit = 1 }) {
             node, _ in
             try await node.client().expect("PING", is: "+PONG\r\n")
             let tap = Tap()
@@ -251,7 +250,7 @@ import TransportSecurity
             ClusterFixture.second: TLSPorts(resp: 7_102, http: 8_102),
             ClusterFixture.third: TLSPorts(resp: 7_003, http: 8_003),
         ]
-        try await withTLSNode(authority.nodeSettings(), fixture) { node, _ in
+        try await withTLSNode(ca.nodeSettings(), fixture) { node, _ in
             let plain = try await node.client()
             let secure = try await connect(node)
             for (client, port) in [(plain, 7_002), (secure, 7_102), (plain, 7_002)] {

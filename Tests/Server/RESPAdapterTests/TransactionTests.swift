@@ -66,7 +66,7 @@ import Testing
             let value = String(repeating: "x", count: 6_000)
             try await client.expect("MULTI", is: "+OK\r\n")
             try await client.expect("SET", "k", value, is: "+QUEUED\r\n")
-            try await client.expect("SET", "k", value, begins: "-ERR the transaction takes 12")
+            try await client.expect("SET", "k", value, begins: "-ERR the transaction needs 12")
             try await client.expect("SET", "k", "1", is: "+QUEUED\r\n")
             try await client.expect("EXEC", is: Self.aborted)
             #expect(node.keyspace.totalKeyCount() == 0)

@@ -69,12 +69,12 @@ import WireCodec
         return world
     }
 
-    @Test func `fewer voters, fewer copies, or over 5 s more of outage are harm`() throws {
+    @Test func `fewer voters, fewer copies, or over 5 s more of outage are risk`() throws {
         let baseline = try world()
         let runs = try [
             world(voters: 1), world(copies: 1), world(servedAfter: 8), world(servedAfter: 7),
         ]
-        for run in runs { run.expectNoHarm(comparedWith: baseline) }
+        for run in runs { run.expectNoRisk(comparedWith: baseline) }
         #expect(runs.map { $0.violation?.rule } == ["A1", "A2", "A3", nil])
     }
 }

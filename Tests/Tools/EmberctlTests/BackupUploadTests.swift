@@ -33,7 +33,7 @@ private final class MemoryBackup: SavedBackup {
         }
         let state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
         manifest = BackupManifest(
-            cluster_id: "", revision: 1, started_at: "", finished_at: "", key_count: 3,
+            cluster_id: "", revision: 1, started_at: "", ended_at: "", key_count: 3,
             byte_count: 0, files: files, unassigned_slots: [],
             settings: ClusterConfigDocument(state.settings, at: .oldest), users: [],
             was_closed: false, snapshot: SnapshotDocument(of: state, bytes: []))

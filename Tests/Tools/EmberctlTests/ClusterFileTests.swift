@@ -42,25 +42,25 @@ struct ClusterFileTests {
     private static let faults: [(text: String, line: Int, part: String)] = [
         ("", 1, "the file is empty"), ("---\n", 2, "the file must be a mapping"),
         ("- a", 1, "the file must be a mapping"),
-        ("spec:\n  shard: 1", 2, "spec has no key 'shard'; did you mean 'shards'?"),
-        ("nodes: 1", 1, "there are: spec, settings, users, functions, backup_schedules"),
+        ("spec:\n  shard: 1", 2, "spec contains the unknown key 'shard'; did you mean 'shards'?"),
+        ("nodes: 1", 1, "valid names: spec, settings, users, functions, backup_schedules"),
         ("spec:\n  hold_ms: 1h", 2, "spec.hold_ms must be a whole number"),
         ("spec:\n  shards: '3'", 2, "whole number"), ("spec:\n  shards: 010", 2, "whole number"),
         ("spec:\n  shards: 99999999999999999999", 2, "whole number"),
         ("spec:\n  modes:\n    load: off", 3, #"write "off", in quotes"#),
         ("spec:\n  preferred_zones:\n  - se\n  - NO", 4, #"write "NO", in quotes"#),
         ("settings:\n  automatic_failover: no", 2, "must be true or false"),
-        ("settings:\n  durability:", 2, "must be a text"),
-        ("users:\n  a: {}\n  b: {}\n  a: {}", 4, "the key 'a' is also in line 2"),
-        ("spec: {}\n---\nusers: {}", 2, "a second document"),
+        ("settings:\n  durability:", 2, "must be a string"),
+        ("users:\n  a: {}\n  b: {}\n  a: {}", 4, "duplicate key 'a', first defined on line 2"),
+        ("spec: {}\n---\nusers: {}", 2, "multiple YAML documents"),
         ("users:\n  a:\n    rules: +get", 3, "must be a list"),
         ("users:\n  a:\n    rules: [&*]", 3, "in quotes"),
         ("users:\n\ta: {}", 2, "indent with spaces"),
         ("users:\n  a: \u{1}", 2, "remove that character"),
         ("users:\n  a: !env A", 2, "remove the tag"),
-        ("users:\n  [a]: {}", 2, "a key must be a text"),
-        ("users: &all\n  a: *all", 2, "no anchor before it"),
-        ("users:\n  a: &a {}\n  b:\n    <<: *a", 4, "not merged"),
+        ("users:\n  [a]: {}", 2, "a key must be a string"),
+        ("users: &all\n  a: *all", 2, "undefined anchor"),
+        ("users:\n  a: &a {}\n  b:\n    <<: *a", 4, "a separate alias for each key"),
         ("users:\n  \"\": {}", 2, "users has an empty name"),
         ("users:\n  a:\n    passwords:\n    - env: NONE", 4, "the variable NONE is not set"),
         ("users:\n  a:\n    passwords:\n    - file: none", 4, "cannot read ./none"),
@@ -79,7 +79,7 @@ struct ClusterFileTests {
     @Test func `aliases cannot multiply a file`() throws {
         let levels = (1...30).map { "k\($0): &k\($0) [*k\($0 - 1), *k\($0 - 1), *k\($0 - 1)]\n" }
         let refusal = try refusal(of: "k0: &k0 [a]\n" + levels.joined())
-        #expect(refusal.contains("the aliases stand for more than 4 MiB"))
+        #expect(refusal.contains("the aliases expand to more than 4 MiB"))
     }
 
     @Test(arguments: ["hunter2", "[hunter2]", "[{hunter2}]", "[!hunter2 a]", "[*hunter2]"])

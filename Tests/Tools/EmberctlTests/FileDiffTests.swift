@@ -80,7 +80,9 @@ struct FileDiffTests {
                 "change the user shop", "  role: admin -> none", "change the spec",
                 #"  modes.load: "off" -> advise"#, "  shards: 3 -> null",
             ])
-        #expect(diff.warnings == ["the user ci is not in the file, but stays: it is yours"])
+        let warning =
+            "the user ci is not in the file, but is kept because you are authenticated as that user"
+        #expect(diff.warnings == [warning])
         let deletions = try self.diff("users: {ci: {}}", prunes: true).changes
         #expect(
             deletions.filter { $0.method == "DELETE" }.map(\.path) == [
@@ -137,7 +139,7 @@ struct FileDiffTests {
             #"{users: {new: {passwords: [{env: A}]}}, functions: {queue: {code: "one\n2\n"}}}"#)
         #expect(
             lines(diff) == [
-                "replace the library queue", "  code: differs from line 2 on",
+                "replace the library queue", "  code: first difference at line 2",
                 "create the user new", "  needs_password: true",
                 "  passwords: set to 1 secret", "    from the variable A",
             ])

@@ -19,7 +19,7 @@ import Testing
         #expect(hint("has_replicas", "shard:abcd")?.contains("drain") == false)
         #expect(
             hint("loses_keys", "shard:abcd", override: "loses_keys")
-                == "'--override loses_keys' does it anyway")
+                == "add '--override loses_keys' to accept the risk and proceed")
     }
 
     @Test func `a value cannot send escapes or forge a line`() {

@@ -13,7 +13,7 @@ import Testing
             #"T notice audit detail="action=count pattern=\"s\\\\\"" user=root"#,
             #"T notice audit detail="action=count pattern=(redacted)" user=root"#
         ),
-        ("T notice message of a script text=secret", "T notice message of a script (redacted)"),
+        ("T notice script log message text=secret", "T notice script log message (redacted)"),
         ("T info node started\n", "T info node started\n"),
     ])
     func `a debug bundle has no text that may name a key`(text: String, saved: String) {

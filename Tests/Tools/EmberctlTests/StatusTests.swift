@@ -83,6 +83,15 @@ struct StatusTests {
         #expect(all.contains("keys in 1023.3 MiB of 1023.3 MiB; fullest shard 100%."))
     }
 
+    @Test func `totals that lack a primary say so`() throws {
+        var status = try status(host: "a", zone: "")
+        let note = "These totals leave out 1 shard whose primary did not answer."
+        status.statistics.removeLast()
+        #expect(!text(status).contains(note))
+        status.statistics.removeFirst()
+        #expect(text(status).contains(note))
+    }
+
     @Test func `a lag shows from one second on`() throws {
         #expect(!text(try status(host: "a", zone: "", lag: 999)).joined().contains("lag"))
         #expect(text(try status(host: "a", zone: "", lag: 2_000)).joined().contains("lag 2s"))

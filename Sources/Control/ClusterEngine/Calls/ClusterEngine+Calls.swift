@@ -19,7 +19,7 @@ extension ClusterEngine {
         case .transferLeadership(let node): transfer(to: node, for: .service(caller), at: now)
         case .withdrawJoin: withdrawJoin(for: caller, at: now)
         case .surveyLevels:
-            if !gather.join(caller, where: \.isOfLevels) { beginSurvey(for: [caller], at: now) }
+            if !gather.join(caller, where: \.isOfLevels) { beginSurvey(for: caller, at: now) }
         case .setReport(let report):
             local.report = report
             outbox.answer(caller, .success(.reports([])))
@@ -46,7 +46,7 @@ extension ClusterEngine {
         if !origin.isPeer, case .change(let command) = request,
             (try? command.readableWireBytes()) == nil
         {
-            let message = "a value of the change is larger than the log takes"
+            let message = "a value in the request is too large for the Raft log"
             return refuse(.invalidArgument(pointer: "", message: message))
         }
         let id = local.nextRequestID()
@@ -155,14 +155,15 @@ extension ClusterEngine {
             return deliver(calls.end(id, .failure(.joinRefused(.withdrawn))))
         }
         if mustYieldVote(command.change, at: now) {
-            let refusal = ClusterError.notReady("the node's vote cannot be taken from it now")
+            let refusal = ClusterError.notReady(
+                "the node cannot be removed from the voters right now; try again later")
             return calls.postpone(id, by: .milliseconds(50), because: refusal, at: now)
         }
         if case .setInSync(let shard, let since, _) = command.action,
             controllers.failovers.isDeciding(shard, since: since)
         {
             // The next primary is chosen from the set as it is.
-            let refusal = ClusterError.notReady("the next primary of the shard is being chosen")
+            let refusal = ClusterError.notReady("the shard is choosing a new primary")
             return calls.postpone(id, by: .milliseconds(50), because: refusal, at: now)
         }
         let entry = command.dated(clock.wallTime(at: now))

@@ -25,10 +25,10 @@ extension ClusterEngine {
 
     /// Late rounds end with what has come: silent nodes must not hold up a call for ever.
     mutating func endRounds(at now: Instant, includingLate: Bool = false) {
-        for round in gather.takeEnded(at: now, includingLate: includingLate) { end(round, at: now) }
+        for round in gather.takeEnded(at: now, includingLate: includingLate) { end(round) }
     }
 
-    mutating func end(_ round: Gather.Round, at now: Instant) {
+    mutating func end(_ round: Gather.Round) {
         let answer: EngineAnswer
         switch round.tally {
         case .primaries(let merged): answer = .primaries(merged)
@@ -38,7 +38,6 @@ extension ClusterEngine {
         case .clocks(let offsets): return controllers.clocks.ended(with: offsets)
         }
         for caller in round.callers { outbox.answer(caller, .success(answer)) }
-        if round.isPeriodic, case .levels(let survey) = answer { raiseLevel(by: survey, at: now) }
     }
 
     // MARK: Primaries

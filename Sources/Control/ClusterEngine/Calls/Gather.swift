@@ -65,8 +65,6 @@ struct Gather: Sendable {
         var callers: [CallID]
         let begunAt: Instant
         let timeout: Duration
-        /// Whether the engine needs the result, also if callers have joined.
-        var isPeriodic = false
     }
 
     /// Reports are used again for so long, so their traffic does not grow with their callers.
@@ -117,8 +115,6 @@ struct Gather: Sendable {
     }
 
     // MARK: Queries
-
-    var isSurveying: Bool { rounds.contains(where: \.tally.isOfLevels) }
 
     var hasRoomForReports: Bool { rounds.count(where: \.tally.isOfReports) < Self.reportRoundLimit }
 

@@ -17,7 +17,6 @@ extension ClusterEngine {
         keepVoters(at: now)
         if diagnoseMembers(at: now) || calls.hasEngineChange { return }
         resignIfImpaired(at: now)
-        watchLevels(at: now)
         attendArrivals(at: now)
         if followRumors(at: now) || separateAddresses(at: now) || releaseQuarantine(at: now)
             || reportOutages(at: now) || assignNewcomers(at: now)

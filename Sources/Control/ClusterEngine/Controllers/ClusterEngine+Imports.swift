@@ -8,10 +8,10 @@ extension ClusterEngine {
 
     /// An import runs in one process, which ends the job itself. When that process is gone, the
     /// leader takes the job over, or ends it.
-    mutating func watchImport(_ job: Job, _ order: ImportOrder, at now: Instant) {
+    mutating func watchImport(_ job: Job, _ order: ImportRequest, at now: Instant) {
         guard let reason = endOfProcess(of: order) else { return }
         let time = clock.wallTime(at: now)
-        if job.phase == ImportOrder.cancelPhase {
+        if job.phase == ImportRequest.cancelPhase {
             return proposeInternally(.endJob(job.id, .cancelled, at: time), at: now)
         }
         // A new process empties the cluster first, and has none of the former one's files.
@@ -21,8 +21,8 @@ extension ClusterEngine {
                 .steerImport(job.id, runner: order.node, order.boot, step), at: now)
         }
         let advice =
-            job.phase == ImportOrder.cutOverPhase
-            ? "; the source may still hold its writers back: CLIENT UNPAUSE there lets them go on"
+            job.phase == ImportRequest.cutOverPhase
+            ? "; writes may still be paused on the source, so run CLIENT UNPAUSE there"
             : ""
         let error = ClusterError.notReady(
             "node \(order.node) \(reason); start the import again\(advice)")
@@ -30,12 +30,12 @@ extension ClusterEngine {
     }
 
     /// Nil while the process may be there.
-    private func endOfProcess(of order: ImportOrder) -> String? {
+    private func endOfProcess(of order: ImportRequest) -> String? {
         guard state.nodes[order.node] != nil else { return "has left the cluster" }
         let newest = order.node == local.id ? local.boot : newestBoot(of: order.node) ?? order.boot
         if newest != order.boot, newest.epoch >= order.boot.epoch { return "has restarted" }
         let health = order.node == local.id ? .alive : gossip.health(of: order.node)
-        return health?.isPresent == false ? "has died" : nil
+        return health?.isPresent == false ? "is down" : nil
     }
 }
 

@@ -6,7 +6,7 @@ import GossipProtocol
 
 extension ClusterEngine {
     /// Refusals of younger meetings are not recorded, because each record costs a log entry.
-    private static let obstacleDelay = Duration.seconds(1)
+    private static let blockerDelay = Duration.seconds(1)
 
     mutating func driveJobs(at now: Instant) {
         for id in controllers.jobs.removeEnded(in: state.jobs, at: now) {
@@ -74,7 +74,7 @@ extension ClusterEngine {
     /// The refusals that the meetings of the job have heard, by the position of the target.
     private func refusals(in job: Job, at now: Instant) -> [Int: ClusterError] {
         var refusals: [Int: ClusterError] = [:]
-        let begun = now.advanced(by: settings.joinTimeout - Self.obstacleDelay)
+        let begun = now.advanced(by: settings.joinTimeout - Self.blockerDelay)
         for meeting in meetings where meeting.deadline <= begun {
             guard case .job(job.id, let position) = meeting.origin else { continue }
             refusals[position] = meeting.lastRefusal
@@ -94,7 +94,7 @@ extension ClusterEngine {
 
     private mutating func take(_ step: JobStep, for job: Job, at now: Instant) {
         switch step {
-        case .obstruct(let obstacles): proposeInternally(.obstructJob(job.id, obstacles), at: now)
+        case .addBlocker(let blockers): proposeInternally(.blockJob(job.id, blockers), at: now)
         case .setPhase(let phase):
             if job.phase != phase { proposeInternally(.advanceJob(job.id, phase: phase), at: now) }
         case .meet(let target, let position):

@@ -51,7 +51,10 @@ extension ClusterEngine {
         }
         let blocker = Blocker(
             code: .servesSlots, subject: "shard:\(shard)",
-            message: "shard \(shard.short) has got other slots meanwhile; send the request again")
+            message: """
+                shard \(shard.short) received more slots during the operation; send the request \
+                again
+                """)
         return .failed(.blocked([blocker]))
     }
 

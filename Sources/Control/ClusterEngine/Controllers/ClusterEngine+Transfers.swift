@@ -75,7 +75,7 @@ extension ClusterEngine {
                     .blocked([
                         Blocker(
                             code: .lastNode, subject: "node:\(local.id)",
-                            message: "no other node has a vote")
+                            message: "no other node is a voter")
                     ]))
             }
             let best = raft.status.peers.filter { raft.configuration.isVoter($0.id) }
@@ -86,7 +86,11 @@ extension ClusterEngine {
         guard let record = state.nodes[node] else { return .failure(.unknownNode(node)) }
         guard raft.configuration.voters.contains(RaftID(record.raftID)) else {
             return .failure(
-                .unsupported("node \(node) has no vote; promote it first, and wait"))
+                .unsupported(
+                    """
+                    node \(node) is not a voter; make it a voter first with PUT \
+                    /v1/nodes/{id}/voting
+                    """))
         }
         guard isAlive(node) else {
             return .failure(.unreachable(address: record.address.respAuthority))
@@ -105,9 +109,9 @@ extension ClusterEngine {
             let node = addresses.node(of: member) ?? local.id
             endTransfer(id, .success(.leads(node, term: leaderTerm)))
         } else if leaderTerm > term {
-            endTransfer(id, .failure(.notReady("another node was elected")))
+            endTransfer(id, .failure(.notReady("a different node was elected leader")))
         } else if raft.isLeader, raft.transferTarget == nil {
-            endTransfer(id, .failure(.notReady("the node did not take over in time")))
+            endTransfer(id, .failure(.notReady("the node did not become the leader in time")))
         }
     }
 

@@ -4,7 +4,7 @@ import WireCodec
 /// A step towards the end of a job.
 enum JobStep: Equatable, Sendable {
     /// Record what the job waits for.
-    case obstruct([JobObstacle])
+    case addBlocker([JobBlocker])
     case setPhase(String)
     case meet(JoinTarget, position: Int)
     case replicate(NodeID, ShardID)
@@ -104,8 +104,8 @@ struct JobController: Sendable {
         if let error = gathering.failure(among: view.state.nodes, isLate: isLate, at: now) {
             return [.end(.failed(error))]
         }
-        let obstacles = gathering.obstacles(with: view.refusals)
-        if obstacles != job.obstacles { return [.obstruct(obstacles)] }
+        let blockers = gathering.blockers(with: view.refusals)
+        if blockers != job.blockers { return [.addBlocker(blockers)] }
         guard gathering.isComplete else {
             let meetings = run.gathering.beginMeetings(limit: concurrentJoinLimit)
             return [.setPhase(gathering.phase)] + meetings
@@ -200,7 +200,9 @@ struct JobController: Sendable {
     /// replicas that it has made are in sync.
     private func wait(for lagging: NodeID?, in state: ClusterState, isLate: Bool) -> [JobStep] {
         guard let lagging else { return [.end(.succeeded)] }
-        guard isLate else { return [.setPhase("waiting for node \(lagging.short) to serve")] }
+        guard isLate else {
+            return [.setPhase("waiting for node \(lagging.short) to start serving")]
+        }
         let address = state.nodes[lagging]?.address.resp ?? lagging.description
         return [.end(.failed(.unreachable(address: address)))]
     }
@@ -244,8 +246,10 @@ extension ClusterState {
         members.first { role(of: $0.id) == .replica }.map {
             .invalidArgument(
                 pointer: "/nodes",
-                message: "\($0.address.respAuthority) would get slots, and is a replica already; "
-                    + "reset it with CLUSTER RESET")
+                message: """
+                    \($0.address.respAuthority) cannot be assigned slots because it is already a \
+                    replica; reset it with CLUSTER RESET
+                    """)
         }
     }
 

@@ -4,7 +4,7 @@ import EmberCluster
 /// controllers keep nothing on disk. A new leader starts again from the committed state, which
 /// shows the remaining work.
 struct LeaderControllers: Sendable {
-    var autopilot = Autopilot()
+    var voters = VoterController()
     var jobs: JobController
     var health = HealthJudge()
     /// The last verdict of ``health``, while the log does not have it.
@@ -17,20 +17,11 @@ struct LeaderControllers: Sendable {
     /// The index of the last entry that changes the in-sync set of each shard, until it is applied.
     var pendingInSyncSets: [ShardID: Revision] = [:]
     var outages = OutageWatch()
-    var upgrade = UpgradeController()
     /// Since when a migration has nothing left to move and is not ended yet.
     var migrationsDoneSince: Instant?
 
     init(settings: EngineSettings) {
         jobs = JobController(settings: settings)
         failovers = FailoverController(restartWait: settings.restartWait)
-    }
-
-    /// This node has become the leader. Elections do not make its surveys more frequent.
-    mutating func restart(with settings: EngineSettings) {
-        var upgrade = upgrade
-        upgrade.restartDelay()
-        self = LeaderControllers(settings: settings)
-        self.upgrade = upgrade
     }
 }

@@ -112,7 +112,7 @@ struct LeadershipTransfers: Sendable {
         var steps: [Step] = []
         for transfer in transfers {
             if transfer.deadline <= now {
-                let error = ClusterError.notReady("leadership was not taken over in time")
+                let error = ClusterError.notReady("the leadership transfer timed out")
                 steps.append(.end(transfer.id, transfer.lastRefusal ?? error))
                 continue
             }

@@ -109,12 +109,12 @@ struct NodeGathering: Sendable {
     /// The nodes that the job waits for, with the reasons.
     ///
     /// - Parameter refusals: What meetings that are still under way have heard, by position.
-    func obstacles(with refusals: [Int: ClusterError]) -> [JobObstacle] {
+    func blockers(with refusals: [Int: ClusterError]) -> [JobBlocker] {
         targets.enumerated().compactMap { position, target in
             (refusals[position] ?? target.error).map {
-                JobObstacle(address: target.address.resp, reason: $0)
+                JobBlocker(address: target.address.resp, reason: $0)
             }
-        }.prefix(JobObstacle.countLimit).map { $0 }
+        }.prefix(JobBlocker.countLimit).map { $0 }
     }
 
     /// The phase of a job that still lacks nodes.

@@ -34,7 +34,7 @@ package struct VoterPlan: Equatable, Sendable {
         /// Its removal is asked for.
         var isLeaving = false
         /// Nil unless an open maintenance covers it.
-        var maintenance: Maintenance.Status?
+        var maintenance: Maintenance.State?
         /// Its disk, processor or network would slow down commits.
         var isImpaired = false
         /// Its link to the leader is cut, so it could not catch up as a standby.
@@ -81,7 +81,7 @@ package struct VoterPlan: Equatable, Sendable {
 
     init(
         current: RaftConfiguration, candidates: [Candidate], leader: RaftID,
-        wanted: ClusterSettings.Voters, settings: AutopilotSettings
+        wanted: ClusterSettings.Voters, settings: VoterSettings
     ) {
         let planner = VoterChoice(
             current: current, candidates: candidates, leader: leader, wanted: wanted,
@@ -118,7 +118,7 @@ private struct VoterChoice {
 
     let current: RaftConfiguration
     let leader: RaftID
-    let settings: AutopilotSettings
+    let settings: VoterSettings
     /// Ascending by id.
     let candidates: OrderedTable<Candidate>
     /// Those that may be voters, if they are well.
@@ -127,7 +127,7 @@ private struct VoterChoice {
 
     init(
         current: RaftConfiguration, candidates: [Candidate], leader: RaftID,
-        wanted: ClusterSettings.Voters, settings: AutopilotSettings
+        wanted: ClusterSettings.Voters, settings: VoterSettings
     ) {
         self.current = current
         self.leader = leader

@@ -137,7 +137,8 @@ extension ClusterEngine {
         guard case .failover(let order) = job.kind else { return }
         let status: Job.Status
         if let record = state.failovers.first(where: { $0.account.job == job.id }) {
-            let reason = "the primary has restarted with the best data, and keeps its shard"
+            let reason =
+                "the primary restarted with the most recent data, so it remains the primary"
             let isKept = record.primary == record.formerPrimary && order.successor == nil
             status = isKept ? .failed(.notReady(reason)) : .succeeded
         } else if let shard = state.shards[order.shard] {

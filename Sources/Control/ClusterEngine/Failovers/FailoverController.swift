@@ -90,8 +90,9 @@ struct FailoverController: Sendable {
     /// How long an operation waits for a replica that could take over. The primary serves
     /// meanwhile.
     static let readyWait = Duration.seconds(5)
-    /// A replica that has just taken a whole copy has no key log from the archive's end. A handover
-    /// gives the archive so long to pass the copy (DESIGN D28). The primary serves meanwhile.
+    /// A replica that has just taken a whole copy has no append-only log from the archive's end. A
+    /// handover gives the archive so long to pass the copy (DESIGN D28). The primary serves
+    /// meanwhile.
     static let archiveWait = Duration.seconds(3)
     private static let retryInterval = Duration.milliseconds(50)
     /// After an attempt without a successor, the old primary may renew its lease for so long.
@@ -255,7 +256,7 @@ struct FailoverController: Sendable {
 
     /// Whether there is somebody who could take over. Clients are not kept waiting in vain.
     private mutating func isReady(
-        _ order: FailoverOrder, of job: JobID, in view: View, at now: Instant
+        _ order: FailoverRequest, of job: JobID, in view: View, at now: Instant
     ) -> Bool {
         let id = view.shard.id
         let isReady = order.successor.map(view.ready.contains) ?? !view.ready.isEmpty
@@ -269,7 +270,8 @@ struct FailoverController: Sendable {
         early[id] = (job, since)
         if since.advanced(by: Self.readyWait) <= now {
             let names = (order.successor.map { [$0] } ?? view.shard.replicas).map(\.short)
-            let reason = "no replica is in sync and answers: \(names.joined(separator: ", "))"
+            let reason =
+                "no replica is both in sync and responding: \(names.joined(separator: ", "))"
             ended[id] = (job, .notReady(reason))
         }
         return false
@@ -339,7 +341,7 @@ struct FailoverController: Sendable {
         }
         // Another replica than the named one may have the most. The usual failover need not wait.
         defer { if isFenced { pauses[attempt.id] = nil } }
-        return give(up: attempt, .notReady("the primary does not hand over"), at: now)
+        return give(up: attempt, .notReady("the primary did not complete the handover"), at: now)
     }
 
     /// The old primary serves nothing any more. Its replicas stop taking its effects.
@@ -401,7 +403,7 @@ struct FailoverController: Sendable {
         }
         guard let successor = plan.successor, attempt.reaches(successor) else {
             rejected[shard.id] = plan.candidates
-            return give(up: attempt, .notReady(plan.obstacle), at: now)
+            return give(up: attempt, .notReady(plan.blocker), at: now)
         }
         precondition(members.contains(successor.process.id), "the successor is of another shard")
         precondition(plan.awaited.isEmpty, "a successor is chosen without \(plan.awaited)")

@@ -35,6 +35,9 @@ struct FailoverEvidence: Sendable {
         if !shard.inSync.allSatisfy(former.inSync.contains) { joinings[shard.id] = now }
     }
 
-    /// This node begins another log.
-    mutating func forgetStreamEnds() { streamEnds = [:] }
+    /// This node begins another log, in which the indexes of the old one mean nothing.
+    mutating func forgetLog() {
+        streamEnds = [:]
+        closings = [:]
+    }
 }

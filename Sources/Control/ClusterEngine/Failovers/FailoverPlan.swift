@@ -115,17 +115,20 @@ struct FailoverPlan: Equatable, Sendable {
     }
 
     /// Why there is no successor.
-    var obstacle: String {
+    var blocker: String {
         let names = awaited.map(\.short).joined(separator: ", ")
         if isDamaged, let damaged = candidates.first {
-            return "node \(damaged.node.short) has damaged key files; waiting for "
-                + (awaited.isEmpty ? "" : "\(names), or for ") + "its start with --repair-keys"
+            return "node \(damaged.node.short) has a damaged append-only log; waiting for "
+                + (awaited.isEmpty ? "" : "\(names), or for ")
+                + "that node to be restarted with --repair-keys"
         }
         if !awaited.isEmpty, let fit = candidates.first {
-            return "node \(fit.node.short) has restarted and may lack data; waiting for \(names)"
+            return """
+                node \(fit.node.short) has restarted and may be missing data; waiting for \(names)
+                """
         }
         let reasons = candidates.map { "node \($0.node.short) \($0.verdict.explanation)" }
-        return "no member can take the shard over: " + reasons.joined(separator: ", ")
+        return "no node can become the shard's primary: " + reasons.joined(separator: ", ")
     }
 
     private static func loss(
@@ -335,16 +338,18 @@ extension FailoverCandidate.Verdict {
     /// Follows the name of the node.
     package var explanation: String {
         switch self {
-        case .fit: "is fit"
-        case .silent: "does not answer"
+        case .fit: "is eligible"
+        case .silent: "is not responding"
         case .incomplete:
-            "has not finished its first synchronisation, has damaged key files, or has a full disk"
-        case .otherHistory: "has the data of another primary"
+            """
+            has not finished its first full sync, has a damaged append-only log, or has a full disk
+            """
+        case .otherHistory: "has data from a different primary"
         case .notInSync: "is not in sync"
-        case .notNamed: "was not asked for"
-        case .forbidden: "must not be a primary, by its promotion rule"
-        case .restarted: "has restarted and may lack data"
-        case .lagging: "was too far behind its primary"
+        case .notNamed: "is not the requested node"
+        case .forbidden: "is excluded by its promotion rule"
+        case .restarted: "has restarted and may be missing data"
+        case .lagging: "had too much replication lag"
         }
     }
 }

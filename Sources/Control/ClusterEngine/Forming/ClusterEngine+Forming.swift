@@ -61,13 +61,13 @@ extension ClusterEngine {
     }
 
     /// Why this node does not have its role yet, as a clause; nil if it has, or has no founders.
-    var formingObstacle: String? {
+    var formingBlocker: String? {
         guard settings.forming.isOn else { return nil }
         return switch formationStage {
-        case .blank, .decided: founders.obstacle
-        case .gathering: gatheringObstacle
+        case .blank, .decided: founders.blocker
+        case .gathering: gatheringBlocker
         case .formed: state.formation.newcomers[local.id].map { newcomerPlan.text(of: $0) }
-        case .starting, .joining, .hasUsers: formationStage.obstacle.map { "this node \($0)" }
+        case .starting, .joining, .hasUsers: formationStage.blocker.map { "this node \($0)" }
         // A removed node stays out, and waits for nothing.
         case .removed: nil
         }
@@ -81,7 +81,11 @@ extension ClusterEngine {
     /// A blank node would lose a client's change by its join, or could not join because of it.
     var refusalWhileBlank: ClusterError? {
         guard awaitsCluster else { return nil }
-        return .notReady("the node has --founders, and takes changes when they have their cluster")
+        return .notReady(
+            """
+            the node was started with --founders and accepts no changes until the cluster has \
+            formed
+            """)
     }
 
     /// A meeting would make a waiting founder a member, and the other founders would follow it into
@@ -90,7 +94,11 @@ extension ClusterEngine {
         guard refusalWhileBlank != nil, !founders.ownPositions(local.id, at: now).isEmpty else {
             return nil
         }
-        return .notReady("the other node waits for its --founders, and meets nobody until then")
+        return .notReady(
+            """
+            the other node was started with --founders and accepts no joins until its cluster has \
+            formed
+            """)
     }
 
     // MARK: 1) Polling
@@ -104,7 +112,7 @@ extension ClusterEngine {
         } else if stage.isMember, founders.isDue(every: FounderPoll.memberInterval, at: now) {
             remindFounders(at: now)
         }
-        if let text = formingObstacle, founders.takeLogLine(text, at: now) {
+        if let text = formingBlocker, founders.takeLogLine(text, at: now) {
             outbox.log(.notFormed(text))
         }
     }
@@ -166,15 +174,15 @@ extension ClusterEngine {
     private mutating func takeFoundingStep(at now: Instant) -> PeerIdentity? {
         let step = foundingStep(at: now)
         let hasWaited = founders.hasWaited(isUnanimous: step.isOfCoordinator, at: now)
-        founders.obstacle = "all founders answer; the cluster is being founded"
+        founders.blocker = "all founders are responding; forming the cluster"
         switch step {
-        case .wait(let text): founders.obstacle = text
+        case .wait(let text): founders.blocker = text
         case .join(let contacts):
             // One member may be unable to answer, so they are asked in turn.
             let contact = contacts[founders.roundCount % contacts.count]
-            founders.obstacle = "this node is joining cluster \(contact.cluster)"
+            founders.blocker = "this node is joining cluster \(contact.cluster)"
             if let refusal = founders.refusal, refusal.cluster == contact.cluster {
-                founders.obstacle += ", and waits: \(refusal.error)"
+                founders.blocker += ", but is blocked: \(refusal.error)"
             }
             return contact
         case .begin(let attempt): promise(attempt, at: now)
@@ -227,17 +235,21 @@ extension ClusterEngine {
         ofEnrolling peer: PeerIdentity, _ status: FormationStatus, as own: FormationStatus
     ) -> ClusterError? {
         if own.stage != .formed {
-            guard status.isFounder else { return .notReady("the founders have not all joined") }
+            guard status.isFounder else { return .notReady("not all founders have joined yet") }
             if let mismatch = status.mismatch(with: own) {
                 return .unsupported("\(local.address.respAuthority) \(mismatch)")
             }
         } else if status.keyspace != state.settings.keyspace {
             let keyspace = state.settings.keyspace
-            return .unsupported("the cluster has another keyspace; give --keyspace \(keyspace)")
+            return .unsupported(
+                """
+                the cluster uses a different keyspace; start this node with --keyspace \(keyspace)
+                """)
         }
         // Such a node would serve the cluster's keys to anybody.
         if own.isClosedByFile, !status.isClosedByFile {
-            return .unsupported("the members have a --bootstrap-token-file; give this node one too")
+            return .unsupported(
+                "the members use --bootstrap-token-file; start this node with that option too")
         }
         if state.hasExpelled(peer.node) {
             return .unsupported("the node was removed; add it again, or empty its data directory")
@@ -247,7 +259,8 @@ extension ClusterEngine {
         guard let holder = state.holder(of: peer.address, but: peer.node),
             holder.id == local.id || gossip.health(of: holder.id)?.isPresent != false
         else { return nil }
-        return .notReady("member \(holder.id.short) has its address, and is not known to be dead")
+        return .notReady(
+            "member \(holder.id.short) has the same address and has not been declared dead")
     }
 
     mutating func formationAnswered(

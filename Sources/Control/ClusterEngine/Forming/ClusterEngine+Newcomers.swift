@@ -15,7 +15,7 @@ extension ClusterEngine {
         clock.wake(by: now.advanced(by: EngineClock.idleInterval.lowerBound))
         var commands = newcomerPlan.commands
         if let layout { commands.append(firstSpec ?? .formation(layout)) }
-        // A removal that waits for the autopilot must not hold up the other controllers.
+        // A removal that waits for the voter controller must not hold up the other controllers.
         for command in commands where !mustYieldVote(command, at: now) {
             proposeInternally(command, at: now)
             return true
@@ -66,19 +66,21 @@ extension ClusterEngine {
     }
 
     /// Says why the cluster has no layout yet, as a clause.
-    var gatheringObstacle: String {
+    var gatheringBlocker: String {
         if let refusal = state.refusal(ofChoosing: settings.forming.keyspace) {
             return "the founders cannot form their cluster: \(refusal)"
         }
         let present = gatheredFounders.map(\.address)
         let all = settings.forming.founders
-        guard present.count < all.count else { return "all founders have joined; shards come next" }
+        guard present.count < all.count else {
+            return "all founders have joined; creating the shards"
+        }
         let listed = Set(present.compactMap(settings.forming.position))
         let text = "\(present.count) of \(all.count) founders have joined and are alive"
         // A founder that announces another name than the list has is not recognised here.
         guard listed.count == present.count,
             let missing = all.indices.first(where: { !listed.contains($0) })
         else { return text }
-        return "\(text); the next one is \(all[missing].respAuthority)"
+        return "\(text); waiting for \(all[missing].respAuthority)"
     }
 }

@@ -44,7 +44,7 @@ struct FounderPoll: Sendable {
     /// Since when nothing speaks against a founding.
     private var unanimousSince: Instant?
     /// The result of the latest poll, as a clause.
-    var obstacle = "the founders have not been asked yet"
+    var blocker = "the founders have not been contacted yet"
     private var logged: (text: String, at: Instant)?
 
     init(_ settings: FormingSettings, at address: NodeAddress) {

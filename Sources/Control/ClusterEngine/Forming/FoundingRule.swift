@@ -36,18 +36,23 @@ struct FoundingRule {
     var step: Step {
         if let step = stepIntoCluster { return step }
         if poll.knowsCluster(at: now) {
-            return .wait("a cluster of these founders has other members, which do not answer now")
+            return .wait(
+                "these founders already have a cluster, but its other members are not responding")
         }
         let ownPositions = poll.ownPositions(identity.node, at: now)
         let coordinator = poll.settings.coordinator ?? 0
         if own.isFounder, let answer = poll.answer(at: coordinator, at: now), mayFollow(answer) {
             return .join([answer.peer])
         }
-        let obstacles = founders.indices.compactMap { obstacle(at: $0, own: ownPositions) }
-        guard obstacles.isEmpty, own.isFounder else { return .wait(text(of: obstacles)) }
+        let blockers = founders.indices.compactMap { blocker(at: $0, own: ownPositions) }
+        guard blockers.isEmpty, own.isFounder else { return .wait(text(of: blockers)) }
         guard ownPositions.contains(coordinator) else {
             let name = founders[coordinator].respAuthority
-            return .wait("all founders answer here; \(name) founds the cluster when they do there")
+            return .wait(
+                """
+                this node can reach all founders; waiting for \(name) to reach them too and form \
+                the cluster
+                """)
         }
         return stepOfCoordinator
     }
@@ -63,8 +68,10 @@ struct FoundingRule {
         let name = first.peer.address.respAuthority
         if let other = members.first(where: { $0.peer.cluster != first.peer.cluster }) {
             return .wait(
-                "\(name) and \(other.peer.address.respAuthority) are in different clusters; name "
-                    + "only the nodes of one cluster in --founders")
+                """
+                \(name) and \(other.peer.address.respAuthority) are in different clusters; list \
+                only the nodes of one cluster in --founders
+                """)
         }
         let contacts = members.filter(\.status.hasLeader).map(\.peer)
         guard contacts.isEmpty else { return .join(contacts) }
@@ -98,36 +105,42 @@ struct FoundingRule {
     }
 
     /// Why the founder at this position prevents a founding; nil if it does not.
-    private func obstacle(at position: Int, own ownPositions: [Int]) -> String? {
+    private func blocker(at position: Int, own ownPositions: [Int]) -> String? {
         let name = founders[position].respAuthority
         let answer = poll.answer(at: position, at: now)
         let same =
             ownPositions.contains(position)
             ? ownPositions : answer.map { poll.positions(of: $0.peer.node, at: now) } ?? []
         if let first = same.first, first != position {
-            return "\(founders[first].respAuthority) and \(name) are the same node; name each "
-                + "founder once, and give each its own data directory"
+            return """
+                \(founders[first].respAuthority) and \(name) are the same node; list each founder \
+                once, and give each its own data directory
+                """
         }
         if ownPositions.contains(position) { return nil }
         guard let status = answer?.status else {
             if Mutant.silentFounderIgnored.isPlanted { return nil }
-            return "founder \(name) is silent: \(silence(at: position))"
+            return "founder \(name) is not responding: \(silence(at: position))"
         }
         if let mismatch = own.mismatch(with: status) { return "founder \(name) \(mismatch)" }
-        return status.stage.obstacle.map { "founder \(name) \($0)" }
+        return status.stage.blocker.map { "founder \(name) \($0)" }
     }
 
     private func silence(at position: Int) -> String {
         let bus = founders[position].bus
         let failure = poll.failure(at: position)
         guard failure == .closed else { return failure.explanation(of: bus) }
-        return "\(bus) (bus) ends the connection; has it the same cluster secret?"
+        return """
+            \(bus) (cluster bus) closed the connection; check that it uses the same cluster secret
+            """
     }
 
-    private func text(of obstacles: [String]) -> String {
-        var parts = Array(obstacles.prefix(Self.namedLimit))
-        if obstacles.count > parts.count { parts.append("\(obstacles.count - parts.count) more") }
-        if !own.isFounder { parts.insert("this node is no founder, and waits for them", at: 0) }
+    private func text(of blockers: [String]) -> String {
+        var parts = Array(blockers.prefix(Self.namedLimit))
+        if blockers.count > parts.count { parts.append("\(blockers.count - parts.count) more") }
+        if !own.isFounder {
+            parts.insert("this node is not a founder and is waiting for the founders", at: 0)
+        }
         return parts.joined(separator: "; ")
     }
 }
@@ -137,32 +150,38 @@ extension FormationStatus {
     func mismatch(with other: FormationStatus) -> String? {
         if other.founderCount == 0 { return "was started without --founders" }
         if other.digest != digest {
-            return "has another --founders (\(other.founderCount) there, \(founderCount) here); "
-                + "give all the same names and ports"
+            return """
+                has a different --founders list (\(other.founderCount) there, \(founderCount) \
+                here); use the same hosts and ports on all nodes
+                """
         }
         if other.keyspace != keyspace {
-            return "has another --keyspace (\(other.keyspace) there, \(keyspace) here)"
+            return "has a different --keyspace (\(other.keyspace) there, \(keyspace) here)"
         }
         if other.replicasPerShard != replicasPerShard {
-            return "has another --replicas-per-shard (\(other.replicasPerShard) there, "
-                + "\(replicasPerShard) here)"
+            return """
+                has a different --replicas-per-shard (\(other.replicasPerShard) there, \
+                \(replicasPerShard) here)
+                """
         }
         guard other.isClosedByFile != isClosedByFile else { return nil }
-        return "has \(other.isClosedByFile ? "a" : "no") --bootstrap-token-file; give one to all "
-            + "founders or to none"
+        return """
+            has \(other.isClosedByFile ? "a" : "no") --bootstrap-token-file; set the option on all \
+            founders or on none
+            """
     }
 }
 
 extension FormationStatus.Stage {
     /// Why a node at this stage does not found a cluster, as a predicate; nil if it may.
-    var obstacle: String? {
+    var blocker: String? {
         switch self {
         case .blank, .decided: nil
         case .starting: "is starting"
-        case .joining: "is on its way into a cluster"
-        case .gathering, .formed: "is a member of a cluster"
+        case .joining: "is joining a cluster"
+        case .gathering, .formed: "is already a member of a cluster"
         case .removed: "was removed from a cluster; empty its data directory"
-        case .hasUsers: "has users or functions of its own; empty its data directory"
+        case .hasUsers: "already has users or functions; empty its data directory"
         }
     }
 }

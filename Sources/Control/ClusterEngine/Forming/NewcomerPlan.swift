@@ -49,7 +49,7 @@ struct NewcomerPlan {
     func text(of newcomer: Newcomer) -> String {
         guard let former = state.predecessors(of: newcomer).first,
             let shard = state.shards[former.shard]
-        else { return "this node has joined, and waits for its role" }
+        else { return "this node has joined and is waiting to be assigned a role" }
         let text = "this node replaces member \(former.id.short), which has lost its disk"
         guard isReplaced(shard.primary) else {
             guard !alive.contains(shard.primary) else { return text }
@@ -59,11 +59,14 @@ struct NewcomerPlan {
         }
         let hasCopy = shard.inSync.contains { state.nodes[$0.node]?.address != NodeAddress.none }
         return hasCopy
-            ? "\(text); a replica must take shard \(shard.id) over first"
-            : "\(text); no other node is known to have all keys of shard \(shard.id), so bring "
+            ? "\(text); waiting for a replica to become the primary of shard \(shard.id)"
+            : "\(text); no other node is known to have all keys of shard \(shard.id), so "
                 + (state.hasDatabases
-                    ? "the disk back, or make a spare its replica and force an unsafe failover"
-                    : "the disk back, force a failover, or take the slots from that shard")
+                    ? """
+                    reattach the disk, or make a spare the shard's replica and force an unsafe \
+                    failover
+                    """
+                    : "reattach the disk, force a failover, or unassign the shard's slots")
     }
 
     // MARK: Replacing

@@ -159,7 +159,7 @@ private struct Projection {
 
     // MARK: Voters
 
-    /// The autopilot chooses anew when the nodes that may vote change. It prefers live ones.
+    /// The voter controller chooses anew when the nodes that may vote change. It prefers live ones.
     var voters: (count: Int, reaches: [Int]) {
         let willing = state.nodes.filter { $0.voting != .never }.map(\.id)
         if willing.count != view.state.nodes.count(where: { $0.voting != .never }) {

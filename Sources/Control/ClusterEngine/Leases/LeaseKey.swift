@@ -33,7 +33,7 @@ extension ClusterState {
         case .admitProcess(let process, let former):
             guard former != .none, former != process.boot else { return nil }
             return leaseKey(of: process.id, boot: former)
-        case .removeNode(let id), .withdrawNode(let id, _), .replicate(let id, _, _):
+        case .removeNode(let id), .cancelJoin(let id, _), .replicate(let id, _, _):
             return leaseKey(of: id, boot: processes[id]?.boot ?? .none)
         case .createJob:
             guard let id = command.memberChange?.node else { return nil }
@@ -48,7 +48,7 @@ extension ClusterState {
         case .formation: return nil
         case .form, .addNode, .updateNode, .assignSlots, .unassignSlots, .releaseSlots, .bumpEpoch,
             .seal, .unseal, .advanceJob, .endJob, .once, .labelNode, .preferVoting,
-            .readmitNode, .guarded, .admitNode, .arriveNode, .obstructJob, .found, .announceTLS,
+            .readmitNode, .guarded, .admitNode, .arriveNode, .blockJob, .found, .announceTLS,
             .raiseLevel, .setInSync, .configure, .describeNode, .automate, .pauseSlots,
             .moveSlots, .resumeSlots, .openSlot, .closeSlot, .changeAccess:
             return nil

@@ -1,5 +1,5 @@
-// The feature level of the cluster (DESIGN D14). The log has it; this file lets it rise, and keeps
-// older binaries out.
+// The feature level of the cluster (DESIGN D14). The log has it, and only an operator raises it.
+// This file finds out whether that is possible, and keeps older binaries out.
 //
 // Each stream says which level the speaker's binary knows (`PeerIdentity`). So a survey asks
 // every member a question that all versions answer, and reads the level from the stream of each
@@ -33,16 +33,8 @@ extension ClusterEngine {
 
     // MARK: Surveys
 
-    /// The leader asks now and then, as long as its binary knows a higher level.
-    mutating func watchLevels(at now: Instant) {
-        guard state.featureLevel < settings.highestLevel, !gather.isSurveying,
-            controllers.upgrade.isSurveyDue(delay: settings.levelDelay, at: now)
-        else { return }
-        beginSurvey(for: [], at: now)
-    }
-
-    /// - Parameter callers: Empty if the leader asks for itself.
-    mutating func beginSurvey(for callers: [CallID], at now: Instant) {
+    /// Asks every member for the highest level that its binary knows.
+    mutating func beginSurvey(for caller: CallID, at now: Instant) {
         let id = local.nextRequestID()
         for node in state.nodes where node.id != local.id {
             outbox.ask(.standing, as: id, to: node.address)
@@ -51,8 +43,7 @@ extension ClusterEngine {
             Gather.Round(
                 id: id, tally: .levels(seen: applied.rawValue),
                 awaited: Set(state.nodes.map { .member($0.id) } + [.member(local.id)]),
-                callers: callers, begunAt: now, timeout: Self.surveyTimeout,
-                isPeriodic: callers.isEmpty))
+                callers: [caller], begunAt: now, timeout: Self.surveyTimeout))
         clock.wake(by: now.advanced(by: Self.surveyTimeout))
         gathered(.level(peerIdentity), to: id, from: local.id, at: now)
     }
@@ -61,17 +52,6 @@ extension ClusterEngine {
     func survey(of levels: [NodeID: Int], seen: Revision) -> LevelSurvey {
         let members = state.nodes.map { LevelSurvey.Member(node: $0.id, level: levels[$0.id]) }
         return LevelSurvey(members: members, levels: settings.featureLevels, seen: seen)
-    }
-
-    /// The leader raises the level when its own surveys have allowed that for long enough.
-    mutating func raiseLevel(by survey: LevelSurvey, at now: Instant) {
-        guard raft.isLeader, !local.isAdopting, let level = survey.common,
-            level > state.featureLevel
-        else { return controllers.upgrade.restartDelay() }
-        guard controllers.upgrade.higherLevelFound(delay: settings.levelDelay, at: now) else {
-            return
-        }
-        proposeInternally(survey.command(raisingTo: level), at: now)
     }
 
     // MARK: Joining

@@ -37,37 +37,4 @@ package struct LevelSurvey: Equatable, Sendable {
     package func command(raisingTo level: FeatureLevel) -> ClusterCommand {
         .raiseLevel(level, seen: seen)
     }
-
-    /// The highest level that every member knows; nil when some member did not answer.
-    package var common: FeatureLevel? { levels.last { membersBelow($0).isEmpty } }
-}
-
-/// Decides when the leader surveys the members, and when it raises the level (DESIGN D14). A
-/// parameter `delay` is ``EngineSettings/levelDelay``.
-struct UpgradeController: Sendable {
-    /// Pause between the leader's surveys.
-    private static let interval = Duration.seconds(60)
-
-    private var nextSurvey = Instant.zero
-    /// Since when, by the leader's surveys, every member has known a higher level.
-    private var knownSince: Instant?
-
-    /// Whether the leader must begin a survey now.
-    mutating func isSurveyDue(delay: Duration, at now: Instant) -> Bool {
-        guard nextSurvey <= now else { return false }
-        nextSurvey = now.advanced(by: min(Self.interval, delay / 4))
-        return true
-    }
-
-    /// A survey has found a higher level that all members know.
-    ///
-    /// - Returns: Whether that has been so for the whole delay.
-    mutating func higherLevelFound(delay: Duration, at now: Instant) -> Bool {
-        let since = knownSince ?? now
-        knownSince = since
-        return since.advanced(by: delay) <= now
-    }
-
-    /// Some member does not know a higher level, or this node has only just become the leader.
-    mutating func restartDelay() { knownSince = nil }
 }

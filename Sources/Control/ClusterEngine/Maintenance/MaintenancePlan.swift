@@ -8,16 +8,16 @@
 import GossipProtocol
 import RaftConsensus
 
-/// The steps and the obstacles between a maintenance and its grant.
+/// The steps and the blockers between a maintenance and its grant.
 package struct MaintenancePlan: Hashable, Sendable {
     /// Moves a shard or the leadership away from one of the nodes.
     package enum Step: Hashable, Sendable {
-        case handOver(FailoverOrder)
+        case handOver(FailoverRequest)
         case transferLeadership(to: NodeID)
     }
 
     /// A reason why the nodes must not stop now.
-    package struct Obstacle: Hashable, Sendable {
+    package struct Blocker: Hashable, Sendable {
         /// The node of the maintenance that is still needed.
         package let node: NodeID
         package let error: ClusterError
@@ -27,19 +27,19 @@ package struct MaintenancePlan: Hashable, Sendable {
 
     /// The nodes to stop, ascending.
     package private(set) var nodes: [NodeID]
-    /// Empty while there are obstacles, so that no client is redirected in vain.
+    /// Empty while there are blockers, so that no client is redirected in vain.
     package fileprivate(set) var steps: [Step] = []
-    /// The steps that the obstacles hold back.
+    /// The steps that the blockers hold back.
     package fileprivate(set) var deferredSteps: [Step] = []
     /// The spares that are alive, may take over, and are in no maintenance.
     package fileprivate(set) var freeSpareCount = 0
-    package fileprivate(set) var obstacles: [Obstacle] = []
-    /// The harm that the client has accepted, each as a clause.
-    package fileprivate(set) var acceptedHarms: [String] = []
+    package fileprivate(set) var blockers: [Blocker] = []
+    /// The risk that the client has accepted, each as a clause.
+    package fileprivate(set) var acceptedRisks: [String] = []
     /// The nodes that stop, and those that must go on running. All are asked before a grant.
     package fileprivate(set) var participants: [NodeID] = []
 
-    package var isGrantable: Bool { steps.isEmpty && obstacles.isEmpty }
+    package var isGrantable: Bool { steps.isEmpty && blockers.isEmpty }
 
     /// The plan of an open maintenance.
     package init(
@@ -51,14 +51,14 @@ package struct MaintenancePlan: Hashable, Sendable {
 
     /// The plan of a request. It is the last in order, unless it repeats an open maintenance.
     package init(
-        for order: MaintenanceOrder, in view: ClusterView,
+        for order: MaintenanceRequest, in view: ClusterView,
         readings: MaintenanceReadings = MaintenanceReadings()
     ) {
         self.init(order, view.state.openMaintenance(of: order)?.id, view, readings)
     }
 
     private init(
-        _ order: MaintenanceOrder, _ id: JobID?, _ view: ClusterView,
+        _ order: MaintenanceRequest, _ id: JobID?, _ view: ClusterView,
         _ readings: MaintenanceReadings
     ) {
         let grant = id.flatMap { view.state.jobRecords.maintenances[$0]?.grant }
@@ -85,7 +85,7 @@ package struct MaintenanceReadings: Sendable {
 
 private struct Assessment {
     var plan: MaintenancePlan
-    private let tolerance: MaintenanceOrder.Tolerance
+    private let tolerance: MaintenanceRequest.Tolerance
     private let view: ClusterView
     private let readings: MaintenanceReadings
     /// The granted maintenances, and those that have waited longer.
@@ -101,7 +101,7 @@ private struct Assessment {
     private var state: ClusterState { view.state }
 
     init(
-        _ plan: MaintenancePlan, _ order: MaintenanceOrder, _ id: JobID?, _ view: ClusterView,
+        _ plan: MaintenancePlan, _ order: MaintenanceRequest, _ id: JobID?, _ view: ClusterView,
         _ readings: MaintenanceReadings
     ) {
         self.plan = plan
@@ -136,14 +136,14 @@ private struct Assessment {
 
     mutating func run() {
         // One script could end its maintenance while the other one stops the node. The nearest one
-        // is named, so that the obstacles of a long queue do not change with each end.
+        // is named, so that the blockers of a long queue do not change with each end.
         let own = Set(plan.nodes)
         for other in ahead.reversed() {
             guard let shared = other.nodes.first(where: own.contains) else { continue }
-            return obstruct(shared, .notReady(other.claim(on: shared)))
+            return addBlocker(shared, .notReady(other.claim(on: shared)))
         }
         for node in plan.nodes {
-            if let job = state.runningImport(on: node) { obstruct(node, .conflictingJob(job.id)) }
+            if let job = state.runningImport(on: node) { addBlocker(node, .conflictingJob(job.id)) }
         }
         plan.freeSpareCount = state.nodes.count { !own.contains($0.id) && isFreeSpare($0) }
         let impact = Impact(stopping: gone, in: view)
@@ -168,7 +168,7 @@ private struct Assessment {
         }
         judgeRelays()
         plan.participants = participants.sorted()
-        guard !plan.obstacles.isEmpty else { return }
+        guard !plan.blockers.isEmpty else { return }
         plan.deferredSteps = plan.steps
         plan.steps = []
     }
@@ -187,41 +187,41 @@ private struct Assessment {
         let name = "shard \(shard.id.short)"
         let subject = "shard:\(shard.id)"
         if let failover = state.runningFailover(of: shard.id) {
-            return obstruct(node, .conflictingJob(failover.id))
+            return addBlocker(node, .conflictingJob(failover.id))
         }
         guard !absent.contains(shard.primary), state.outage(of: shard)?.kind != .unserved else {
             let cause = cause(among: [shard.primary])
-            return risk(
-                .outage, node, subject, "\(name) has no primary that serves", because: cause)
+            return addRisk(
+                .outage, node, subject, "\(name) has no working primary", because: cause)
         }
         let heirs = [outcome.primary].compactMap(\.self) + outcome.successors
         let cause = cause(among: outcome.members.filter { !outcome.copies.contains($0) }, in: shard)
         guard let heir = best(of: heirs) else {
             if cause == .awaitsSpare, tolerance < .outage {
-                let order = FailoverOrder(shard: shard.id, successor: nil, mode: .graceful)
+                let order = FailoverRequest(shard: shard.id, successor: nil, mode: .graceful)
                 plan.steps.append(.handOver(order))
             }
-            return risk(.outage, node, subject, "\(name) would not be served", because: cause)
+            return addRisk(.outage, node, subject, "\(name) would be unavailable", because: cause)
         }
         if state.settings.requiresReplicas, outcome.copies.count < 2 {
-            let harm = "\(name) would refuse writes without a replica in sync"
-            risk(.refusedWrites, node, subject, harm, because: cause)
+            let risk = "\(name) would refuse writes without a replica in sync"
+            addRisk(.refusedWrites, node, subject, risk, because: cause)
         }
         guard plan.nodes.contains(shard.primary) else { return awaitLinks(in: shard) }
         if Mutant.grantedBeforeHandover.isPlanted { return }
         let reachable = heirs.filter { view.cutLink(againstPromoting: $0) == nil }
         if reachable.isEmpty, tolerance < .outage, let link = view.cutLink(againstPromoting: heir) {
-            return obstruct(
-                shard.primary, .notReady("\(name) cannot be handed over, because \(link.clause)"))
+            return addBlocker(
+                shard.primary, .notReady("\(name) cannot fail over, because \(link.clause)"))
         }
         // For a client that accepts an outage, a successor with a cut link is better than none.
         let candidates = reachable.isEmpty ? heirs : reachable
         let fitting = candidates.filter { !isFull($0) || isFull(shard.primary) }
         if fitting.isEmpty {
-            let harm = "\(name) would refuse writes, because the memory of its replicas is full"
-            risk(.refusedWrites, node, subject, harm)
+            let risk = "\(name) would refuse writes, because its replicas are out of memory"
+            addRisk(.refusedWrites, node, subject, risk)
         }
-        var order = FailoverOrder(
+        var order = FailoverRequest(
             shard: shard.id, successor: best(of: fitting) ?? best(of: candidates), mode: .graceful)
         order.expectedPrimary = shard.primary
         plan.steps.append(.handOver(order))
@@ -229,13 +229,13 @@ private struct Assessment {
 
     /// After a handover, the new primary gives each in-sync replica a second to connect, and with
     /// `sync` its writes wait meanwhile. A replica that is stopped before it has connected would
-    /// use up that second, whereas the primary notices a closed connection at once. The obstacle
+    /// use up that second, whereas the primary notices a closed connection at once. The blocker
     /// does not last, because a replica without a link leaves the in-sync set.
     private mutating func awaitLinks(in shard: Shard) {
         if Mutant.grantedBeforeLink.isPlanted { return }
         guard tolerance < .outage, let linked = readings.linkedReplicas else { return }
         for node in plan.nodes where shard.isInSync(anyOf: [node]) && !linked.contains(node) {
-            obstruct(node, .notReady("node \(node.short) has not connected to its primary yet"))
+            addBlocker(node, .notReady("node \(node.short) has not connected to its primary yet"))
         }
     }
 
@@ -250,8 +250,11 @@ private struct Assessment {
             guard relays.allSatisfy(gone.contains),
                 let relay = relays.first(where: plan.nodes.contains)
             else { continue }
-            let harm = "shard \(shard.id.short) would lose its only relay to the leader"
-            risk(.outage, relay, "shard:\(shard.id)", harm, because: Cause(clause: link.clause))
+            let risk = """
+                shard \(shard.id.short) would lose the only node through which it can reach the \
+                leader
+                """
+            addRisk(.outage, relay, "shard:\(shard.id)", risk, because: Cause(clause: link.clause))
         }
     }
 
@@ -273,14 +276,14 @@ private struct Assessment {
     private mutating func judgeQuorum(of voters: [NodeID], _ impact: Impact, stopping node: NodeID)
     {
         if view.raft.isJoint, tolerance < .outage {
-            return obstruct(node, .notReady("the voters are being changed"))
+            return addBlocker(node, .notReady("the set of voters is being changed"))
         }
         let left = voters.filter { !gone.contains($0) }
         if !impact.hasQuorum {
             let link = left.compactMap { state.cutLink(from: $0, toAnyOf: left) }.first
             let cause = link.map { Cause(clause: $0.clause) } ?? cause(among: voters)
-            let harm = "only \(impact.liveVoterCount) of \(impact.voterCount) voters would be left"
-            risk(.outage, node, "cluster:\(state.id)", harm, because: cause)
+            let risk = "only \(impact.liveVoterCount) of \(impact.voterCount) voters would be left"
+            addRisk(.outage, node, "cluster:\(state.id)", risk, because: cause)
         }
         if Mutant.leaderGranted.isPlanted { return }
         let connected = left.filter { state.reach(of: $0, among: left) * 2 > voters.count }
@@ -294,11 +297,11 @@ private struct Assessment {
         plan.steps.append(.transferLeadership(to: heir))
     }
 
-    // MARK: Obstacles
+    // MARK: Blockers
 
     private struct Cause: Equatable {
-        static let awaitsSpare = Cause(clause: "a spare must become its replica first")
-        static let noSpare = Cause(clause: "it needs a spare, and none is free")
+        static let awaitsSpare = Cause(clause: "a spare must join the shard as a replica first")
+        static let noSpare = Cause(clause: "the shard needs a spare, and none is available")
 
         let clause: String
     }
@@ -309,7 +312,7 @@ private struct Assessment {
             if let other = ahead.last(where: { $0.nodes.contains(node) }) {
                 return Cause(clause: other.claim(on: node))
             } else if absent.contains(node) {
-                return Cause(clause: "node \(node.short) does not answer")
+                return Cause(clause: "node \(node.short) is not responding")
             } else if shard != nil, !plan.nodes.contains(node) {
                 return Cause(clause: "node \(node.short) is not in sync")
             }
@@ -326,35 +329,41 @@ private struct Assessment {
             return !plan.nodes.contains(node.id) && isFreeSpare(node) ? link : nil
         }
         if links.count < plan.freeSpareCount { return .awaitsSpare }
-        return links.first.map { Cause(clause: "it needs a spare, but \($0.clause)") } ?? .noSpare
+        return links.first.map {
+            Cause(
+                clause: "the shard needs a spare, but \($0.clause)")
+        } ?? .noSpare
     }
 
-    private mutating func risk(
-        _ harm: MaintenanceOrder.Tolerance, _ node: NodeID, _ subject: String, _ message: String,
+    private mutating func addRisk(
+        _ risk: MaintenanceRequest.Tolerance, _ node: NodeID, _ subject: String, _ message: String,
         because cause: Cause? = nil
     ) {
-        guard harm > tolerance else { return plan.acceptedHarms.append(message) }
-        let blocker = harm.blocker(of: subject, message + (cause.map { ": \($0.clause)" } ?? ""))
-        plan.obstacles.append(
+        guard risk > tolerance else { return plan.acceptedRisks.append(message) }
+        let blocker = risk.blocker(of: subject, message + (cause.map { ": \($0.clause)" } ?? ""))
+        plan.blockers.append(
             .init(node: node, error: .blocked([blocker]), awaitsSpare: cause == .awaitsSpare))
     }
 
-    private mutating func obstruct(_ node: NodeID, _ error: ClusterError) {
-        plan.obstacles.append(.init(node: node, error: error))
+    private mutating func addBlocker(_ node: NodeID, _ error: ClusterError) {
+        plan.blockers.append(.init(node: node, error: error))
     }
 }
 
 extension Maintenance {
     /// Says that it covers the node, as a clause.
     fileprivate func claim(on node: NodeID) -> String {
-        "node \(node.short) \(status == .granted ? "is under" : "waits for") maintenance \(id)"
+        """
+        node \(node.short) \(status == .granted ? "is in" : "is waiting for") maintenance window \
+        \(id)
+        """
     }
 }
 
-extension MaintenanceOrder.Tolerance {
+extension MaintenanceRequest.Tolerance {
     /// The blocker that its override lifts.
     func blocker(of subject: String, _ message: String) -> Blocker {
-        guard let override else { preconditionFailure("no harm has no blocker") }
+        guard let override else { preconditionFailure("no risk has no blocker") }
         return Blocker(code: override, subject: subject, message: message, isOverridable: true)
     }
 }

@@ -6,10 +6,10 @@ import GossipProtocol
 package struct MaintenanceProspect: Hashable, Sendable {
     /// The shards that the planner gives a spare first, once for each spare.
     package private(set) var reinforced: [ShardID] = []
-    /// The harm that no waiting avoids, and that the client has not accepted.
+    /// The risk that no waiting avoids, and that the client has not accepted.
     package private(set) var blockers: [Blocker] = []
 
-    package init(of order: MaintenanceOrder, in view: ClusterView) {
+    package init(of order: MaintenanceRequest, in view: ClusterView) {
         let state = view.state
         let nodes = Set(state.members(in: order.scope))
         let isShaping =
@@ -18,34 +18,36 @@ package struct MaintenanceProspect: Hashable, Sendable {
         var spareCount = isShaping ? view.spareCount(beside: nodes) : 0
         let remedy =
             !isShaping
-            ? "give it another replica, or a spare and a spec in auto"
+            ? "add another replica, or add a spare and set the spec's mode to auto"
             : spareCount > 0 ? "start more spares, or stop fewer nodes" : "start a spare"
         let shards = Set(nodes.compactMap { state.nodes[$0]?.shard }).sorted()
         for shard in shards.compactMap({ state.shards[$0] }) where state.holdsKeys(shard.id) {
             let members = ([shard.primary] + shard.replicas).compactMap { state.nodes[$0] }
             var others = members.filter { !nodes.contains($0.id) }
                 .map { $0.id == shard.primary || $0.promotion != .mustNot }
-            while spareCount > 0, order.harm(leaving: others, in: state) != nil {
+            while spareCount > 0, order.risk(leaving: others, in: state) != nil {
                 spareCount -= 1
                 others.append(true)
                 reinforced.append(shard.id)
             }
-            guard let harm = order.harm(leaving: others, in: state) else { continue }
-            let result = harm == .outage ? "not be served" : "refuse writes without a replica"
+            guard let risk = order.risk(leaving: others, in: state) else { continue }
+            let result = risk == .outage ? "be unavailable" : "refuse writes without a replica"
             let message = "shard \(shard.id.short) would \(result); \(remedy)"
-            blockers.append(harm.blocker(of: "shard:\(shard.id)", message))
+            blockers.append(risk.blocker(of: "shard:\(shard.id)", message))
         }
         let voters = view.voters
         let left = voters.count { !nodes.contains($0) }
         // A young cluster is still choosing its voters.
         if order.tolerance < .outage, left < voters.count, left <= voters.count / 2,
-            voters.count >= view.raft.autopilot.voterTarget
+            voters.count >= view.raft.voterStatus.voterTarget
         {
             let message =
-                "only \(left) of \(voters.count) voters would be left; stop fewer nodes, or move "
-                + "votes away with PUT /v1/nodes/{id}/voting"
+                """
+                only \(left) of \(voters.count) voters would be left; stop fewer nodes, or make \
+                other nodes the voters with PUT /v1/nodes/{id}/voting
+                """
             blockers.append(
-                MaintenanceOrder.Tolerance.outage.blocker(of: "cluster:\(state.id)", message))
+                MaintenanceRequest.Tolerance.outage.blocker(of: "cluster:\(state.id)", message))
         }
     }
 }
@@ -71,14 +73,14 @@ extension ClusterView {
     }
 }
 
-extension MaintenanceOrder {
-    /// The harm to a shard that the client has not accepted; nil if there is none.
+extension MaintenanceRequest {
+    /// The risk to a shard that the client has not accepted; nil if there is none.
     ///
     /// - Parameter members: For each member that is left, whether it may be the primary.
-    func harm(leaving members: [Bool], in state: ClusterState) -> Tolerance? {
+    func risk(leaving members: [Bool], in state: ClusterState) -> Tolerance? {
         let lacksReplica = state.settings.requiresReplicas && members.count < 2
-        let harm: Tolerance =
+        let risk: Tolerance =
             !members.contains(true) ? .outage : lacksReplica ? .refusedWrites : .none
-        return harm > tolerance ? harm : nil
+        return risk > tolerance ? risk : nil
     }
 }

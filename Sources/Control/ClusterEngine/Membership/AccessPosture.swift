@@ -30,11 +30,15 @@ package enum AccessPosture: Equatable, Sendable {
 
 extension ClusterError {
     static let closedToMeeting = ClusterError.unsupported(
-        "the other node needs credentials, and meets only nodes that are closed by a bootstrap "
-            + "token file or have the same users; give every node such a file, or begin the join "
-            + "at the other node")
+        """
+        the other node requires authentication, and accepts only nodes that have a bootstrap token \
+        or the same users; start every node with --bootstrap-token-file, or send the join request \
+        to the other node
+        """)
 
     static let joinNeedsProtectedBus = ClusterError.unsupported(
-        "one side has users, and they need a protected bus; start the other node with "
-            + "--cluster-secret-file, in the phase 'required'")
+        """
+        one of the nodes has users, which requires an encrypted cluster bus; start the other node \
+        with --cluster-secret-file and --cluster-secret-phase required
+        """)
 }

@@ -36,7 +36,7 @@ extension ClusterEngine {
 
     /// The new identity is on disk, with an empty log.
     package mutating func adopted(_ stored: StoredIdentity, at now: Instant) {
-        for round in gather.takeRoundsOfMembers() { end(round, at: now) }
+        for round in gather.takeRoundsOfMembers() { end(round) }
         endForwards(lateAt: .distantFuture)
         let new = stored.identity
         outbox.log(new.isFounder ? .removed(from: local.cluster) : .joined(new.cluster))
@@ -66,7 +66,7 @@ extension ClusterEngine {
         holder = LeaseHolder(settings: settings)
         granter = LeaseGranter(settings: settings)
         controllers = LeaderControllers(settings: settings)
-        evidence.forgetStreamEnds()
+        evidence.forgetLog()
         disk.restart()
         meter = HealthMeter()
         raft = RaftCore(
@@ -85,7 +85,7 @@ extension ClusterEngine {
     private mutating func endCalls() {
         let error: ClusterError =
             local.identity.isFounder
-            ? .notReady("it has just been removed from its cluster")
+            ? .notReady("the node has just been removed from its cluster")
             : .joining(target: local.cluster)
         for call in calls.servicedCalls {
             // The caller may have asked for this removal.

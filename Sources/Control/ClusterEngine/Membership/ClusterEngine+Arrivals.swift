@@ -39,7 +39,7 @@ extension ClusterEngine {
     func acceptance(of admission: NodeAdmission, _ outcome: ApplyOutcome) -> BusReply {
         if case .refused(let error) = outcome { return .refused(error) }
         guard let node = state.nodes[admission.id], node.joinNonce == admission.nonce else {
-            return .refused(.notReady("the admission is not applied here yet"))
+            return .refused(.notReady("this node has not applied the new member's admission yet"))
         }
         return .joined(acceptance(of: node))
     }
@@ -74,7 +74,7 @@ extension ClusterEngine {
         with nonce: UInt64, from peer: PeerIdentity, at now: Instant
     ) {
         guard raft.isLeader, state.arrivals[peer.node]?.nonce == nonce else { return }
-        proposeInternally(.withdrawNode(peer.node, nonce: nonce), at: now)
+        proposeInternally(.cancelJoin(peer.node, nonce: nonce), at: now)
     }
 }
 

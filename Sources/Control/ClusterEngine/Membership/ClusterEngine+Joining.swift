@@ -30,7 +30,7 @@
 // The target may already have admitted a joiner that cancels. The leader therefore repeats the
 // confirmation to each arriving node (`ClusterEngine+Arrivals`). A joiner that has cancelled
 // answers *withdrawn (nonce)*, and the target removes it with
-// ``ClusterCommand/withdrawNode(_:nonce:)``. So neither side waits for ever. No slot is served
+// ``ClusterCommand/cancelJoin(_:nonce:)``. So neither side waits for ever. No slot is served
 // twice: the joiner serves its slots only while it is not sealed, and from step 6 on only with a
 // lease from the target.
 
@@ -90,7 +90,7 @@ extension ClusterEngine {
         // During a change of cluster, or before its first entry, a node cannot describe itself.
         guard state.nodes[local.id] != nil else { return .notReady("the node is starting") }
         guard introduction.nodeCount > 0 else {
-            return .notReady("the node that asks does not know its own cluster yet")
+            return .notReady("the requesting node has not loaded its own cluster state yet")
         }
         if introduction.intent != .confirm,
             let refusal = joiner.refusal(of: introduction.identity.cluster, at: now)
@@ -105,7 +105,7 @@ extension ClusterEngine {
         guard introduction.intent == .confirm else {
             return local.posture.accepts(introduction, as: own) ? nil : .closedToMeeting
         }
-        return obstacle(to: introduction.identity).map { .joinRefused($0) }
+        return blocker(to: introduction.identity).map { .joinRefused($0) }
     }
 
     /// Whether a cluster with databases would join another one, or get more than a blank node. Only
@@ -123,7 +123,7 @@ extension ClusterEngine {
     }
 
     /// The reason why the log would refuse to admit this node; nil when it would admit it.
-    func obstacle(to joiner: PeerIdentity) -> JoinRefusal? {
+    func blocker(to joiner: PeerIdentity) -> JoinRefusal? {
         if let refusal = levelRefusal(of: joiner) { return refusal }
         if let known = state.nodes[joiner.node], state.arrivals[joiner.node] == nil {
             return .memberElsewhere(known.id, address: known.address.resp)

@@ -68,7 +68,7 @@ extension ClusterEngine {
 
     /// The other node should join this cluster. If the state already forbids it, the meeting fails.
     private mutating func expect(_ joiner: PeerIdentity, in id: UInt64) {
-        guard let refusal = obstacle(to: joiner) else { return }
+        guard let refusal = blocker(to: joiner) else { return }
         let error = ClusterError.joinRefused(refusal)
         // The node may have arrived after it sent its answer, so it is asked again.
         if case .memberElsewhere = refusal, meetings[id]?.lastRefusal != error {

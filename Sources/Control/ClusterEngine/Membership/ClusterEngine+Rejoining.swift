@@ -48,14 +48,16 @@ extension ClusterEngine {
     }
 
     /// Why this node is no member again yet, as a clause; nil unless it is rejoining.
-    var rejoiningObstacle: String? {
+    var rejoiningBlocker: String? {
         guard isRejoining else { return nil }
-        let text = "the planner has removed this node as lost"
+        let text = "the autopilot removed this node because it was down for too long"
         guard let holder = state.holder(of: local.address, but: local.id) else {
-            return "\(text), and it is coming back as a spare"
+            return "\(text); it is rejoining as a spare"
         }
-        return "\(text), and member \(holder.id.short) has its address now; start it at another "
-            + "address, or remove that member"
+        return """
+            \(text), and member \(holder.id.short) now uses its address; start this node at \
+            another address, or remove that member
+            """
     }
 
     /// - Parameter wasRejoining: ``isRejoining`` before the state has changed.
@@ -68,7 +70,7 @@ extension ClusterEngine {
             if !isSilent { clones.begin(isSilent: false, at: now) }
             return
         }
-        if let rejoiningObstacle { outbox.log(.notFormed(rejoiningObstacle)) }
+        if let rejoiningBlocker { outbox.log(.notFormed(rejoiningBlocker)) }
         if !local.awaitsReadmission { outbox.add(.distrustLog) }
         local.beginReadmission(after: local.boot, using: &random)
         raft.abstain(at: now)
@@ -76,7 +78,7 @@ extension ClusterEngine {
 
     /// It needs no search for clones, because the log takes only one such entry.
     mutating func requestRejoin(with nonce: UInt64, at now: Instant) {
-        if let text = rejoiningObstacle, founders.takeLogLine(text, at: now) {
+        if let text = rejoiningBlocker, founders.takeLogLine(text, at: now) {
             outbox.log(.notFormed(text))
         }
         guard state.holder(of: local.address, but: local.id) == nil, !calls.hasEngineChange else {

@@ -16,8 +16,8 @@ import WireCodec
 extension ClusterEngine {
     /// Advice to an operator: how one of two leaders becomes the only one.
     package static let secondLeaderRemedy = """
-        to keep one of the two, stop the other, remove log-* from its data directory, and start it \
-        again; it joins anew, with the keys on its disk
+        choose the leader to keep, then stop the other leader, remove log-* from its data \
+        directory, and restart it; it rejoins with the keys on its disk
         """
 
     /// Whether this node is the only voter because an operator has said so.

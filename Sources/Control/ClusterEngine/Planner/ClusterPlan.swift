@@ -11,7 +11,7 @@ package struct ClusterPlan: Hashable, Sendable {
         package let subject: String
         /// A clause, such as "shard 1a2b3c4d has 1 of 2 copies".
         package let message: String
-        /// Whether nobody has to act on it, so that the cluster is in shape despite it.
+        /// Whether nobody has to act on it, so that the cluster is converged despite it.
         package internal(set) var isAdvice = false
     }
 
@@ -23,12 +23,12 @@ package struct ClusterPlan: Hashable, Sendable {
         /// A clause, such as "node 1a2b3c4d is lost".
         package let reason: String
         /// Whether it can start now. The others wait for earlier steps, for operations under way,
-        /// or for an obstacle.
+        /// or for a blocker.
         package internal(set) var isReady: Bool
     }
 
     /// Why a difference has no step, or why steps do not start.
-    package struct Obstacle: Hashable, Sendable {
+    package struct Blocker: Hashable, Sendable {
         /// The raw value is its name in the REST API.
         package enum Code: String, Hashable, Sendable, CaseIterable {
             /// A node may still come back, a copy is under way, or the load is being watched.
@@ -56,9 +56,9 @@ package struct ClusterPlan: Hashable, Sendable {
             /// All shards are nearly full.
             case needsShards = "needs_shards"
             /// The step would stop writes or lose keys.
-            case harmful
+            case risky
             /// A node has the same impairment as the node that it has replaced.
-            case faultPersists = "fault_persists"
+            case impairmentPersists = "impairment_persists"
             /// The step needs a link between two nodes that is cut.
             case linkCut = "link_cut"
         }
@@ -69,25 +69,25 @@ package struct ClusterPlan: Hashable, Sendable {
         package let subject: String
         /// A clause that says what is missing, such as "needs one more node in zone c".
         package let message: String
-        /// Nil unless the code is ``Code/harmful``.
-        package internal(set) var harm: Harm?
+        /// Nil unless the code is ``Code/risky``.
+        package internal(set) var risk: Risk?
     }
 
     /// By goal, the most important first.
     package internal(set) var differences: [Difference] = []
     /// In the order in which they are taken.
     package internal(set) var steps: [Step] = []
-    package internal(set) var obstacles: [Obstacle] = []
+    package internal(set) var blockers: [Blocker] = []
     /// The losses of keys that the steps would cause, and that the spec accepts.
-    package internal(set) var acceptedHarms: [Harm] = []
+    package internal(set) var acceptedRisks: [Risk] = []
     /// The goals that a node's lack of memory affects. A plan without readings lacks their steps.
     package internal(set) var goalsShortOfMemory: Set<Goal> = []
 
     /// Whether the cluster matches its spec in all goals that are not off, apart from advice.
-    package var isInShape: Bool { differences.allSatisfy(\.isAdvice) }
+    package var isConverged: Bool { differences.allSatisfy(\.isAdvice) }
 
-    /// The obstacles that do not pass by themselves.
-    package var blockers: [Obstacle] { obstacles.filter { $0.code != .waiting } }
+    /// The blockers that do not pass by themselves.
+    package var lastingBlockers: [Blocker] { blockers.filter { $0.code != .waiting } }
 }
 
 /// The planner's inputs beside the view. They come from the nodes, and any may be missing.

@@ -21,7 +21,7 @@ struct Layout {
         /// has all data.
         var inSync: InSyncMember?
         /// Nil unless an open maintenance covers it.
-        let maintenance: Maintenance.Status?
+        let maintenance: Maintenance.State?
         /// Whether a step of the plan changes its role.
         var isTouched = false
         /// Whether it is failing, or has failed a short while ago; see ``FailureRecord``.
@@ -193,7 +193,7 @@ private struct Census {
     private var sites: SiteTable
     /// Lost members whose address a newcomer has taken over. That one replaces them.
     private let predecessors: Set<NodeID>
-    private let maintenances: [NodeID: Maintenance.Status]
+    private let maintenances: [NodeID: Maintenance.State]
 
     init(_ view: ClusterView, _ spec: ClusterSpec, at now: Instant) {
         self.view = view
@@ -204,7 +204,7 @@ private struct Census {
             view.state.nodes[$0.id] != nil && view.health(of: $0.id).isPresent
         }
         predecessors = Set(newcomers.flatMap(\.predecessors))
-        maintenances = view.state.maintenanceStatuses
+        maintenances = view.state.maintenanceStates
     }
 
     var nameCount: Int { sites.nameCount }

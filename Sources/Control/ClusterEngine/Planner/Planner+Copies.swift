@@ -26,9 +26,10 @@ extension Planner {
         }
         for member in layout.spares + layout.idle.flatMap({ layout.groups[$0].members })
         where member.status == .lost && (isRemovable(member) || !view.state.isSpare(member.id)) {
-            differ(.copies, "node:\(member.id)", "node \(member.id.short) is lost")
+            differ(
+                .copies, "node:\(member.id)", "node \(member.id.short) has been down for too long")
         }
-        // A cluster on one machine can match its spec. Its shards still have their obstacles.
+        // A cluster on one machine can match its spec. Its shards still have their blockers.
         let nodes = (layout.spares + layout.groups.flatMap(\.members)).filter(\.isStaying)
         let domainCount = Set(nodes.map(\.domain)).count
         for group in layout.groups where group.isServing && isCrowded(group, within: domainCount) {
@@ -46,13 +47,14 @@ extension Planner {
                 let name = "node \(member.id.short)"
                 if present.overdueCopies.contains(member.id) {
                     let message =
-                        "\(name) is still not in sync; read its log, or mark it as leaving"
-                    obstruct(.stepFailed, .copies, subject, message)
+                        "\(name) is still not in sync; check its log, or mark it as leaving"
+                    addBlocker(.stepFailed, .copies, subject, message)
                 } else {
                     let absence =
-                        member.maintenance == .granted ? "is under maintenance" : "may come back"
+                        member.maintenance == .granted
+                        ? "is under maintenance" : "is down but may come back"
                     let state = member.aliveFor == nil ? absence : "is not in sync yet"
-                    obstruct(.waiting, .copies, subject, "\(name) \(state)")
+                    addBlocker(.waiting, .copies, subject, "\(name) \(state)")
                 }
             }
         }
@@ -62,9 +64,9 @@ extension Planner {
             let goesOn =
                 view.state.options(of: job.id, moves).allowsCutOver
                 && view.state.openSlot(of: job.id) == nil
-            obstruct(
+            addBlocker(
                 goesOn ? .waiting : .paused, .shards, wholeCluster,
-                "migration \(job.id) \(goesOn ? "is under way" : "waits for its operator")")
+                "migration \(job.id) \(goesOn ? "is in progress" : "is waiting for an operator")")
         }
     }
 
@@ -102,11 +104,11 @@ extension Planner {
                 let others = group.staying.filter { !stopping.contains($0.id) }
                     .map { $0.id == group.primary.id || $0.node.promotion != .mustNot }
                 return group.members.contains { stopping.contains($0.id) }
-                    && maintenance.order.harm(leaving: others, in: view.state) != nil
+                    && maintenance.order.risk(leaving: others, in: view.state) != nil
             }
             let useless = layout.spares.filter { $0.node.promotion == .mustNot }.map(\.id)
             let excluded = stopping.union(useless)
-            let reason = "maintenance \(maintenance.id) needs another copy"
+            let reason = "maintenance window \(maintenance.id) requires an extra replica"
             for index in layout.serving where layout.groups[index].primary.status == .up {
                 while isNeedy(layout.groups[index]) {
                     if let spare = bestSpare(for: layout.groups[index], except: excluded) {
@@ -200,33 +202,36 @@ extension Planner {
     private mutating func explainLack(of group: Layout.Group) {
         let lack = copyCount - group.stayingCount
         if group.primary.status == .lost {
-            obstruct(
+            addBlocker(
                 .noPrimary, .copies, group.subject,
                 "\(group.name) has lost its primary, and no replica has taken over")
         } else if lack > 0, hasFailedReplacement(group) {
-            obstruct(
-                .faultPersists, .copies, group.subject,
+            addBlocker(
+                .impairmentPersists, .copies, group.subject,
                 "the replicas of \(group.name) keep failing, and so do their replacements")
         } else if lack > 0, group.primary.status == .up {
             if let link = cutLink(againstAdding: layout.spares, to: group) {
-                return obstruct(by: link, .copies, group.subject, "no spare can join \(group.name)")
+                return addBlocker(
+                    by: link, .copies, group.subject, "no spare can join \(group.name)")
             }
             let lacksRoom =
                 layout.spares.contains { $0.isUsable && !fits($0, group) }
                 || group.members.contains { $0.defect == .tooSmall }
-            let room = lacksRoom ? " with memory and disk for its keys" : ""
-            obstruct(
+            let room = lacksRoom ? " with enough memory and disk space for its keys" : ""
+            addBlocker(
                 lacksRoom ? .noRoom : .needsNodes, .copies, group.subject,
                 "\(group.name) needs \(more(lack))\(room)\(whereabouts(beside: group))")
         } else if group.primary.node.isLeaving, !group.isChanging, lack <= 0 {
             explainNoSuccessor(
                 among: Array(group.replicas), of: group, .copies,
-                "the primary of \(group.name) is leaving, and no replica may take over")
+                "the primary of \(group.name) is leaving, and no replica is eligible for failover")
         }
     }
 
     private func departure(of member: Layout.Member) -> String {
-        let state = member.defect?.predicate ?? (member.status == .lost ? "is lost" : "is leaving")
+        let state =
+            member.defect?.predicate
+            ?? (member.status == .lost ? "has been down for too long" : "is leaving")
         return "node \(member.id.short) \(state)"
     }
 
@@ -268,9 +273,9 @@ extension Planner {
         let taken = group.staying.map(\.domain)
         let elsewhere = layout.spares.filter { !taken.contains($0.domain) }
         if let link = cutLink(againstAdding: elsewhere, to: group) {
-            return obstruct(by: link, .failureDomains, group.subject, crowding(of: group))
+            return addBlocker(by: link, .failureDomains, group.subject, crowding(of: group))
         }
-        obstruct(
+        addBlocker(
             .tooFewDomains, .failureDomains, group.subject,
             "\(group.name) needs \(more(1))\(whereabouts(beside: group))")
     }

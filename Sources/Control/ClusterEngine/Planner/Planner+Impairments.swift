@@ -94,10 +94,12 @@ extension Planner {
         guard let cause = view.state.impairments[member.id]?.cause,
             let former = predecessor(withFaultOf: member, in: group)
         else { return false }
-        obstruct(
-            .faultPersists, goal, group.subject,
-            "node \(member.id.short) \(cause.predicate), like node \(former.short) before it, so "
-                + "another node would probably not help \(group.name)")
+        addBlocker(
+            .impairmentPersists, goal, group.subject,
+            """
+            node \(member.id.short) \(cause.predicate), as did node \(former.short) before it, so \
+            another replacement is unlikely to help \(group.name)
+            """)
         return true
     }
 
@@ -132,18 +134,23 @@ extension Planner {
         differ(.primaries, group.subject, reason)
         if notePersistentFault(of: group.primary, in: group, .primaries) { return }
         guard let successor = bestSuccessor(among: healthyReplicas(of: group)) else {
-            let message = "\(group.name) has no replica in sync that has been healthy lately"
+            let message =
+                "\(group.name) has no replica that is in sync and has been healthy recently"
             return explainNoSuccessor(among: Array(group.replicas), of: group, .primaries, message)
         }
         guard impairment.cause != .fsyncOverdue || canSparePrimary(of: group) else {
             let message =
-                "\(group.name) needs a spare before it can hand over, because a node whose fsync "
-                + "hangs cannot become the replica that its writes require"
-            return obstruct(.needsNodes, .primaries, group.subject, message)
+                """
+                \(group.name) needs a spare before it can fail over: its writes require a replica, \
+                and the current primary cannot act as one while its fsync is stalled
+                """
+            return addBlocker(.needsNodes, .primaries, group.subject, message)
         }
         guard recentReliefCount + layout.handoverCount < reliefLimit else {
-            let message = "\(group.name) waits, because many primaries have just handed over"
-            return obstruct(.waiting, .primaries, group.subject, message)
+            let message = """
+                the failover of \(group.name) is delayed, because many shards have just failed over
+                """
+            return addBlocker(.waiting, .primaries, group.subject, message)
         }
         handOver(index, to: successor, for: .primaries, because: reason)
     }
@@ -165,7 +172,10 @@ extension Planner {
             readings.memory[replica.id].map { $0.capacity > capacity && !$0.isFull } ?? false
         }
         guard let successor = bestSuccessor(among: larger) else { return }
-        let reason = "node \(group.primary.id.short) is out of memory, and a replica has room"
+        let reason = """
+            node \(group.primary.id.short) is out of memory, and a replica has more memory \
+            available
+            """
         plan.goalsShortOfMemory.insert(.primaries)
         differ(.primaries, group.subject, reason)
         handOver(index, to: successor, for: .primaries, because: reason)

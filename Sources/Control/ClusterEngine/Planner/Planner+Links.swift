@@ -33,13 +33,13 @@ extension Planner {
         let links = replicas.filter { isFitToLead($0, group) }
             .compactMap { cutLink(againstPromoting: $0, in: group) }
         guard let link = links.first else {
-            return obstruct(.noCandidate, goal, group.subject, message)
+            return addBlocker(.noCandidate, goal, group.subject, message)
         }
-        obstruct(by: link, goal, group.subject, "\(group.name) cannot be handed over")
+        addBlocker(by: link, goal, group.subject, "\(group.name) cannot fail over")
     }
 
-    mutating func obstruct(by link: CutLink, _ goal: Goal, _ subject: String, _ effect: String) {
-        obstruct(.linkCut, goal, subject, "\(effect), because \(link.clause)")
+    mutating func addBlocker(by link: CutLink, _ goal: Goal, _ subject: String, _ effect: String) {
+        addBlocker(.linkCut, goal, subject, "\(effect), because \(link.clause)")
     }
 }
 
@@ -53,5 +53,7 @@ extension ClusterView {
 }
 
 extension CutLink {
-    var clause: String { "the link between nodes \(first.short) and \(second.short) is cut" }
+    var clause: String {
+        "the network link between nodes \(first.short) and \(second.short) is down"
+    }
 }

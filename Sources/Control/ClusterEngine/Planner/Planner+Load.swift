@@ -12,10 +12,12 @@ extension Planner {
         let shards = ShardTable(layout)
         guard !relieveMemory(shards), shards.count > 1 else { return }
         guard let load = readings.load else {
-            return obstruct(
+            return addBlocker(
                 .waiting, .load, wholeCluster,
-                "the load is watched for \(spec.loadWindow.wholeMilliseconds / 1_000) s before a "
-                    + "slot moves")
+                """
+                load is measured for \(spec.loadWindow.wholeMilliseconds / 1_000) s before any \
+                slot is moved
+                """)
         }
         let typical = ShardLoads(load, shards, held: restraints.heldSlots)
         // When the load ends, the median stays high for half a window.
@@ -47,7 +49,7 @@ extension Planner {
     /// The loads of the shards are about to change then. Steps that nobody takes hold nothing up.
     private mutating func isBusyWithOtherMoves() -> Bool {
         if view.state.jobs.contains(where: { $0.status == .running && $0.isForLoad }) {
-            differ(.load, wholeCluster, "slots are on their way to balance the load")
+            differ(.load, wholeCluster, "slots are being migrated to balance the load")
         }
         let state = view.state
         return layout.isMoving
@@ -114,18 +116,20 @@ extension Planner {
             && after.max() ?? 0 <= loads.sums.max() ?? 0
     }
 
-    // MARK: Obstacles
+    // MARK: Blockers
 
     private mutating func explainOverload(
         of index: Int, _ loads: ShardLoads, _ shards: ShardTable, _ lacksRoom: Bool
     ) {
         let group = shards[index]
         if !coolingSlots.intersection(layout.state.slots.slots(of: group.id)).isEmpty {
-            obstruct(.waiting, .load, group.subject, "slots of \(group.name) have just moved")
+            addBlocker(
+                .waiting, .load, group.subject,
+                "slots of \(group.name) were moved recently; waiting before moving more")
         } else if lacksRoom {
-            obstruct(
+            addBlocker(
                 .noRoom, .load, group.subject,
-                "the shards with less load lack the memory for slots of \(group.name)")
+                "the less loaded shards do not have enough memory for slots of \(group.name)")
         } else if !loads.hasHotSlot(index, beyond: threshold) {
             reportHotSlot(of: index, loads)
         }
@@ -134,10 +138,12 @@ extension Planner {
     private mutating func reportHotSlot(of index: Int, _ loads: ShardLoads) {
         guard let (slot, weight) = loads.heaviest[index] else { return }
         let percent = Int(weight * 100 / (loads.mean * Double(loads.sums.count)))
-        obstruct(
+        addBlocker(
             .hotSlot, .load, "slot:\(slot)",
-            "slot \(slot) has \(percent) % of the cluster's \(spec.measure.noun), and cannot be "
-                + "split; give its keys other hash tags")
+            """
+            slot \(slot) accounts for \(percent) % of the cluster's \(spec.measure.noun) and \
+            cannot be split; spread its keys over different hash tags
+            """)
     }
 }
 
@@ -205,7 +211,10 @@ private struct ShardLoads {
     }
 
     func clause(on index: Int, _ shards: ShardTable, _ measure: ClusterSpec.Measure) -> String {
-        "\(shards[index].name) has \(Int(sums[index] * 100 / mean)) % of the mean \(measure.noun)"
+        """
+        \(shards[index].name) is at \(Int(sums[index] * 100 / mean)) % of the average \
+        \(measure.noun) per shard
+        """
     }
 }
 
@@ -217,7 +226,7 @@ extension ClusterSpec.Measure {
     /// which are some thousand short ones, or 4 MiB.
     fileprivate var idleLimit: Double { self == .cpu ? 5_000_000 : 4 * 1_024 * 1_024 }
 
-    fileprivate var noun: String { self == .cpu ? "processor time" : "memory" }
+    fileprivate var noun: String { self == .cpu ? "CPU time" : "memory" }
 }
 
 extension Job {
@@ -235,22 +244,22 @@ extension SlotWeights {
 }
 
 extension ClusterPlan {
-    /// The slots that the obstacles `hot_slot` name.
-    package var hotSlots: [HashSlot] { obstacles.compactMap(\.hotSlot) }
+    /// The slots that the blockers `hot_slot` name.
+    package var hotSlots: [HashSlot] { blockers.compactMap(\.hotSlot) }
 
-    /// Adds the names of its hottest keys to the obstacle of the slot.
+    /// Adds the names of its hottest keys to the blocker of the slot.
     package mutating func name(_ keys: [String], of slot: HashSlot) {
-        guard !keys.isEmpty, let index = obstacles.firstIndex(where: { $0.hotSlot == slot }) else {
+        guard !keys.isEmpty, let index = blockers.firstIndex(where: { $0.hotSlot == slot }) else {
             return
         }
-        let old = obstacles[index]
-        obstacles[index] = Obstacle(
+        let old = blockers[index]
+        blockers[index] = Blocker(
             code: old.code, goal: old.goal, subject: old.subject,
-            message: "\(old.message); the hottest: \(keys.joined(separator: ", "))")
+            message: "\(old.message); hottest keys: \(keys.joined(separator: ", "))")
     }
 }
 
-extension ClusterPlan.Obstacle {
+extension ClusterPlan.Blocker {
     fileprivate var hotSlot: HashSlot? {
         code == .hotSlot ? Int(subject.dropFirst("slot:".count)).flatMap { HashSlot($0) } : nil
     }

@@ -24,25 +24,29 @@ extension Planner {
         }
         guard !full.isEmpty else { return false }
         for index in full {
-            differ(.load, shards[index].subject, "\(shards[index].name) is nearly full")
+            differ(.load, shards[index].subject, "\(shards[index].name) is nearly out of memory")
         }
         // A source frees its keys slowly. Until then its memory would call for the move again.
         let sources = Set(self.moves(endedWithin: spec.loadWindow).flatMap(\.sources))
         let givers = full.filter { !sources.contains(shards[$0].id) }
         guard let bytes = readings.slotBytes, !givers.isEmpty else {
-            obstruct(.waiting, .load, wholeCluster, "the memory of the shards is being measured")
+            addBlocker(.waiting, .load, wholeCluster, "measuring the memory usage of the shards")
             return true
         }
         var rooms = shards.groups.map { $0.primary.status == .up ? room(of: $0) : 0 }
         let moves = givers.flatMap { relieve($0, shards, bytes, &rooms) }
         if let added = missingShardCount(shards) {
-            obstruct(
+            addBlocker(
                 .needsShards, .load, wholeCluster,
-                "the shards are nearly full; add \(added.of("shard")), or raise the memory limit")
+                """
+                the shards are nearly out of memory; add \(added.of("shard")), or raise the memory \
+                limit
+                """)
         }
         guard let first = moves.first else { return false }
         move(
-            MigrationPlan(moves), for: .load, because: "shard \(first.source.short) is nearly full")
+            MigrationPlan(moves), for: .load,
+            because: "shard \(first.source.short) is nearly out of memory")
         return true
     }
 
@@ -60,7 +64,9 @@ extension Planner {
         guard let memory = memory(of: group),
             let largest = own.slots.max(by: { bytes[$0] < bytes[$1] })
         else {
-            obstruct(.waiting, .load, group.subject, "the slots of \(group.name) are being weighed")
+            addBlocker(
+                .waiting, .load, group.subject,
+                "measuring the memory usage of the slots of \(group.name)")
             return []
         }
         var excess = -memory.room(upTo: Self.fillPercent)
@@ -76,14 +82,16 @@ extension Planner {
             excess -= size
         }
         if Int(bytes[largest]) > memory.limit.byteCount / 100 * Self.fillPercent {
-            obstruct(
+            addBlocker(
                 .hotSlot, .load, "slot:\(largest)",
-                "slot \(largest) alone nearly fills \(group.name), and cannot be split; give its "
-                    + "keys other hash tags")
+                """
+                slot \(largest) alone uses nearly all memory of \(group.name) and cannot be split; \
+                spread its keys over different hash tags
+                """)
         } else if given.isEmpty, missingShardCount(shards) == nil {
-            obstruct(
+            addBlocker(
                 .noRoom, .load, group.subject,
-                "no shard has room for a slot of \(group.name) that may move")
+                "no other shard has enough memory for a movable slot of \(group.name)")
         }
         return given.sorted { $0.key < $1.key }.map {
             SlotMove($0.value, from: group.id, to: shards[$0.key].id)

@@ -15,7 +15,9 @@ extension Planner {
                 false
             }
         }
-        if !running.isEmpty { differ(.primaries, wholeCluster, "primaries are being handed over") }
+        if !running.isEmpty {
+            differ(.primaries, wholeCluster, "planned failovers are in progress")
+        }
         preferZones()
         // One handover may restore the spread when the probation is over. Until then it would take
         // a chain of them, in shards that have had no fault.
@@ -30,14 +32,15 @@ extension Planner {
         for index in layout.serving {
             let group = layout.groups[index]
             guard !isPreferred(group.primary), isMovable(group) else { continue }
-            let reason = "the primary of \(group.name) is in no preferred zone"
+            let reason = "the primary of \(group.name) is not in a preferred zone"
             var counts = [Int](repeating: 0, count: layout.nameCount)
             for other in layout.serving { counts[layout.groups[other].primary.site.zone] += 1 }
             let preferred = successors(in: group).filter(isPreferred)
             let sound = preferred.filter { isSound($0, group) }
             if sound.isEmpty, group.isTouched { continue }
             if sound.isEmpty, let replica = preferred.first {
-                let cause = replica.isOnProbation ? "has failed recently" : "is not fit to lead"
+                let cause =
+                    replica.isOnProbation ? "has failed recently" : "is not eligible for failover"
                 let message = "\(reason), because node \(replica.id.short) \(cause)"
                 differ(.primaries, group.subject, message, isAdvice: true)
                 continue
@@ -53,7 +56,7 @@ extension Planner {
                 let zones = spec.preferredZones.joined(separator: " or ")
                 explainNoSuccessor(
                     among: group.replicas.filter(isPreferred), of: group, .primaries,
-                    "\(group.name) has no replica in zone \(zones) that may take over")
+                    "\(group.name) has no replica in zone \(zones) that is eligible for failover")
             }
         }
     }
@@ -72,7 +75,7 @@ extension Planner {
                 successors: candidates[index].map(\.site))
         }
         let handovers = spread.handovers()
-        let reason = "the primaries are not spread over the \(scope.rawValue)"
+        let reason = "the primaries are not spread evenly across \(scope.rawValue)"
         if handovers.contains(where: { layout.groups[$0.shard].isTouched }) { isDeferred = true }
         if !handovers.isEmpty, !isDeferred { differ(.primaries, wholeCluster, reason) }
         for handover in handovers {
@@ -97,7 +100,7 @@ extension Planner {
     private func isStuck(_ group: Layout.Group) -> Bool {
         guard group.isTouched else { return false }
         return group.members.contains { layout.overdueCopies.contains($0.id) }
-            || plan.obstacles.contains { $0.code == .harmful && $0.subject == group.subject }
+            || plan.blockers.contains { $0.code == .risky && $0.subject == group.subject }
     }
 
     /// A better spread is not worth any risk. So the replica must not have failed lately, must take

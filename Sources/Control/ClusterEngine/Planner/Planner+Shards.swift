@@ -12,12 +12,14 @@ extension Planner {
             if case .step(.shards, _)? = job.purpose { return true } else { return false }
         }
         if count != wanted {
-            differ(.shards, wholeCluster, "the cluster has \(count.of("shard")), not \(wanted)")
+            differ(
+                .shards, wholeCluster,
+                "the cluster has \(count.of("shard")), but the spec requires \(wanted)")
         } else if isGrowing {
-            differ(.shards, wholeCluster, "slots are on their way to new shards")
+            differ(.shards, wholeCluster, "slots are being migrated to new shards")
         } else {
             for group in layout.groups where !group.isServing {
-                differ(.shards, group.subject, "\(group.name) has replicas and no slots")
+                differ(.shards, group.subject, "\(group.name) has replicas but no slots")
             }
         }
     }
@@ -26,7 +28,7 @@ extension Planner {
         layout.finishMoves()
         let count = layout.serving.count
         let wanted = spec.shardCount ?? count
-        let reason = "the spec has \(wanted.of("shard"))"
+        let reason = "the spec requires \(wanted.of("shard"))"
         if count > wanted { empty(count - wanted, because: reason) }
         let kept = keepIdleGroups(upTo: wanted - count, because: reason)
         if count < wanted { form(wanted - count, from: kept, because: reason) }
@@ -128,9 +130,9 @@ extension Planner {
         var links = partial.compactMap { cutLink(againstAdding: spares, to: $0) }
         links += spares.compactMap { view.cutLink(againstPromoting: $0.id) }
         if lack <= 0, let link = links.first {
-            return obstruct(by: link, .shards, wholeCluster, "the spares cannot form a shard")
+            return addBlocker(by: link, .shards, wholeCluster, "the spares cannot form a shard")
         }
-        obstruct(.needsNodes, .shards, wholeCluster, "the cluster needs \(more(max(1, lack)))")
+        addBlocker(.needsNodes, .shards, wholeCluster, "the cluster needs \(more(max(1, lack)))")
     }
 
     /// Makes a group of the best spare.

@@ -16,34 +16,34 @@ extension Planner {
     /// Copies at a time in the whole cluster.
     private var copyLimit: Int { max(4, view.state.nodes.count / 20) }
 
-    // MARK: Harm
+    // MARK: Risk
 
-    private func harms(of step: Impact.Step, on shard: ShardID) -> [Harm] {
-        Impact.harms(of: step, on: [shard], in: view, memory: readings.memory)
+    private func risks(of step: Impact.Step, on shard: ShardID) -> [Risk] {
+        Impact.risks(of: step, on: [shard], in: view, memory: readings.memory)
     }
 
     /// An impaired primary does not keep its shard because its own clock is behind as well.
-    private func harms(
+    private func risks(
         ofHandingOver group: Layout.Group, to successor: NodeID, isUrgent: Bool
-    ) -> [Harm] {
+    ) -> [Risk] {
         let skews = view.state.clockSkews
         let isExcused = isUrgent && skews[group.primary.id] != nil && skews[successor] == nil
-        return harms(of: .handOver(group.id, to: successor), on: group.id)
+        return risks(of: .handOver(group.id, to: successor), on: group.id)
             .filter { !($0.isKeyLoss && isExcused) }
     }
 
     /// Judges a step like the request of an operator who overrides only what the spec accepts.
     ///
-    /// - Returns: Whether the step may be taken. Otherwise the plan has an obstacle.
-    private mutating func accept(_ harms: [Harm], _ goal: Goal) -> Bool {
-        let refused = harms.filter { $0.code != nil || $0.isKeyLoss && !spec.acceptsKeyLoss }
-        for harm in refused {
-            plan.obstacles.append(
+    /// - Returns: Whether the step may be taken. Otherwise the plan has a blocker.
+    private mutating func accept(_ risks: [Risk], _ goal: Goal) -> Bool {
+        let refused = risks.filter { $0.code != nil || $0.isKeyLoss && !spec.acceptsKeyLoss }
+        for risk in refused {
+            plan.blockers.append(
                 .init(
-                    code: .harmful, goal: goal, subject: harm.subject, message: harm.message,
-                    harm: harm))
+                    code: .risky, goal: goal, subject: risk.subject, message: risk.message,
+                    risk: risk))
         }
-        if refused.isEmpty { plan.acceptedHarms += harms.filter(\.isKeyLoss) }
+        if refused.isEmpty { plan.acceptedRisks += risks.filter(\.isKeyLoss) }
         return refused.isEmpty
     }
 
@@ -96,7 +96,9 @@ extension Planner {
         for spare in layout.spares where isRemovable(spare) {
             guard let shard = layout.state.nodes[spare.id]?.shard else { continue }
             let change = MemberChange(.remove, spare.id, shard: shard)
-            take(change, .copies, isReady: !spare.isTouched, "node \(spare.id.short) is lost")
+            take(
+                change, .copies, isReady: !spare.isTouched,
+                "node \(spare.id.short) has been down for too long")
         }
         layout.spares.removeAll { $0.status == .lost }
     }
@@ -110,7 +112,7 @@ extension Planner {
     private mutating func take(
         _ change: MemberChange, _ goal: Goal, isReady: Bool, _ reason: String
     ) {
-        let isReady = isReady && accept(harms(of: .changeMembers([change]), on: change.shard), goal)
+        let isReady = isReady && accept(risks(of: .changeMembers([change]), on: change.shard), goal)
         layout.make(change)
         step(goal, .membership(change), isReady: isReady, because: reason)
     }
@@ -140,20 +142,20 @@ extension Planner {
         let isUrgent = view.state.ownImpairment(of: group.primary.id) != nil
         let attemptLimit = Self.gracefulAttemptLimit
         let delay = restraints.delay(after: setback, retryCount: isUrgent ? attemptLimit : 0)
-        if let delay { obstruct(delay.code, goal, group.subject, delay.message) }
+        if let delay { addBlocker(delay.code, goal, group.subject, delay.message) }
         let isStable = successor.aliveFor ?? .zero >= min(Self.stabilizationTime, spec.repairWait)
         let isReady =
             successor.inSync != nil && (isUrgent || isStable && group.primary.aliveFor != nil)
             && !group.isChanging && layout.handoverCount < Self.handoverLimit && delay == nil
             && !isDeferred
-            && accept(harms(ofHandingOver: group, to: successor.id, isUrgent: isUrgent), goal)
+            && accept(risks(ofHandingOver: group, to: successor.id, isUrgent: isUrgent), goal)
         // A forced failover may lose writes, so it needs the same permission as an automatic one.
         let isForced =
             isUrgent && setback?.failureCount ?? 0 >= attemptLimit
             && view.state.restraint(on: group.id, at: view.wallMilliseconds) == nil
         var mode: FailoverAccount.Mode = isForced ? .forced : .graceful
         if Mutant.handoverForced.isPlanted { mode = .unsafe }
-        var order = FailoverOrder(shard: group.id, successor: successor.id, mode: mode)
+        var order = FailoverRequest(shard: group.id, successor: successor.id, mode: mode)
         order.expectedPrimary = group.primary.id
         step(goal, .failover(order), isReady: isReady, because: reason)
         layout.handOver(index, to: successor.id)
@@ -166,39 +168,42 @@ extension Planner {
     mutating func move(_ migration: MigrationPlan, for goal: Goal, because reason: String) {
         guard !migration.moves.isEmpty else { return }
         if let delay = restraints.delay(after: view.state.automation.memory.migrationSetback) {
-            return obstruct(delay.code, goal, wholeCluster, delay.message)
+            return addBlocker(delay.code, goal, wholeCluster, delay.message)
         }
         let groups = Dictionary(layout.groups.filter { !$0.members.isEmpty }.map { ($0.id, $0) }) {
             $1
         }
         let involved = migration.moves.flatMap { [$0.source, $0.target] }
         if let stuck = involved.first(where: { groups[$0]?.primary.status == .lost }) {
-            let message = "no slots move while shard \(stuck.short) has no primary"
-            return obstruct(.noPrimary, goal, "shard:\(stuck)", message)
+            let message = "slots cannot be moved while shard \(stuck.short) has no primary"
+            return addBlocker(.noPrimary, goal, "shard:\(stuck)", message)
         }
         for move in migration.moves {
             guard let source = groups[move.source], let target = groups[move.target],
                 let link = view.state.cutLink(from: source.primary.id, toAnyOf: [target.primary.id])
             else { continue }
             let effect = "slots cannot move from \(source.name) to \(target.name)"
-            return obstruct(by: link, goal, source.subject, effect)
+            return addBlocker(by: link, goal, source.subject, effect)
         }
         if !isWeighed(migration) {
-            obstruct(.waiting, goal, wholeCluster, "the memory of the slots is being measured")
+            addBlocker(.waiting, goal, wholeCluster, "measuring the memory usage of the slots")
         }
         let isReady =
             !layout.isMoving
             && migration.moves.allSatisfy { isSafe(from: groups[$0.source], to: groups[$0.target]) }
             && isWeighed(migration)
         if isReady, let full = firstFullTarget(of: migration) {
-            return obstruct(
+            return addBlocker(
                 .noRoom, goal, "shard:\(full)",
-                "shard \(full.short) lacks the memory or the disk for the keys that it would get")
+                """
+                shard \(full.short) does not have enough memory or disk space for the keys it \
+                would receive
+                """)
         }
         // Earlier steps may still give a target its replicas, but not more memory or a right clock.
-        let harms = Impact.harms(
+        let risks = Impact.risks(
             of: .move(migration, weights: readings.slotBytes), in: view, memory: readings.memory)
-        guard accept(isReady ? harms : harms.filter(\.isKeyLoss), goal) else { return }
+        guard accept(isReady ? risks : risks.filter(\.isKeyLoss), goal) else { return }
         step(goal, .migration(migration), isReady: isReady, because: reason)
         layout.finishMoves(migration)
     }

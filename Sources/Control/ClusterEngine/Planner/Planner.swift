@@ -69,9 +69,9 @@ struct Planner {
         noteShapeDifferences()
         for _ in 0..<Self.passLimit {
             let before = (steps: plan.steps.count, serving: layout.serving.count)
-            // An obstacle of an earlier pass may be gone. A delayed handover is planned only once.
-            plan.obstacles.removeAll {
-                $0.goal != .copies || ![.paused, .stepFailed, .harmful].contains($0.code)
+            // A blocker of an earlier pass may be gone. A delayed handover is planned only once.
+            plan.blockers.removeAll {
+                $0.goal != .copies || ![.paused, .stepFailed, .risky].contains($0.code)
             }
             keepCopies()
             separateMembers()
@@ -90,9 +90,12 @@ struct Planner {
         guard let goal = Goal.allCases.first(where: { spec.mode(of: $0) != .off }) else { return }
         let count = HashSlot.count - view.state.slots.assignedCount
         differ(goal, wholeCluster, "\(count.of("slot")) without an owner")
-        obstruct(
+        addBlocker(
             .slotsUnassigned, goal, wholeCluster,
-            "no step is taken while slots have no owner; bootstrap the cluster, or assign them")
+            """
+            the autopilot does nothing while slots are unassigned; bootstrap the cluster, or \
+            assign the slots
+            """)
     }
 
     /// Many nodes that fail together are a partition or a lost zone. Copies would load the rest.
@@ -102,9 +105,9 @@ struct Planner {
         var isMassFailure = down * 3 > all
         if Mutant.massFailureRepaired.isPlanted { isMassFailure = false }
         if let pause = view.state.pause(of: .autopilot, at: view.wallMilliseconds) {
-            obstruct(.paused, goal, wholeCluster, "the autopilot is paused: \(pause.reason)")
+            addBlocker(.paused, goal, wholeCluster, "the autopilot is paused: \(pause.reason)")
         } else if isMassFailure {
-            obstruct(
+            addBlocker(
                 .tooManyDown, goal, wholeCluster,
                 "\(down) of \(all) nodes are down, which is more than a third; start them, remove "
                     + "them, or add spares")
@@ -130,9 +133,9 @@ struct Planner {
         let held = plan.steps.indices.filter { !repairsFault(plan.steps[$0].job) }
         guard let first = held.first else { return }
         for index in held { plan.steps[index].isReady = false }
-        obstruct(
+        addBlocker(
             .waiting, plan.steps[first].goal, wholeCluster,
-            "a client such as redis-cli is moving slots, or has just done so")
+            "a client such as redis-cli is moving slots, or did so recently")
     }
 
     /// Whether the step helps a shard that refuses writes, or that has a failing member.
@@ -157,10 +160,10 @@ struct Planner {
             .init(goal: goal, subject: subject, message: message, isAdvice: isAdvice))
     }
 
-    mutating func obstruct(
-        _ code: ClusterPlan.Obstacle.Code, _ goal: Goal, _ subject: String, _ message: String
+    mutating func addBlocker(
+        _ code: ClusterPlan.Blocker.Code, _ goal: Goal, _ subject: String, _ message: String
     ) {
-        plan.obstacles.append(.init(code: code, goal: goal, subject: subject, message: message))
+        plan.blockers.append(.init(code: code, goal: goal, subject: subject, message: message))
     }
 
     mutating func step(_ goal: Goal, _ job: Job.Kind, isReady: Bool, because reason: String) {
@@ -171,7 +174,7 @@ struct Planner {
 extension ClusterState {
     /// The running jobs by which operators apply the plan of the present spec.
     package var planJobs: [Job] {
-        let kind = Job.Kind.plan(PlanOrder(specRevision: automation.specRevision))
+        let kind = Job.Kind.plan(PlanRequest(specRevision: automation.specRevision))
         return jobs.filter { $0.status == .running && $0.kind == kind }
     }
 

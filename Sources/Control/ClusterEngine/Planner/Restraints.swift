@@ -5,7 +5,7 @@
 struct Restraints {
     /// Why a step is not tried again yet.
     struct Delay {
-        let code: ClusterPlan.Obstacle.Code
+        let code: ClusterPlan.Blocker.Code
         let message: String
     }
 
@@ -40,7 +40,7 @@ struct Restraints {
     func delay(after setback: PlannerMemory.Setback?, retryCount: Int = 0) -> Delay? {
         guard let setback else { return nil }
         let job = setback.end.job
-        let outlook = "the step is tried again later"
+        let outlook = "the step will be retried later"
         guard let error = setback.error else {
             let message = "an operator has cancelled operation \(job); \(outlook)"
             return isHeld(setback.end) ? Delay(code: .paused, message: message) : nil

@@ -34,7 +34,7 @@ package struct ClusterBackup: Hashable, Sendable {
     package func state() throws(ClusterError) -> ClusterState {
         guard crc32c(bytes) == checksum else {
             throw .invalidArgument(
-                pointer: "/crc32c", message: "is not that of the state; the snapshot is damaged")
+                pointer: "/crc32c", message: "does not match the state; the snapshot is damaged")
         }
         let state: ClusterState
         do {
@@ -45,7 +45,8 @@ package struct ClusterBackup: Hashable, Sendable {
         }
         guard state.id == cluster, state.revision == revision else {
             throw .invalidArgument(
-                pointer: "/state", message: "is of another cluster or revision than it says")
+                pointer: "/state",
+                message: "does not match the cluster ID or revision of the snapshot")
         }
         return state
     }

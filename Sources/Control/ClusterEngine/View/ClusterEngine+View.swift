@@ -40,7 +40,7 @@ extension ClusterEngine {
             commit: raft.commitIndex, applied: applied, lastIndex: raft.lastIndex,
             snapshotIndex: raft.snapshotPoint.index, isJoint: configuration.isJoint,
             members: members, quorumDeadline: status.quorumContact.map(quorumDeadline),
-            autopilot: autopilotStatus)
+            voterStatus: voterStatus)
     }
 
     /// A leader steps down within two election time-outs after the last answers of a quorum. A view

@@ -15,12 +15,15 @@ package enum Membership: Hashable, Sendable {
     package var refusal: ClusterError? {
         switch self {
         case .member: nil
-        case .forming: .notReady("it waits for its --founders, and does not know their cluster yet")
-        case .joining: .notReady("it is joining a cluster, and does not know it yet")
+        case .forming: .notReady("the node is waiting for its --founders to form the cluster")
+        case .joining:
+            .notReady("the node is joining a cluster and has not received the cluster state yet")
         case .removed:
             .notReady(
-                "it was removed from its cluster, or reset; ask a member, or add this node to a "
-                    + "cluster again")
+                """
+                the node was removed from its cluster, or reset; connect to a member, or add this \
+                node to a cluster again
+                """)
         }
     }
 }
@@ -41,6 +44,10 @@ extension ClusterView {
     package var refusalOfKeys: ClusterError? {
         if let refusal = membership.refusal { return refusal }
         guard (remembered ?? state).slots.assignedCount == 0 else { return nil }
-        return .notReady("no slot has an owner in its cluster; form one, or ask another node")
+        return .notReady(
+            """
+            no slots are assigned in this node's cluster; bootstrap the cluster, or connect to \
+            another node
+            """)
     }
 }

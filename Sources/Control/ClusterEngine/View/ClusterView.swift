@@ -205,7 +205,7 @@ extension RaftView {
             Member(id: $0.id, isVoter: $0.isVoter, match: nil, lastContact: nil)
         }
         view.quorumDeadline = nil
-        view.autopilot.waits = []
+        view.voterStatus.waits = []
         return view
     }
 }
@@ -272,13 +272,13 @@ package struct RaftView: Hashable, Sendable {
     /// On the leader: a quorum follows it until then, unless it answers again. Nil before its first
     /// answers.
     package var quorumDeadline: Instant?
-    package var autopilot: AutopilotStatus
+    package var voterStatus: VoterStatus
 
     package init(
         selfID: RaftID, role: Role, term: Term, leader: RaftID?, commit: LogIndex,
         applied: LogIndex, lastIndex: LogIndex, snapshotIndex: LogIndex, isJoint: Bool,
         members: [Member], quorumDeadline: Instant? = nil,
-        autopilot: AutopilotStatus = AutopilotStatus()
+        voterStatus: VoterStatus = VoterStatus()
     ) {
         self.selfID = selfID
         self.role = role
@@ -291,6 +291,6 @@ package struct RaftView: Hashable, Sendable {
         self.isJoint = isJoint
         self.members = members
         self.quorumDeadline = quorumDeadline
-        self.autopilot = autopilot
+        self.voterStatus = voterStatus
     }
 }

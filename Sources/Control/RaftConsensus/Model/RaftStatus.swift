@@ -1,6 +1,6 @@
 public import EmberCluster
 
-/// One member's view, for operators and for the autopilot.
+/// One member's view, for operators and for the voter controller.
 public struct RaftStatus: Hashable, Sendable {
     /// The states of the paper's figure 4, and two more. A pre-candidate asks for pre-votes. A
     /// learner is a follower without a vote.

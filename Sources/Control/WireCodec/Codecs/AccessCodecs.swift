@@ -7,10 +7,10 @@ package import EmberCluster
 //             revision
 //
 // The records of entries. Lists of users and tokens are lists of records.
-//   51 put users     list of users
-//   52 remove users  list of names
-//   53 add token     token
-//   54 remove token  name, varint revision
+//   51 set users     list of users
+//   52 delete users  list of names
+//   53 create token  token
+//   54 delete token  name, varint revision
 //   55 restore       list of users, list of tokens
 
 extension SecretHash: WireCodable {
@@ -76,10 +76,10 @@ extension AccessChange {
     /// Writes the kind of the entry, and its record.
     func encode(into writer: inout WireWriter) {
         switch self {
-        case .putUsers(let users): writer.record(kind: 51) { $0.records(users) }
-        case .removeUsers(let names): writer.record(kind: 52) { $0.list(names) { $0.text($1) } }
-        case .addToken(let token): writer.record(kind: 53) { $0.value(token) }
-        case .removeToken(let name, let revision):
+        case .setUsers(let users): writer.record(kind: 51) { $0.records(users) }
+        case .deleteUsers(let names): writer.record(kind: 52) { $0.list(names) { $0.text($1) } }
+        case .createToken(let token): writer.record(kind: 53) { $0.value(token) }
+        case .deleteToken(let name, let revision):
             writer.record(kind: 54) { writer in
                 writer.text(name)
                 writer.varint(revision)
@@ -94,16 +94,16 @@ extension AccessChange {
 
     init(kind: UInt8, from reader: inout WireReader) throws(WireError) {
         switch kind {
-        case 51: self = .putUsers(try reader.records("users", limit: User.countLimit))
+        case 51: self = .setUsers(try reader.records("users", limit: User.countLimit))
         case 52:
             var names: [String] = []
             for _ in 0..<(try reader.count("users", limit: User.countLimit)) {
                 names.append(try reader.accessName())
             }
-            self = .removeUsers(names)
-        case 53: self = .addToken(try reader.value())
+            self = .deleteUsers(names)
+        case 53: self = .createToken(try reader.value())
         case 54:
-            self = .removeToken(try reader.accessName(), revision: try reader.counter("revision"))
+            self = .deleteToken(try reader.accessName(), revision: try reader.counter("revision"))
         case 55:
             self = .restore(
                 try reader.records("users", limit: User.countLimit),

@@ -177,7 +177,7 @@ extension BackupSchedule: WireCodable {
     }
 }
 
-extension ArchiveRequest: WireCodable {
+extension CatalogRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
         case .tenures(let tenures):
@@ -186,11 +186,11 @@ extension ArchiveRequest: WireCodable {
         case .restart(let tenures):
             writer.uint8(1)
             writer.list(tenures)
-        case .addPoint(let point): writer.kind(2, point)
-        case .removePoint(let name):
+        case .createPoint(let point): writer.kind(2, point)
+        case .deletePoint(let name):
             writer.uint8(3)
             writer.text(name)
-        case .removeBackup(let id): writer.kind(4, id)
+        case .deleteBackup(let id): writer.kind(4, id)
         case .expire(let id, let keepsBackup):
             writer.kind(5, id)
             writer.bool(keepsBackup)
@@ -201,9 +201,9 @@ extension ArchiveRequest: WireCodable {
         switch try reader.uint8("request") {
         case 0: self = .tenures(try reader.list("tenures", limit: HashSlot.count))
         case 1: self = .restart(try reader.list("tenures", limit: HashSlot.count))
-        case 2: self = .addPoint(try reader.value())
-        case 3: self = .removePoint(try reader.text("name", limit: ArchiveState.nameByteLimit))
-        case 4: self = .removeBackup(try reader.value())
+        case 2: self = .createPoint(try reader.value())
+        case 3: self = .deletePoint(try reader.text("name", limit: ArchiveState.nameByteLimit))
+        case 4: self = .deleteBackup(try reader.value())
         case 5: self = .expire(try reader.value(), keepsBackup: try reader.bool("keeps backup"))
         case let kind: throw reader.error("request", .unknownKind(UInt64(kind)))
         }
@@ -291,8 +291,8 @@ extension ArchiveChange: WireCodable {
             writer.uint8(2)
             writer.optional(trouble)
         case .request(let request): writer.kind(3, request)
-        case .putSchedule(let schedule): writer.kind(4, schedule)
-        case .removeSchedule(let name):
+        case .setSchedule(let schedule): writer.kind(4, schedule)
+        case .deleteSchedule(let name):
             writer.uint8(5)
             writer.text(name)
         case .reset: writer.uint8(6)
@@ -315,9 +315,9 @@ extension ArchiveChange: WireCodable {
                     by: try reader.uint64("writer")))
         case 2: self.init(.report(try reader.optional("trouble")))
         case 3: self.init(.request(try reader.value()))
-        case 4: self.init(.putSchedule(try reader.value()))
+        case 4: self.init(.setSchedule(try reader.value()))
         case 5:
-            self.init(.removeSchedule(try reader.text("name", limit: ArchiveState.nameByteLimit)))
+            self.init(.deleteSchedule(try reader.text("name", limit: ArchiveState.nameByteLimit)))
         case 6: self.init(.reset)
         case 7:
             self.init(

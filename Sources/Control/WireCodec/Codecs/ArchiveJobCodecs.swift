@@ -24,7 +24,7 @@ extension BackupOrigin: WireCodable {
     }
 }
 
-extension BackupOrder: WireCodable {
+extension BackupRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(origin)
         writer.bool(allowsUnassigned)
@@ -52,7 +52,7 @@ extension ArchiveReading: WireCodable {
     }
 }
 
-extension RestoreOrder: WireCodable {
+extension RestoreRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(reading)
         var filters: UInt8 = (pattern == nil ? 0 : 1) | (database == nil ? 0 : 2)
@@ -76,7 +76,7 @@ extension RestoreOrder: WireCodable {
         let filters = try reader.uint8("filters")
         guard filters <= 63 else { throw reader.error("filters", .unknownKind(UInt64(filters))) }
         if filters & 1 != 0 {
-            pattern = try reader.counted("pattern", limit: KeyJobOrder.patternByteLimit)
+            pattern = try reader.counted("pattern", limit: KeyJobRequest.patternByteLimit)
         }
         if filters & 2 != 0 { database = Database(try reader.value(as: HashSlot.self)) }
         if filters & 4 != 0 {
@@ -94,7 +94,7 @@ extension RestoreOrder: WireCodable {
     }
 }
 
-extension ArchiveOrder: WireCodable {
+extension ArchiveRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch action {
         case .backup(let order): writer.kind(0, order)

@@ -45,7 +45,7 @@ extension NodeAddress: WireCodable {
         // Hosts are printed in replies whose fields are parted by spaces, commas, `@` and line
         // ends.
         for byte in host.utf8 where !Self.isHostByte(byte) {
-            throw reader.error("host", .malformed("byte \(byte) in a host name"), at: start)
+            throw reader.error("host", .malformed("invalid byte \(byte) in a host name"), at: start)
         }
         self.init(
             host: host, respPort: try reader.uint16("resp port"),
@@ -87,7 +87,7 @@ extension HashSlot: WireCodable {
     package init(from reader: inout WireReader) throws(WireError) {
         let number = try reader.uint16("slot")
         guard let slot = HashSlot(rawValue: number) else {
-            throw reader.error("slot", .malformed("no slot \(number)"), at: reader.offset - 2)
+            throw reader.error("slot", .malformed("invalid slot \(number)"), at: reader.offset - 2)
         }
         self = slot
     }
@@ -106,7 +106,8 @@ extension SlotRange: WireCodable {
         let start = Int(try reader.uint16("slot range start"))
         let end = Int(try reader.uint16("slot range end"))
         guard let range = SlotRange(start: start, end: end) else {
-            throw reader.error("slot range", .malformed("no slots \(start)-\(end)"), at: offset)
+            throw reader.error(
+                "slot range", .malformed("invalid slot range \(start)-\(end)"), at: offset)
         }
         self = range
     }
@@ -239,7 +240,9 @@ extension InSyncMember: WireCodable {
 extension WireReader {
     mutating func levelNumber() throws(WireError) -> Int {
         let number = try number("feature level", limit: FeatureLevel.numberLimit)
-        guard number > 0 else { throw error("feature level", .malformed("there is no level 0")) }
+        guard number > 0 else {
+            throw error("feature level", .malformed("invalid feature level 0"))
+        }
         return number
     }
 

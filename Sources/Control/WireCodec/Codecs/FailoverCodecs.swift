@@ -4,7 +4,7 @@ package import EmberCluster
 // FailoverCandidate  node, optional position, u8 verdict
 // FailoverAccount    u8 mode, u8 cause, u8 fence, optional job id, list of candidates, signed
 //                    varint time, varint fencing, varint collecting, optional varint lost bytes
-// FailoverOrder      shard, optional successor, u8 mode
+// FailoverRequest      shard, optional successor, u8 mode
 // Failover           shard, varint primary since, process, list of in-sync members, account; then
 //                    the estimate, if there is one
 // FailoverEstimate   varint id, varint silence, optional varint lost bytes, optional signed time
@@ -61,7 +61,7 @@ extension FailoverAccount: WireCodable {
     }
 }
 
-extension FailoverOrder: WireCodable {
+extension FailoverRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(shard)
         writer.optional(successor)

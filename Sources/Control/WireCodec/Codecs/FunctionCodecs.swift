@@ -107,7 +107,8 @@ extension WireReader {
         let start = offset
         let name = try text("name", limit: FunctionLibrary.nameByteLimit)
         guard FunctionLibrary.isWellFormed(name: name) else {
-            throw error("name", .malformed("not letters, digits and underscores"), at: start)
+            throw error(
+                "name", .malformed("must contain only letters, digits and underscores"), at: start)
         }
         return name
     }

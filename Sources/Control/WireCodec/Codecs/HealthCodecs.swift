@@ -48,7 +48,8 @@ extension CutLink: WireCodable {
         let first: NodeID = try reader.value()
         let second: NodeID = try reader.value()
         guard first < second else {
-            throw reader.error("cut link", .malformed("its ends are not in ascending order"))
+            throw reader.error(
+                "cut link", .malformed("the link's nodes are not in ascending order"))
         }
         self.init(first, second)
     }

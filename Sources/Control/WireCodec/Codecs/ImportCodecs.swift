@@ -12,7 +12,7 @@ import EmberCluster
 
 private let nameByteLimit = 4_096
 
-extension ImportOrder.Source: WireCodable {
+extension ImportRequest.Source: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
         case .server(let host, let port):
@@ -93,7 +93,7 @@ extension ImportSentinels.Address: WireCodable {
     }
 }
 
-extension ImportOrder: WireCodable {
+extension ImportRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(source)
         writer.value(node)

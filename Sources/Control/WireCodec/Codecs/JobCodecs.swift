@@ -112,7 +112,7 @@ extension Job.Kind: WireCodable {
             try reader.refuseDefaults("drained shards", plan.drained.isEmpty)
             self = .migration(plan)
         case 10:
-            var order: FailoverOrder = try reader.value()
+            var order: FailoverRequest = try reader.value()
             order.expectedPrimary = try reader.value(as: NodeID.self)
             self = .failover(order)
         case 11: self = .keyJob(try reader.record("key job"))
@@ -138,7 +138,7 @@ extension WireReader {
         let nodes: [JoinTarget] = try list("nodes", limit: BootstrapManifest.nodeLimit)
         let replicas = try number("replicas", limit: Shard.replicaLimit)
         guard nodes.count % (replicas + 1) == 0 else {
-            throw error("replicas", .malformed("the nodes make no whole shards"))
+            throw error("replicas", .malformed("the nodes do not form complete shards"))
         }
         return BootstrapManifest(nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec)
     }
@@ -148,7 +148,7 @@ extension WireReader {
         let replicas = try number("replicas", limit: Shard.replicaLimit)
         let writesSpec = try bool("writes spec")
         guard nodes.count > replicas else {
-            throw error("replicas", .malformed("the nodes make no shard"))
+            throw error("replicas", .malformed("the nodes do not form a shard"))
         }
         return BootstrapManifest(
             nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec, keyspace: .databases)
@@ -176,7 +176,7 @@ extension Job.Status: WireCodable {
     }
 }
 
-extension JobObstacle: WireCodable {
+extension JobBlocker: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.text(address)
         writer.value(reason)

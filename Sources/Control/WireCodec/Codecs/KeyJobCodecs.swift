@@ -10,7 +10,7 @@ import EmberCluster
 //   step     u8 0 report: shard, varint since, slots, result | 1 limit, varint | 2 pause, bool
 //   preview  slots, result
 
-extension KeyJobOrder: WireCodable {
+extension KeyJobRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(action)
         writer.counted(pattern)
@@ -24,7 +24,7 @@ extension KeyJobOrder: WireCodable {
         let pattern = try reader.counted("pattern", limit: Self.patternByteLimit)
         let type = try reader.text("type", limit: 16)
         guard type.isEmpty || Self.types.contains(type) else {
-            throw reader.error("type", .malformed("no type of a value"))
+            throw reader.error("type", .malformed("unknown value type"))
         }
         self.init(
             action, matching: pattern, type: type.isEmpty ? nil : type,
@@ -36,7 +36,7 @@ extension KeyJobOrder: WireCodable {
     }
 }
 
-extension KeyJobOrder.Action: WireCodable {
+extension KeyJobRequest.Action: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
         case .count: writer.uint8(0)
@@ -55,7 +55,7 @@ extension KeyJobOrder.Action: WireCodable {
         case 1: self = .analyze(try reader.value())
         case 2: self = .delete
         case 3:
-            let time = try reader.number("time to live", limit: Int(KeyJobOrder.timeToLiveMax))
+            let time = try reader.number("time to live", limit: Int(KeyJobRequest.timeToLiveMax))
             self = .expire(milliseconds: Int64(time), try reader.choice("condition"))
         case let kind: throw reader.error("action", .unknownKind(UInt64(kind)))
         }
@@ -144,7 +144,7 @@ extension KeyJobPreview: WireCodable {
 
 extension WireReader {
     fileprivate mutating func keyRate() throws(WireError) -> UInt64 {
-        UInt64(try number("rate limit", limit: Int(KeyJobOrder.rateLimitMax)))
+        UInt64(try number("rate limit", limit: Int(KeyJobRequest.rateLimitMax)))
     }
 
     fileprivate mutating func keyJobResult() throws(WireError) -> KeyJobResult {

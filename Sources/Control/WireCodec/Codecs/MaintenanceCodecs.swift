@@ -1,13 +1,13 @@
 import EmberCluster
 
-// MaintenanceOrder   scope, text owner, varint time to live in ms, bool ends on restart,
+// MaintenanceRequest   scope, text owner, varint time to live in ms, bool ends on restart,
 //                    u8 tolerance
 // Scope              0 list of nodes | 1 text host | 2 text zone
 // MaintenanceUpdate  0 list of processes, time | 1 time
 // MaintenanceRecord  job id, varint request, varint renewal, time, optional grant
 // Grant              list of processes, time, varint revision
 
-extension MaintenanceOrder: WireCodable {
+extension MaintenanceRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch scope {
         case .nodes(let ids): writer.kind(0, list: ids)

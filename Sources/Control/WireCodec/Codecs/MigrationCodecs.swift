@@ -138,7 +138,7 @@ extension WireReader {
     mutating func keyCount() throws(WireError) -> Int {
         let start = offset
         guard let count = Int(exactly: try counter("keys")) else {
-            throw error("keys", .malformed("more than there can be"), at: start)
+            throw error("keys", .malformed("the count exceeds the maximum"), at: start)
         }
         return count
     }

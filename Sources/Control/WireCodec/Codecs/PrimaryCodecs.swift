@@ -43,7 +43,7 @@ extension SlotWeights: WireCodable {
         for slot in slots.slots {
             let weight = try reader.counter("weight")
             guard weight <= Self.limit else {
-                throw reader.error("weight", .malformed("it is above the limit"))
+                throw reader.error("weight", .malformed("the value exceeds the limit"))
             }
             self[slot] = weight
         }

@@ -125,7 +125,7 @@ extension WireReader {
         let range = ClusterSettings.leaseLengthRange
         let milliseconds = try number("lease length", limit: Int(range.upperBound))
         guard milliseconds >= range.lowerBound else {
-            throw error("lease length", .malformed("\(milliseconds) ms are too few"))
+            throw error("lease length", .malformed("\(milliseconds) ms is below the minimum"))
         }
         return .milliseconds(milliseconds)
     }

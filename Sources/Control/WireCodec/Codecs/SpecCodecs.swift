@@ -5,7 +5,7 @@ import EmberCluster
 //               window, u8 modes of shape, primaries and load, accepts key loss. Times are in
 //               milliseconds
 // MemberChange  u8 action, node, shard, list of in-sync members
-// PlanOrder     varint revision
+// PlanRequest     varint revision
 
 extension ClusterSpec: WireCodable {
     package func encode(into writer: inout WireWriter) {
@@ -64,7 +64,7 @@ extension MemberChange: WireCodable {
     }
 }
 
-extension PlanOrder: WireCodable {
+extension PlanRequest: WireCodable {
     package func encode(into writer: inout WireWriter) { writer.varint(specRevision) }
 
     package init(from reader: inout WireReader) throws(WireError) {

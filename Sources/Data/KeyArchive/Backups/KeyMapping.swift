@@ -76,8 +76,10 @@ package struct KeyMapping: Hashable, Sendable {
         if target == .slots, !others.isEmpty {
             let numbers = others.ranges.map(\.description).joined(separator: ", ")
             warnings.append(
-                "a sharded cluster takes only database \(database); these databases are left out: "
-                    + numbers)
+                """
+                a sharded cluster can restore only database \(database); these databases are \
+                skipped: \(numbers)
+                """)
         }
         return warnings
     }

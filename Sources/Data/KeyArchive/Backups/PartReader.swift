@@ -62,7 +62,8 @@ package final class PartReader {
             if !keys.isEmpty { try await body(keys) }
         }
         guard keyCount == expected, input.count == 0 else {
-            throw .damaged(object.name, "has \(keyCount) keys in slot \(slot), not \(expected)")
+            throw .damaged(
+                object.name, "contains \(keyCount) keys in slot \(slot), expected \(expected)")
         }
     }
 
@@ -76,7 +77,7 @@ package final class PartReader {
     /// Returns the next bytes of records, at least one.
     func read(upTo limit: Int) async throws(ArchiveError) -> ArraySlice<UInt8> {
         let piece = try await object.read(upTo: limit)
-        guard !piece.isEmpty else { throw .damaged(object.name, "is cut short") }
+        guard !piece.isEmpty else { throw .damaged(object.name, "is truncated") }
         return piece
     }
 
@@ -87,11 +88,11 @@ package final class PartReader {
         while true {
             let item: RDBStream.Item?
             do { item = try parser.next(from: &input) } catch {
-                throw .damaged(object.name, "has keys that cannot be read: \(error)")
+                throw .damaged(object.name, "contains keys that cannot be read: \(error)")
             }
             guard let item else { return keys }
             guard case .key(let key) = item, key.slot == slot else {
-                throw .damaged(object.name, "has a value that is no key of slot \(slot)")
+                throw .damaged(object.name, "contains an entry that is not a key of slot \(slot)")
             }
             keys.append(key)
         }

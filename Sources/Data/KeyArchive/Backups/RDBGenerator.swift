@@ -60,7 +60,7 @@ package final class RDBGenerator {
 
     private func append(_ records: [UInt8], of part: BackupPart) throws(ArchiveError) {
         guard part.half != .whole else { return file.append(records) }
-        let damage = ArchiveError.damaged(folder.part(part.id), "has keys that cannot be read")
+        let damage = ArchiveError.damaged(folder.part(part.id), "contains keys that cannot be read")
         input.append(records)
         while true {
             let item: RDBStream.Item?

@@ -15,8 +15,8 @@ package struct RestorePolicy: Sendable {
     package var slots = SlotSet.all
     /// As ``KeyMapping`` takes it.
     package var database: Database?
-    package var onConflict = RestoreOrder.Conflict.refuse
-    /// See ``RestoreOrder/allowsEviction``.
+    package var onConflict = RestoreRequest.Conflict.refuse
+    /// See ``RestoreRequest/allowsEviction``.
     package var allowsEviction = false
     /// These are restored, whatever the default is.
     package var added: [RestoredPart] = []
@@ -24,18 +24,26 @@ package struct RestorePolicy: Sendable {
     package var skipped: [RestoredPart] = []
 
     package static let leftOpenWarning =
-        "the old cluster required credentials, and this one stays open to anybody; to protect the "
-        + "keys, restore the users too (emberctl: --with users)"
+        """
+        the source cluster required authentication, but this cluster does not; to protect the \
+        keys, restore the users too (emberctl: --with users)
+        """
 
     /// For a request that has not decided about the users, and so may not know of that risk.
     package static let leftOpenRefusal =
-        "the old cluster required credentials, and this one would stay open to anybody; restore "
-        + "the users too, or skip them explicitly (emberctl: --with users, or --skip-users)"
+        """
+        the source cluster required authentication, but this cluster does not, so anyone could \
+        read the keys; restore the users too, or skip them explicitly (emberctl: --with users, or \
+        --skip users)
+        """
 
     /// Like ``leftOpenRefusal``, if the users of the old cluster cannot be read.
     package static func unknownAccessRefusal(because cause: String) -> String {
-        "this cluster is open to anybody, and the users of the old one cannot be read: \(cause); "
-            + "secure this cluster first, or accept that it stays open (emberctl: --skip-users)"
+        """
+        this cluster does not require authentication, and the users of the source cluster cannot \
+        be read: \(cause); enable authentication first, or restore without it (emberctl: --skip \
+        users)
+        """
     }
 
     package init() {}
@@ -49,17 +57,25 @@ package struct RestorePolicy: Sendable {
         guard !mapping.lacks(database) else {
             throw .invalidArgument(
                 pointer: "/database",
-                message: "must be 0, because the backup and the cluster have the keyspace slots")
+                message: """
+                    must be 0, because both the backup and the cluster are sharded (keyspace slots)
+                    """)
         }
         guard slots == .all || mapping == .slots else {
             throw .invalidArgument(
                 pointer: "/slots",
-                message: "needs a backup and a cluster of the keyspace slots; choose a database")
+                message: """
+                    requires a sharded backup and cluster (keyspace slots); select a database \
+                    instead
+                    """)
         }
         if let part = added.first(where: skipped.contains) {
             throw .invalidArgument(
                 pointer: "/with",
-                message: "asks for the \(part), but skip leaves them out; remove one of the two")
+                message: """
+                    includes the \(part), which are also listed in skip; remove them from one of \
+                    the two lists
+                    """)
         }
         return mapping
     }
@@ -89,18 +105,20 @@ package struct RestorePolicy: Sendable {
         guard counts.createdCount + counts.replacedCount == 0 else { return nil }
         let cause =
             if counts.keptCount > 0 {
-                "the cluster has them all; if keys are missing, choose an earlier moment"
+                "they all exist in the cluster already; if keys are missing, choose an earlier time"
             } else if counts.expiredCount > 0 {
                 "all of them have expired"
             } else {
-                "it finds none; check the moment, any filter, and the source cluster (emberctl: "
-                    + "--from-cluster)"
+                """
+                none were found; check the time, the filters, and the source cluster (emberctl: \
+                --from-cluster)
+                """
             }
         return "this restore writes no keys, because \(cause)"
     }
 }
 
-extension RestoreOrder {
+extension RestoreRequest {
     /// Whether a cache may evict keys to make room. That needs a cluster that was empty, so that
     /// only keys of the restore are lost.
     ///

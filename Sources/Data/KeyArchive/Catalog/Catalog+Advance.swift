@@ -166,16 +166,16 @@ extension Catalog {
         }
     }
 
-    private mutating func take(_ request: ArchiveRequest) {
+    private mutating func take(_ request: CatalogRequest) {
         switch request {
         case .tenures(let new): for tenure in new { list(tenure) }
         case .restart(let all):
             noteGap()
             for tenure in all { list(tenure) }
-        case .addPoint(let point):
+        case .createPoint(let point):
             points.removeAll { $0.id == point.id }
             points = points.suffix(Self.pointLimit - 1) + [point]
-        case .removePoint, .removeBackup, .expire: remove(by: request)
+        case .deletePoint, .deleteBackup, .expire: remove(by: request)
         }
     }
 

@@ -6,7 +6,8 @@ import EmberCluster
 
 extension Catalog {
     /// Begins the ``maintenanceError`` of a ``violation``.
-    package static let inconsistency = "nothing is deleted, because the catalog is inconsistent"
+    package static let inconsistency =
+        "archive cleanup is suspended, because the catalog is inconsistent"
 
     /// A clause that names the first invariant that does not hold; nil if all do.
     package var violation: String? {
@@ -14,9 +15,11 @@ extension Catalog {
     }
 
     private var violationOfWindow: String? {
-        if isSpanOpen, spans.last?.epoch != epoch { return "the window grows across a gap" }
+        if isSpanOpen, spans.last?.epoch != epoch {
+            return "the restore window extends across a gap"
+        }
         for span in recordedWindow where base(at: span.start, in: span.epoch) == nil {
-            return "the window from \(span.start) has no backup"
+            return "the restore window starting at \(span.start) has no backup"
         }
         let owned = tenures.reduce(SlotSet()) { $0.union($1.tenure.slots) }
         if !recordedWindow.isEmpty, owned != .all { return "some slots have no recorded owner" }
@@ -26,10 +29,10 @@ extension Catalog {
     private var violationOfBackups: String? {
         if Set(backups.map(\.id)).count < backups.count { return "a backup is listed twice" }
         for backup in backups where (backup.base?.anchor ?? .max) < prunedManifest {
-            return "segments were dropped that backup \(backup.id) needs"
+            return "segments required by backup \(backup.id) were deleted"
         }
         for backup in running where backup.anchor < prunedManifest {
-            return "segments were dropped that the running backup \(backup.id) needs"
+            return "segments required by the running backup \(backup.id) were deleted"
         }
         return nil
     }
@@ -37,7 +40,7 @@ extension Catalog {
 
 extension ShardStream {
     fileprivate var violation: String? {
-        if isOpen, runs.isEmpty { return "shard \(id.short) is open, and has no segments" }
+        if isOpen, runs.isEmpty { return "shard \(id.short) is being archived but has no segments" }
         for (earlier, later) in zip(runs, runs.dropFirst()) {
             if later.manifest < earlier.manifest {
                 return "the segments of shard \(id.short) are out of order"

@@ -39,7 +39,7 @@ extension Catalog {
     /// The next backup or base that retention would drop, for the log; nil if there is none.
     ///
     /// - Parameter now: In Unix milliseconds.
-    package func expiry(for state: ClusterState, at now: Int64) -> ArchiveRequest? {
+    package func expiry(for state: ClusterState, at now: Int64) -> CatalogRequest? {
         let before = applyingRemovals(of: state)
         var after = before
         after.prune(for: state, at: now)
@@ -69,11 +69,11 @@ extension Catalog {
     }
 
     /// Carries out a request of the log, if it removes something.
-    mutating func remove(by request: ArchiveRequest) {
+    mutating func remove(by request: CatalogRequest) {
         switch request {
-        case .tenures, .restart, .addPoint: return
-        case .removePoint(let name): return points.removeAll { $0.id == name }
-        case .removeBackup(let id): backups.removeAll { $0.id == id }
+        case .tenures, .restart, .createPoint: return
+        case .deletePoint(let name): return points.removeAll { $0.id == name }
+        case .deleteBackup(let id): backups.removeAll { $0.id == id }
         case .expire(let id, keepsBackup: false):
             running.removeAll { $0.id == id }
             backups.removeAll { $0.id == id }

@@ -51,7 +51,8 @@ extension Catalog {
     /// - Throws: ``ArchiveError/refused(_:)`` if the archive does not have it any more.
     package func backup(of reading: ArchiveReading) throws(ArchiveError) -> ListedBackup {
         guard let backup = backup(reading.backup), reading.cuts.isEmpty || backup.base != nil else {
-            throw .refused("the archive has no backup \(reading.backup) any more; choose another")
+            throw .refused(
+                "backup \(reading.backup) is no longer in the archive; choose another backup")
         }
         return backup
     }
@@ -89,7 +90,10 @@ extension Catalog {
             let shard = sources[position].shard
             guard let cut = reading.cuts.first(where: { $0.shard == shard }),
                 let ranges = streams[shard]?.ranges(to: cut, after: base.anchor)
-            else { throw .refused("the archive lacks the effects of shard \(shard.short) now") }
+            else {
+                throw .refused(
+                    "the archive no longer contains the required writes of shard \(shard.short)")
+            }
             sources[position].ranges = ranges
             guard !sources[position].beginsEmpty else { continue }
             sources[position].parts = index.parts.filter { $0.shard == shard }

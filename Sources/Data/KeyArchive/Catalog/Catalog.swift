@@ -284,7 +284,7 @@ extension ArchiveLocation {
         let name = ArchiveNames(of: cluster).manifest(number)
         let catalog: Catalog = try await read(name)
         guard catalog.cluster == cluster, catalog.number == number else {
-            throw .damaged(name, "is of another cluster")
+            throw .damaged(name, "belongs to a different cluster")
         }
         return catalog
     }
@@ -295,7 +295,7 @@ extension ArchiveLocation {
         do { return try await catalog(of: cluster, number: number) } catch {
             guard case .damaged(let name, let fault) = error else { throw error }
             throw .damaged(
-                name, fault + "; if it is damaged, remove it, and the one before it counts")
+                name, fault + "; if it is damaged, delete it to fall back to the previous catalog")
         }
     }
 
@@ -354,9 +354,11 @@ extension ArchiveLocation {
     ) async throws(ArchiveError) -> BackupIndex {
         let index = try await self.index(in: folder)
         guard index.cluster == cluster else {
-            throw .damaged(folder.index, "is of another cluster")
+            throw .damaged(folder.index, "belongs to a different cluster")
         }
-        guard index.id == backup else { throw .damaged(folder.index, "is of another backup") }
+        guard index.id == backup else {
+            throw .damaged(folder.index, "belongs to a different backup")
+        }
         return index
     }
 

@@ -36,7 +36,7 @@ struct Frame {
         func number(at offset: Int, count: Int) -> UInt64 {
             UInt64(littleEndianBytes: head.dropFirst(offset).prefix(count))
         }
-        guard head.count >= Self.headByteCount else { throw .damaged(name, "is cut short") }
+        guard head.count >= Self.headByteCount else { throw .damaged(name, "is truncated") }
         let plain = Int(number(at: 14, count: 4))
         let stored = Int(number(at: 18, count: 4))
         guard head.starts(with: Self.magic), max(plain, stored) <= Self.byteLimit else {
@@ -71,7 +71,7 @@ struct Frame {
     func decode(
         _ bytes: ArraySlice<UInt8>, of name: String, at position: Int, with codec: any FrameCodec
     ) throws(ArchiveError) -> [UInt8] {
-        guard bytes.count == byteCount else { throw .damaged(name, "is cut short") }
+        guard bytes.count == byteCount else { throw .damaged(name, "is truncated") }
         let context = Self.context(of: name, at: position, isLast: isLast)
         let changed = ArchiveError.damaged(name, "has changed since it was written")
         let covered = bytes.dropLast(8)

@@ -56,7 +56,7 @@ package final class ObjectReader {
         var bytes: [UInt8] = []
         while bytes.count < count {
             let piece = try await read(upTo: count - bytes.count)
-            guard !piece.isEmpty else { throw .damaged(name, "is cut short") }
+            guard !piece.isEmpty else { throw .damaged(name, "is truncated") }
             bytes += piece
         }
         return bytes

@@ -129,13 +129,15 @@ package enum ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .unavailable(let text), .interrupted(let text), .refused(let text): text
         case .missing(let name): "the object \(name) is missing"
-        case .exists(let name): "the object \(name) exists already"
+        case .exists(let name): "the object \(name) already exists"
         case .damaged(let name, let fault): "the object \(name) \(fault)"
         case .wrongKey(let name, true):
             "the object \(name) is encrypted with another key; add that key to the key file"
         case .wrongKey(let name, false):
-            "the object \(name) is not encrypted; to accept that, add the line 'none' to the "
-                + "key file"
+            """
+            the object \(name) is not encrypted; to allow unencrypted objects, add the line 'none' \
+            to the key file
+            """
         }
     }
 

@@ -85,7 +85,7 @@ package final class Spool {
             guard let bytes = file.read(range)?[...],
                 let plain = try? Frame(bytes, of: Self.name)
                     .decode(bytes, of: Self.name, at: range.lowerBound, with: codec)
-            else { throw .unavailable("it cannot read a temporary file; check its disk") }
+            else { throw .unavailable("the node cannot read a temporary file; check its disk") }
             if record.isEmpty { record = plain } else { record += plain }
         }
         return record

@@ -36,7 +36,7 @@ extension ImportSession {
     /// An import that merges cannot distinguish its own keys in this cluster from others.
     func recheck(_ replaced: [Database], areEmpty: Bool, at source: Int) {
         if merges, !replaced.isEmpty {
-            return end(.anew("the source has emptied or swapped a database"))
+            return end(.anew("a database on the source was flushed or swapped"))
         }
         largeKeys.forgetCopies(in: replaced)
         for database in replaced {

@@ -33,7 +33,7 @@ extension ImportSession {
     /// The stream of a source has broken. It goes on by `PSYNC` if its snapshot was complete.
     func interrupt(_ number: Int, _ reason: String) {
         guard sources[number].stream.hasCopied else {
-            return end(.anew("the source ended the connection while it was copied: \(reason)"))
+            return end(.anew("the source closed the connection during the full sync: \(reason)"))
         }
         for name in disconnect(number) { reread(name) }
     }
@@ -63,7 +63,7 @@ extension ImportSession {
             guard let address = source.address else { continue }
             let silence = source.heardAt.duration(to: time.instant)
             if source.stream.hasCopied, silence > Self.reconnectTimeout {
-                end(.failed(.notReached(address, "no answer for ten minutes")))
+                end(.failed(.notReached(address, "no response for ten minutes")))
             } else if !source.stream.hasCopied, source.isReading, silence > Self.snapshotTimeout {
                 end(.anew("the source \(address) has stopped sending its snapshot"))
             }
@@ -74,7 +74,7 @@ extension ImportSession {
     var silence: String? {
         for source in sources where source.stream.hasCopied && !source.stream.isLive {
             if let address = source.address, !source.isRetired {
-                return "the source \(address) does not answer"
+                return "the source \(address) is not responding"
             }
         }
         return nil
@@ -144,7 +144,7 @@ extension ImportSession {
             }
         case .changed(let names): for name in names { reread(name, namedBy: number) }
         case .command(let words, let names): forward(words, on: names, of: number)
-        case .changedAll: end(.anew("the source was emptied, or its databases were swapped"))
+        case .changedAll: end(.anew("the source was flushed, or its databases were swapped"))
         case .replaced(let databases, let areEmpty):
             recheck(databases, areEmpty: areEmpty, at: number)
         case .trimmed(let slots): recheck(slots, mayMissDeletions: !followsEveryNode)
@@ -170,7 +170,7 @@ extension ImportSession {
                 if let importer = sourceSlots[slot.index].importer {
                     sources[importer].values.add(name, isAsking: true)
                 } else {
-                    postpone(name, "the source moves slot \(slot)")
+                    postpone(name, "the source is migrating slot \(slot)")
                 }
             case .later(let name, let reason): postpone(name, reason)
             case .names(let names): for name in names { reread(KeyName(name, in: firstDatabase)) }
@@ -202,7 +202,8 @@ extension ImportSession {
         libraryCommands.append((command, source))
         libraryByteCount += command.byteCount
         guard libraryByteCount <= Self.libraryByteLimit else {
-            throw .interrupted("the source changes its functions faster than the log takes them")
+            throw .interrupted(
+                "the source's functions change faster than this cluster can store them")
         }
     }
 

@@ -82,7 +82,7 @@ extension ImportSession {
     func target(of slot: HashSlot) -> Int? {
         guard newRoutes == nil else { return nil }
         if owners[slot.index] == nil {
-            progress.trouble = "slot \(slot) has no owner; assign it, and the import goes on"
+            progress.trouble = "slot \(slot) has no owner; assign it to continue the import"
         }
         return owners[slot.index]
     }
@@ -111,7 +111,7 @@ extension ImportSession {
             for answer in targets[number].writer.reset(reason) { take(answer, of: number) }
         case .confirmed(let keyCount): upload?.confirm(number, keyCount: keyCount)
         case .unconfirmed(let reason):
-            upload?.obstacle = "node \(targets[number].node.short): \(reason)"
+            upload?.blocker = "node \(targets[number].node.short): \(reason)"
         }
     }
 

@@ -78,7 +78,7 @@ extension ImportSession {
                 addSource(report.address)
                 continue
             }
-            interrupt(number, "\(report.address) has taken its place")
+            interrupt(number, "the source primary was replaced by \(report.address)")
             sources[number].address = report.address
             sources[number].lostAt = nil
             sources[number].heardAt = time.instant
@@ -127,7 +127,7 @@ extension ImportSession {
     /// Stops following a node that has given its slots away.
     private func retire(_ number: Int) {
         // The end of its stream is lost, and it may have removed keys there.
-        guard !merges else { return end(.anew("a primary has left the source")) }
+        guard !merges else { return end(.anew("a primary has left the source cluster")) }
         let names = disconnect(number)
         sources[number].values = ValueReader()
         sources[number].isRetired = true
@@ -157,7 +157,9 @@ extension ImportSession {
     func recheck(_ slots: SlotSet, mayMissDeletions: Bool) {
         guard !slots.isEmpty else { return }
         if merges, mayMissDeletions {
-            return end(.anew("the source has moved or emptied slots without naming their keys"))
+            return end(
+                .anew(
+                    "the source moved or flushed slots without reporting which keys were deleted"))
         }
         if !merges, let firstDatabase {
             databases.targetScans.add(firstDatabase, slots: slots)
@@ -177,26 +179,32 @@ extension ImportSession {
     // MARK: Cutting over
 
     /// Why the writers of the source should not be held back now; nil if nothing is in the way.
-    package var cutOverObstacle: String? {
+    package var cutOverBlocker: String? {
         guard let topology else { return nil }
-        if let obstacle = topology.obstacle { return obstacle }
+        if let blocker = topology.blocker { return blocker }
         if let second = topology.secondPrimary {
-            return "\(second) takes writes again, beside \(topology.addresses[0]); stop one of "
-                + "them, or make it a replica"
+            return """
+                both \(second) and \(topology.addresses[0]) accept writes as primaries; stop one \
+                of them, or make it a replica
+                """
         }
         if let new = topology.primaries.first(where: { position(of: $0.address) == nil }) {
-            return "the new primary \(new.address) does not answer"
+            return "the new primary \(new.address) is not responding"
         }
         for source in sources where !source.isRetired {
             guard let address = source.address else { continue }
             guard source.stream.hasCopied else { return "\(address) is still being copied" }
             guard source.stream.isLive, let report = topology.report(of: address), report.isPrimary,
                 report.history == source.stream.position?.history
-            else { return "\(address) does not answer as the primary that it was" }
+            else {
+                return "\(address) is not responding, or its role or replication ID has changed"
+            }
         }
         return topology.candidates.first { topology.report(of: $0) == nil }.map {
-            "the replica \($0) does not answer, and the sentinels could promote it; let this "
-                + "node reach it, or stop it"
+            """
+            the replica \($0) is not responding, and the sentinels could promote it; make it \
+            reachable from this node, or stop it
+            """
         }
     }
 
@@ -207,10 +215,12 @@ extension ImportSession {
     ///   - start: Since then. A later round of reports was observed.
     /// - Returns: Why the import cannot end now; nil if it will.
     package func finish(paused: [ImportAddress], since start: Instant) -> String? {
-        guard polledAt >= start else { return "the source has not reported since the pause" }
-        if let cutOverObstacle { return cutOverObstacle }
+        guard polledAt >= start else {
+            return "the source has not reported its offset since writes were paused"
+        }
+        if let cutOverBlocker { return cutOverBlocker }
         guard sourceAddresses.allSatisfy(paused.contains) else {
-            return "the source has other primaries now"
+            return "the primaries of the source have changed"
         }
         if let replica = topology?.candidates.first(where: { !paused.contains($0) }) {
             return "the source has a new replica, \(replica)"

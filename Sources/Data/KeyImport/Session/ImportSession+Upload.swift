@@ -24,7 +24,7 @@ struct UploadState {
     /// When all keys were written for the first time.
     var writtenAt: Instant?
     /// Why the last confirmation has failed.
-    var obstacle: String?
+    var blocker: String?
     var isConfirmed = false
 
     mutating func confirm(_ position: Int, keyCount: Int) {
@@ -67,7 +67,7 @@ extension ImportSession {
         let since = upload.writtenAt ?? time.instant
         self.upload?.writtenAt = since
         guard since.duration(to: time.instant) <= Self.stallTimeout else {
-            throw .notTaken(upload.obstacle ?? "a primary does not answer")
+            throw .notTaken(upload.blocker ?? "a primary is not responding")
         }
         if newRoutes == nil { collectConfirmations(upload) }
     }
@@ -84,13 +84,16 @@ extension ImportSession {
         let count = upload.targets.reduce(0) { $0 + ($1.keyCount ?? 0) }
         guard isAlone, !upload.mayEvict, count < upload.persistentKeyCount else {
             self.upload?.isConfirmed = true
-            self.upload?.obstacle = nil
+            self.upload?.blocker = nil
             return
         }
         // Slots may have moved between the answers, so all primaries are asked again.
-        self.upload?.obstacle =
-            "it has \(count) keys, and was sent \(upload.persistentKeyCount) that never expire; "
-            + "a client has removed some, or maxmemory was lowered and has evicted them"
+        self.upload?.blocker =
+            """
+            the cluster contains \(count) keys, but \(upload.persistentKeyCount) keys without an \
+            expiry time were uploaded; a client deleted some, or they were evicted after maxmemory \
+            was lowered
+            """
         for index in upload.targets.indices { self.upload?.targets[index].keyCount = nil }
     }
 }

@@ -284,11 +284,11 @@ package final class ImportSession {
             progress.trouble = silence
             lastTaken = time.instant
         } else if isWritten {
-            progress.trouble = upload?.obstacle
+            progress.trouble = upload?.blocker
         } else if progress.phase == .copying, awaitsTargets,
             lastTaken.duration(to: time.instant) > Self.stallTimeout
         {
-            return end(.failed(.notTaken(progress.trouble ?? "no answer")))
+            return end(.failed(.notTaken(progress.trouble ?? "no response")))
         }
         let isRead = sources.allSatisfy { source in
             if source.isRetired { return true }

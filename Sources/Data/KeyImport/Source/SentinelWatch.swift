@@ -66,7 +66,7 @@ struct SentinelWatch: Sendable {
     /// The replicas that have the priority 0 for every sentinel that has answered.
     private(set) var neverPromoted: Set<ImportAddress> = []
     /// Why another server may be the primary now, or soon; nil if nothing suggests that.
-    private(set) var obstacle: String?
+    private(set) var blocker: String?
 
     init(sentinelCount: Int) { self.sentinelCount = sentinelCount }
 
@@ -78,7 +78,7 @@ struct SentinelWatch: Sendable {
         guard let newest = reports.map(\.epoch).max(),
             newest >= epoch || reports.count == sentinelCount
         else {
-            obstacle = "no sentinel answers that knows the last failover"
+            blocker = "none of the responding sentinels knows about the latest failover"
             return
         }
         let named = reports.filter { $0.epoch == newest }.map(\.primary)
@@ -88,6 +88,7 @@ struct SentinelWatch: Sendable {
             $0.intersection($1.neverPromoted)
         }
         epoch = newest
-        obstacle = reports.contains(where: \.isFailingOver) ? "the sentinels are failing over" : nil
+        blocker =
+            reports.contains(where: \.isFailingOver) ? "a Sentinel failover is in progress" : nil
     }
 }

@@ -33,6 +33,6 @@ package struct SourcePermission: Sendable {
             text.hasPrefix("NOPERM") || text.lowercased().hasPrefix("err unknown")
         else { return nil }
         let need = name == "DUMP" ? "DUMP on all keys" : name
-        return .refused("the import needs \(need), and \(address) says: \(text.prefix(200))")
+        return .refused("the import requires \(need), but \(address) replied: \(text.prefix(200))")
     }
 }

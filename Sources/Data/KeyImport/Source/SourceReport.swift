@@ -68,19 +68,26 @@ package struct SourceReport: Sendable {
         version = (numbers[0], numbers[1])
         guard version >= (6, 2) else {
             throw .refused(
-                "version \(numbers[0]).\(numbers[1]) is older than 6.2; import an RDB file of it")
+                """
+                version \(numbers[0]).\(numbers[1]) is older than 6.2; import an RDB file from \
+                that server instead
+                """)
         }
         guard fields["ember_version"] == nil else {
             throw .refused(
-                "\(address) is an ember-node, which sends no changes to other clusters; move its "
-                    + "keys with 'emberctl backup create' and 'emberctl restore'")
+                """
+                \(address) is an ember-node, which does not replicate to other clusters; move its \
+                keys with 'emberctl backup create' and 'emberctl restore'
+                """)
         }
         guard (fields["redis_mode"] ?? fields["server_mode"]) != "sentinel" else {
             throw .refused(
-                "\(address) is a sentinel; name the primary that it watches, or give it as a "
-                    + "sentinel with that primary's name")
+                """
+                \(address) is a sentinel; use the address of the primary, or specify this address \
+                as a sentinel together with the primary's name
+                """)
         }
-        guard fields["loading"] != "1" else { throw .busy("\(address) loads its keys") }
+        guard fields["loading"] != "1" else { throw .busy("\(address) is loading its dataset") }
         valkeyVersion = fields["valkey_version"].flatMap { Int($0.prefix { $0 != "." }) } ?? 0
         self.address = address
         isCluster = fields["cluster_enabled"] == "1"

@@ -330,8 +330,10 @@ package final class SourceStream {
             return .leftOut(LeftOut(.command(name), example: keys.first))
         case .script:
             throw .interrupted(
-                "the source sends scripts to its replicas, and not their effects; set its "
-                    + "lua-replicate-commands to yes, and start the import again")
+                """
+                the source replicates scripts instead of their writes; set lua-replicate-commands \
+                to yes on the source, and start the import again
+                """)
         case .asksForOffset: return acknowledgement.map(Event.ask)
         case .nothing: return nil
         }

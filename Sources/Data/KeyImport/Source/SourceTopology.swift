@@ -73,14 +73,17 @@ package struct SourceTopology: Sendable {
     /// The latest reports of the primaries; nil unless each has answered as a primary.
     package var primaryReports: [SourceReport]? {
         let found = primaries.compactMap { report(of: $0.address) }.filter(\.isPrimary)
-        return !found.isEmpty && found.count == primaries.count && obstacle == nil ? found : nil
+        return !found.isEmpty && found.count == primaries.count && blocker == nil ? found : nil
     }
 
     /// Why the primaries may not have all keys of the source; nil if they have.
-    package var obstacle: String? {
+    package var blocker: String? {
         unreachableSlots.ranges.first.map {
-            "the owner of its slot \($0.start) has no address; repair the source first"
-        } ?? watch?.obstacle
+            """
+            the owner of slot \($0.start) in the source cluster has no address; repair the source \
+            first
+            """
+        } ?? watch?.blocker
     }
 
     /// The replicas that sentinels could promote: all that have answered in the latest round, and

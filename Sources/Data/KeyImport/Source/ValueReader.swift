@@ -255,7 +255,7 @@ struct ValueReader: Sendable {
         }
         let error = ImportError(reason)
         if reason.hasPrefix("MOVED ") || reason.hasPrefix("ASK ") {
-            return .later(read.name, reason: "the source moves slot \(read.name.sourceSlot)")
+            return .later(read.name, reason: "the source is migrating slot \(read.name.sourceSlot)")
         }
         guard error.mayPass else { throw error }
         return .later(read.name, reason: "\(error)")

@@ -22,10 +22,13 @@ extension ClusterState {
                 && hasSlots(failover.shard)
         }
         if let failover {
-            return "node \(failover.formerPrimary.short) has died, and its last keys may be lost"
+            return """
+                node \(failover.formerPrimary.short) failed, and the keys most recently written to \
+                it may be lost
+                """
         }
         return reassignedSlot(since: former).map {
-            "slot \($0) has gone to another shard without its keys"
+            "slot \($0) was reassigned to another shard without its keys"
         }
     }
 

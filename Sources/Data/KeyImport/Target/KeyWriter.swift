@@ -132,7 +132,7 @@ struct KeyWriter {
         let error = replies.lazy.compactMap(\.error).first
         guard case .integer(let replicas) = replies[0], case .integer(var keys) = replies[1],
             error == nil
-        else { return .unconfirmed(reason: error?.description ?? "no number") }
+        else { return .unconfirmed(reason: error?.description ?? "expected an integer reply") }
         // `DBSIZE` counts one database.
         if replies.count > 2 { keys = Int64(SourceReport.keyCount(in: replies[2].text ?? "")) }
         return replicas >= replicaCount

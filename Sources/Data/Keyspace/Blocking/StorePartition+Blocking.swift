@@ -72,8 +72,11 @@ extension StorePartition {
             let byteCount = 2 * call.arguments.byteCount + keys.count * Self.queueByteCount
             guard byteCount <= waiter.byteLimit else {
                 return reply.error(
-                    text: "ERR a blocked command may take \(waiter.byteLimit) bytes, "
-                        + "and this one needs \(byteCount)")
+                    text:
+                        """
+                        ERR the blocking command needs \(byteCount) bytes of memory, but the limit \
+                        is \(waiter.byteLimit); use fewer or shorter arguments
+                        """)
             }
             waiters.lastTicket += 1
             waiter.request = Waiter.Request(

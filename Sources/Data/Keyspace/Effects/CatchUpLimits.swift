@@ -31,8 +31,8 @@ struct CatchUpLimits {
 extension StorePartition {
     /// The limits for a copy that begins now.
     ///
-    /// - Parameter restartsOfBase: Nil unless the copy is a base of the key log. A base must end,
-    ///   and each attempt stays on the disk. So it gets twice the room with each one.
+    /// - Parameter restartsOfBase: Nil unless the copy is a base of the append-only log. A base
+    ///   must end, and each attempt stays on the disk. So it gets twice the room with each one.
     func catchUpLimits(of slot: HashSlot, restartsOfBase: Int?) -> CatchUpLimits {
         var limits = CatchUpLimits(
             usual: usualCatchUpByteCount,

@@ -14,7 +14,7 @@ package struct DumpedKey: Hashable, Sendable {
     package let expiry: Int64
 
     package static let tooLarge =
-        "the value has more than 512 MiB and stays where it is; a migration of its slot moves it"
+        "the value is larger than 512 MiB and was not moved; migrate its whole slot instead"
 
     package init(_ key: [UInt8], payload: [UInt8], expiry: Int64) {
         self.key = key

@@ -144,7 +144,7 @@ package struct EffectReader: ~Copyable {
         var refusal: String?
         keyspace.withUnit(scope, original: unit) { held in
             if isArriving, let slot = head.slot, !held.keyspace.isArriving(slot) {
-                refusal = "slot \(slot) takes no keys from another shard now"
+                refusal = "slot \(slot) is not importing keys from another shard"
             } else if let slot = head.slot, head.kind == .copyPart || head.kind == .copyEnd {
                 held.setPartial(hasCommands, slot)
                 if hasCommands { refusal = execute(body, behind: head, in: held) }

@@ -1,9 +1,10 @@
-// A copy of one slot while clients write: for a new replica, a migration, or a base of the key log
-// (DESIGN D19). The source sends a snapshot of the slot, and then the effects on the slot since
-// that moment. The receiver executes no other effect on the slot until the last part has come. So
-// every effect meets the keys that it met at the source, and a copy is right for every command.
+// A copy of one slot while clients write: for a new replica, a migration, or a base of the
+// append-only log (DESIGN D19). The source sends a snapshot of the slot, and then the effects on
+// the slot since that moment. The receiver executes no other effect on the slot until the last part
+// has come. So every effect meets the keys that it met at the source, and a copy is right for every
+// command.
 //
-// A migration leaves the other effects out. Replicas and the key log get the whole stream:
+// A migration leaves the other effects out. Replicas and the append-only log get the whole stream:
 //
 // - An effect on a slot whose copy has not begun may do anything, or fail. The first part of the
 //   copy empties the slot. On a slot that is whole, an effect that fails is an error.
@@ -98,8 +99,8 @@ extension EmbeddedKeyspace {
         }
     }
 
-    /// Like the other `copyKeys`, for a base of the key log. `deliver` gets the units, if there are
-    /// any, before anybody can change the keys: so the position in the stream is right.
+    /// Like the other `copyKeys`, for a base of the append-only log. `deliver` gets the units, if
+    /// there are any, before anybody can change the keys: so the position in the stream is right.
     package func copyKeys(
         of slot: HashSlot, from cursor: inout SlotCursor, byteLimit: Int,
         spillingTo disk: (any SpillDisk)? = nil, deliver: (UnsafeRawBufferPointer) -> Void

@@ -47,7 +47,7 @@ package struct UnitBudget: Sendable {
     /// Bytes of effects that are left. Negative if the unit has made too many.
     var effectRoom: Int { min(effectRoomInMemory, effectRoomOnDisk) }
 
-    /// The next base of the key log may grow by fewer bytes than this.
+    /// The next base of the append-only log may grow by fewer bytes than this.
     var growthRoom: Int { diskByteLimit == .max ? .max : diskByteLimit - growth }
 
     private var effectRoomInMemory: Int {
@@ -118,7 +118,7 @@ extension ReplyWriter {
     package mutating func refuse(for shortage: UnitBudget.Shortage) {
         switch shortage {
         case .effects:
-            error("ERR the request writes too much at once; split it into smaller ones")
+            error("ERR the request writes too much data at once; split it into smaller requests")
         case .disk: refuseForFullDisk()
         case .memory: refuseForFullMemory()
         }

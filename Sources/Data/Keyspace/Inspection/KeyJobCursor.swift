@@ -15,7 +15,7 @@ package struct KeyJobCursor {
     /// Whether a key has been visited since the last ``takeResult()``.
     package private(set) var hasResult = false
 
-    private let order: KeyJobOrder
+    private let order: KeyJobRequest
     private let filter: KeyFilter
     /// Nil between two slots.
     private var position: ScanCursor?
@@ -27,7 +27,7 @@ package struct KeyJobCursor {
     /// A step ends with the key that takes the matcher beyond this: a few milliseconds.
     package static let matcherStepLimit = 1 << 20
 
-    package init(_ order: KeyJobOrder) {
+    package init(_ order: KeyJobRequest) {
         self.order = order
         filter = KeyFilter(
             pattern: order.pattern, type: order.type.flatMap { ValueType(named: $0.utf8) },
@@ -38,7 +38,7 @@ package struct KeyJobCursor {
     /// The slot that was visited in part; nil between two slots.
     package var slot: HashSlot? { position?.slot }
 
-    /// Returns the result since the last call; with ``KeyJobOrder/isCumulative``, that since the
+    /// Returns the result since the last call; with ``KeyJobRequest/isCumulative``, that since the
     /// start of the slot.
     package mutating func takeResult() -> KeyJobResult {
         var taken = result
@@ -129,7 +129,7 @@ extension KeyspaceUnit {
     }
 }
 
-extension KeyJobOrder.Action {
+extension KeyJobRequest.Action {
     /// The command that changes one key. Its second word is left for the key.
     fileprivate var command: [[UInt8]] {
         let words: [String] =

@@ -54,7 +54,7 @@ package final class KeyRestorer {
     /// The elements of a piece take at most about so many bytes more in the store.
     private static let pieceOverhead = 256 << 10
     private static let fullMemory =
-        "its memory is full; raise maxmemory, or in the keyspace slots add a shard"
+        "its memory is full; raise maxmemory, or add a shard if the keyspace is 'slots'"
 
     private var request = ReplyWriter(capacity: 256)
     private var reply = ReplyWriter(capacity: 64)
@@ -134,7 +134,7 @@ package final class KeyRestorer {
         guard let ended = assembly.take(), let watch = ended.last?.watch else { return }
         keyspace.withPartition(of: ended.slot) { partition in
             partition.watches.remove(watch)
-            guard removing, partition.obstacleToRestore(in: ended.slot) == nil else { return }
+            guard removing, partition.blockerToRestore(in: ended.slot) == nil else { return }
             partition.events?.isMuted = true
             run("UNLINK", on: ended, in: &partition)
             partition.events?.isMuted = false
@@ -165,13 +165,13 @@ package final class KeyRestorer {
             payload.withUnsafeBytes { request.restore(name, $0, expiry: key.expiry) }
         }
         guard let (call, _) = nextCall(of: request.bytes, in: slot) else {
-            return .refused("ERR the name of the key is too long")
+            return .refused("ERR the key name is too long")
         }
         /// Nil if the value does not fit into the memory share of its partition.
         func write(hasRoom: Bool) -> Step? {
             keyspace.withPartition(of: slot) { partition -> Step? in
-                if let obstacle = partition.obstacleToRestore(in: slot) {
-                    return .blocked(obstacle)
+                if let blocker = partition.blockerToRestore(in: slot) {
+                    return .blocked(blocker)
                 }
                 let exists = partition.contains(key.name, in: slot, now: now)
                 if exists, !replacing { return .kept }
@@ -209,7 +209,7 @@ package final class KeyRestorer {
         replacing: Bool
     ) throws(ValuePayloadError) -> Step {
         if assembly == nil {
-            guard !key.isContinuation else { return .disturbed("its first elements were lost") }
+            guard !key.isContinuation else { return .disturbed("parts of the value were lost") }
             return try begin(key, in: slot, of: keyspace, replacing: replacing)
         }
         if awaitsChunk { try resume(with: key) }
@@ -224,13 +224,15 @@ package final class KeyRestorer {
         // A piece and its expiry time are one unit, so no replica has the one without the other.
         let step = keyspace.withUnit(.slot(slot)) { unit in
             unit.keyspace.withPartition(of: slot) { partition -> Step in
-                if let obstacle = partition.obstacleToRestore(in: slot) {
-                    return .blocked(obstacle)
+                if let blocker = partition.blockerToRestore(in: slot) {
+                    return .blocked(blocker)
                 }
                 partition.events?.isMuted = true
                 defer { partition.events?.isMuted = false }
                 guard isIntact(in: &partition) else {
-                    return restart(in: &partition, "a client or the eviction changes its pieces")
+                    return restart(
+                        in: &partition,
+                        "a partly restored value was evicted or modified by a client")
                 }
                 return byteCount == 0
                     ? finish(key, in: &partition, replacing: replacing) : add(in: &partition)
@@ -252,7 +254,7 @@ package final class KeyRestorer {
         // The key expires within a minute, so it is skipped as expired.
         guard key.name != name else { return .expired }
         let early = keyspace.withPartition(of: slot) { partition -> Step? in
-            if let obstacle = partition.obstacleToRestore(in: slot) { return .blocked(obstacle) }
+            if let blocker = partition.blockerToRestore(in: slot) { return .blocked(blocker) }
             return !replacing && partition.contains(key.name, in: slot, now: now) ? .kept : nil
         }
         if let early { return early }
@@ -368,7 +370,7 @@ package final class KeyRestorer {
         var rest = commands
         while !rest.isEmpty {
             guard let (call, byteCount) = nextCall(of: rest, in: slot) else {
-                return .refused("ERR an element of the value is too long")
+                return .refused("ERR a collection element is too large to restore")
             }
             partition.execute(call, into: &reply)
             if let failure { return failure }
@@ -405,12 +407,12 @@ package final class KeyRestorer {
 
 extension StorePartition {
     /// Why a restore must wait, as a clause. `CLIENT PAUSE` stops it as it stops a key job.
-    fileprivate func obstacleToRestore(in slot: HashSlot) -> String? {
+    fileprivate func blockerToRestore(in slot: HashSlot) -> String? {
         if authority.lacksReplicas { return "it has no replica in sync" }
         guard authority.mayWriteUnasked else { return "its writes are paused" }
         // The store or the data thread is about to hear of another entry of the log.
         let isServed = keeping.isServed(layout.tableIndex(of: slot)) && openSlots[slot] == nil
-        return isServed ? nil : "a slot is changing its owner"
+        return isServed ? nil : "a slot is moving to another shard"
     }
 
     /// Whether the key exists. That is no access, no hit and no miss.

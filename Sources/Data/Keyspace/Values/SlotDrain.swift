@@ -147,7 +147,7 @@ extension EmbeddedKeyspace {
         var rest = commands
         while !rest.isEmpty {
             guard case .request(let frame, let byteCount) = parser.next(rest) else {
-                return "ERR an element of the value is too long"
+                return "ERR a collection element is too large to restore"
             }
             if let refusal = execute(frame, in: slot, now: now) { return refusal }
             rest = UnsafeRawBufferPointer(rebasing: rest[byteCount...])

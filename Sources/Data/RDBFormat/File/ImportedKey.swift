@@ -47,7 +47,7 @@ extension ImportedKey {
     package static let storeOverhead = 48
     /// The error text for a payload that cannot be decoded.
     package static let damagedValue =
-        "the source has a value that is damaged; use another copy of it"
+        "the source contains a damaged value; import from another copy of the data"
 
     /// About the size of the value without compression; nil unless that is above `limit` bytes.
     package func valueByteCount(ifAbove limit: Int) -> Int? {

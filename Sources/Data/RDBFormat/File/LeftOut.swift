@@ -33,12 +33,12 @@ extension LeftOut: CustomStringConvertible {
         switch kind {
         case .type(let type): "keys of type \(type.rawValue)"
         case .otherType(let name): "keys of type \(name)"
-        case .command(let name): "changes by the unknown command \(name)"
+        case .command(let name): "writes made by the unknown command \(name)"
         case .database(let number): "keys in database \(number)"
-        case .functions(let reason): "functions that this cluster refuses (\(reason))"
-        case .moduleData: "data of modules"
+        case .functions(let reason): "unsupported functions (\(reason))"
+        case .moduleData: "module data"
         case .appendedBytes(let count):
-            "\(count) bytes behind its RDB data, such as the commands of an append-only file"
+            "\(count) bytes after its RDB data, such as the commands of an append-only file"
         }
     }
 

@@ -27,15 +27,20 @@ package enum RDBError: Error, Hashable, Sendable, CustomStringConvertible {
 
     package var description: String {
         switch self {
-        case .notRDB: "the source is no RDB file"
+        case .notRDB: "the source is not an RDB file"
         case .unknownVersion(let version):
-            "the source writes RDB version \(version), and this release reads 1 to 14 and 80"
+            """
+            the source uses RDB version \(version), but this release supports only versions 1 to \
+            14 and 80
+            """
         case .damaged(let offset): "the RDB file is damaged at byte \(offset)"
         case .unknownRecord(let code, let offset):
-            "the RDB file has a record of the unknown type \(code) at byte \(offset); load it into "
-                + "the server that wrote it, remove the data of modules, and import that server"
+            """
+            the RDB file contains a record of unknown type \(code) at byte \(offset); load the \
+            file into the server that wrote it, remove the module data, and import from that server
+            """
         case .tooLarge(let offset):
-            "the RDB file has a string of more than 512 MiB at byte \(offset)"
+            "the RDB file contains a string larger than 512 MiB at byte \(offset)"
         case .wrongChecksum: "the checksum of the RDB file is wrong"
         }
     }

@@ -262,9 +262,11 @@ extension BodyReader {
             let isEmpty = try next(UInt8.self) != 0
             let keys = try dumps(in: slot)
             // The source would close the slot without these keys.
-            guard keys.isEmpty || !isEmpty else { throw .malformed("keys of an empty slot") }
+            guard keys.isEmpty || !isEmpty else {
+                throw .malformed("received keys for a slot that is marked as empty")
+            }
             guard Set(keys.map(\.key)).count == keys.count else {
-                throw .malformed("a key comes twice")
+                throw .malformed("duplicate key")
             }
             return .fetched(keys, answered: answered, isEmpty: isEmpty)
         }
@@ -274,20 +276,22 @@ extension BodyReader {
         guard !rest.isEmpty else { return nil }
         let time = Int64(bitPattern: try next())
         // Manifests take no larger ones.
-        guard time.magnitude < 1 << 48 else { throw .malformed("a mark without a time") }
+        guard time.magnitude < 1 << 48 else { throw .malformed("invalid timestamp") }
         return time
     }
 
     private mutating func bytes() throws(LinkEnd) -> [UInt8] {
         let count = Int(try next(UInt32.self))
-        guard count <= rest.count else { throw .malformed("a message ends early") }
+        guard count <= rest.count else { throw .malformed("truncated message") }
         defer { rest = UnsafeRawBufferPointer(rebasing: rest[count...]) }
         return Array(rest[..<count])
     }
 
     private mutating func key(in slot: HashSlot) throws(LinkEnd) -> [UInt8] {
         let key = try bytes()
-        guard keySlot(key) == slot else { throw .malformed("a key of another slot than \(slot)") }
+        guard keySlot(key) == slot else {
+            throw .malformed("received a key that is not in slot \(slot)")
+        }
         return key
     }
 

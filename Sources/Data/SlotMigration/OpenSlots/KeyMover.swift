@@ -175,7 +175,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Moves keys to the target of their slot. ``KeyMoverAction/finish(_:_:)`` answers.
     package func transfer(_ transfer: KeyTransfer, for ticket: KeyTicket, at now: Instant) {
         guard let sender = sender(of: transfer.slot, transfer.opening) else {
-            let reason = "the slot is closed, or has another primary"
+            let reason = "the slot is no longer being migrated, or its primary has changed"
             return actions.append(.finish(ticket, .interrupted(reason)))
         }
         sender.add(transfer, for: ticket, at: now)
@@ -281,7 +281,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             marks.markDeparture(after: time, at: now)
             // Without a sender, the slot was closed meanwhile.
             try sender(of: slot, opening)?.receive(reply, at: now)
-        case .offer, .request: throw .malformed("a message that a target does not send")
+        case .offer, .request: throw .malformed("unexpected message from the migration target")
         }
     }
 
@@ -296,11 +296,11 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
                 throw .notPrimary
             }
             guard offers[offer.source].map(offer.isNewer) ?? true else {
-                throw .refused("the source has a newer link")
+                throw .refused("the source has opened a new connection")
             }
             offers[offer.source] = offer
             for other in receivers where other.offer?.source == offer.source {
-                end(other.id, .refused("the source has a newer link"), at: now)
+                end(other.id, .refused("the source has opened a new connection"), at: now)
             }
             receivers.update(id) { receiver in
                 receiver.offer = offer
@@ -308,7 +308,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             }
         case .request(let request, let slot, let opening, let time):
             receivers.update(id) { $0.add(request, for: slot, opening: opening, markTime: time) }
-        case .reply: throw .malformed("a message that a source does not send")
+        case .reply: throw .malformed("unexpected message from the migration source")
         }
     }
 
@@ -443,7 +443,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         queries.removeAll { $0.deadline <= now }
         for id in outbound.filter({ $0.usedAt.duration(to: now) > settings.idleTimeout }).map(\.id)
         {
-            end(id, .disconnected("no slot is open any more"), at: now)
+            end(id, .disconnected("no slot is being migrated any more"), at: now)
         }
         let heard =
             outbound.map { ($0.id, $0.link.heard) } + receivers.map { ($0.id, $0.link.heard) }

@@ -62,7 +62,7 @@ struct KeyReceiver: Identifiable, Sendable {
             if case .store(let keys, _) = entry.request, store.awaitsRewrite(for: keys) { continue }
             // The next primary decides which keys are duplicates.
             guard open.peer.since == offer.sourceSince else {
-                throw .refused("the source has another primary")
+                throw .refused("the primary of the source shard has changed")
             }
             pending[entry.id] = nil
             marks.markDeparture(after: entry.markTime, at: now)

@@ -98,8 +98,8 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         var rules = OpenSlotRules(opening: assignment.entry.opening, mode: mode)
         rules.pinsAll = mustListKeys
         keyspace.setRules(rules, of: slot)
-        // The obstacle is that of a former primary.
-        if assignment.isObstructed { propose(.obstructJob(assignment.entry.job, [])) }
+        // The blocker is that of a former primary.
+        if assignment.isObstructed { propose(.blockJob(assignment.entry.job, [])) }
     }
 
     private var slot: HashSlot { assignment.entry.slot }
@@ -124,19 +124,23 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     func follow(_ assignment: OpenSlotAssignment) {
         self.assignment = assignment
         publishMode()
-        if assignment.entry.isReturning { dismissCallers("the slot is being closed") }
+        if assignment.entry.isReturning {
+            dismissCallers("the migration of the slot is being cancelled")
+        }
     }
 
     /// The slot is closed, or this node is no primary any more.
     func end() {
         keyspace.setRules(nil, of: slot)
-        dismissCallers("the slot is closed, or has another primary")
+        dismissCallers("the slot is no longer being migrated, or its primary has changed")
     }
 
     func add(_ transfer: KeyTransfer, for ticket: KeyTicket, at now: Instant) {
         orders.append(
             Order(ticket: ticket, transfer: transfer, deadline: now.advanced(by: transfer.timeout)))
-        if assignment.entry.isReturning { dismissCallers("the slot is being closed") }
+        if assignment.entry.isReturning {
+            dismissCallers("the migration of the slot is being cancelled")
+        }
     }
 
     func query(for ticket: KeyTicket) {
@@ -156,7 +160,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         case (.fetching(let wanted), .fetched(let keys, let answered, let isEmpty)):
             isReturned = isEmpty
             guard restore(keys, answering: wanted.prefix(answered), at: now) else { return }
-        default: throw .malformed("a reply that nobody has asked for")
+        default: throw .malformed("unexpected reply")
         }
         finishStep(at: now)
     }
@@ -202,12 +206,12 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// The slot is still open, so the question is repeated.
     func closingEnded(at now: Instant) {
         guard case .closing = step else { return }
-        retry(because: "the log does not close the slot", at: now)
+        retry(because: "the cluster has not committed the end of the slot's migration yet", at: now)
     }
 
     func tick(at now: Instant) {
         for order in orders where order.deadline <= now {
-            actions.append(.finish(order.ticket, .interrupted(obstacle)))
+            actions.append(.finish(order.ticket, .interrupted(blocker)))
         }
         orders.removeAll { $0.deadline <= now }
         setStalled(waitsSince.map { $0.duration(to: now) >= settings.stallTimeout } ?? false)
@@ -242,7 +246,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         } else if assignment.entry.isReturning {
             if isLinked { fetch() }
         } else if !orders.isEmpty {
-            advanceOrders(isLinked: isLinked, at: now)
+            advanceRequests(isLinked: isLinked, at: now)
         } else {
             drain(isLinked: isLinked, at: now)
         }
@@ -309,7 +313,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     // MARK: To the target
 
-    private func advanceOrders(isLinked: Bool, at now: Instant) {
+    private func advanceRequests(isLinked: Bool, at now: Instant) {
         let time = wallClock()
         while case .idle = step, let order = orders.first {
             let rest = order.transfer.keys[order.position...]
@@ -348,7 +352,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         let error = errors.first { !$0.isEmpty }
         if !batch.copies, let refusal = keyspace.remove(taken, in: slot, now: wallClock()) {
             addDuplicates(taken)
-            dismissCallers("this node has answered \(refusal)")
+            dismissCallers("this node replied \(refusal)")
             return retry(because: refusal, at: now)
         }
         if let index = orders.firstIndex(where: { $0.ticket == batch.ticket }) {
@@ -357,12 +361,13 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
                 orders[index].outcome = error.map { .refused($0) } ?? .done
             }
         } else if let error, taken.isEmpty {
-            let reason = "the target has answered \(error)"
+            let reason = "the target replied \(error)"
             // As in any migration, an operator has to decide about keys that do not fit.
             let isLasting =
                 isStalled && error.hasPrefix("OOM ") || error.hasSuffix(DumpedKey.tooLarge)
             if isLasting, let job = assignment.finishingJob {
-                let failure = ClusterError.notReady("slot \(slot) stays open: \(reason)")
+                let failure = ClusterError.notReady(
+                    "the migration of slot \(slot) cannot finish: \(reason)")
                 propose(.endJob(job, .failed(failure), at: wallClock()))
             }
             return retry(because: reason, at: now)
@@ -423,7 +428,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
                 let error = keyspace.restore(dump, in: slot, replaces: false, now: time)
             {
                 unpin(dumps[index...].map(\.key))
-                retry(because: "the source has answered \(error)", at: now)
+                retry(because: "the source replied \(error)", at: now)
                 return false
             }
             addDuplicates([dump.key])
@@ -462,17 +467,17 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         keyspace.updateRules(of: slot) { $0.mode = mode }
     }
 
-    private var obstacle: String {
-        if awaitedOffset != nil { return "the replicas or the disk of the source are behind" }
-        return failure ?? "the target does not answer, or its replicas or its disk are behind"
+    private var blocker: String {
+        if awaitedOffset != nil { return "waiting for the source's replicas or disk to catch up" }
+        return failure ?? "the target is not responding, or its replicas or disk are lagging"
     }
 
     private func setStalled(_ isStalled: Bool) {
         guard isStalled != self.isStalled else { return }
         self.isStalled = isStalled
         keyspace.updateRules(of: slot) { $0.isStalled = isStalled }
-        let found = JobObstacle(address: assignment.peer.address, reason: .notReady(obstacle))
-        propose(.obstructJob(assignment.entry.job, isStalled ? [found] : []))
+        let found = JobBlocker(address: assignment.peer.address, reason: .notReady(blocker))
+        propose(.blockJob(assignment.entry.job, isStalled ? [found] : []))
     }
 
     /// Stops the process if the sender contradicts itself, or the rules that clients see.

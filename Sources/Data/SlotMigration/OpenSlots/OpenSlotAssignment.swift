@@ -42,7 +42,7 @@ package struct OpenSlotAssignment: Identifiable, Hashable, Sendable {
                         $0.source == entry.source && $0.target == entry.target
                             && $0.slots.contains(entry.slot)
                     }
-                }?.job, isObstructed: state.jobs[entry.job]?.obstacles.isEmpty == false)
+                }?.job, isObstructed: state.jobs[entry.job]?.blockers.isEmpty == false)
         }
     }
 }

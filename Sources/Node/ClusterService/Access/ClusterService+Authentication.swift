@@ -58,7 +58,7 @@ extension ClusterService {
             granted = renewed.principal.role
         }
         guard let granted, granted >= role else {
-            recordRefusal(of: caller, because: "needs the role \(role.name)")
+            recordRefusal(of: caller, because: "requires the role \(role.name)")
             throw .forbidden(needs: role)
         }
     }

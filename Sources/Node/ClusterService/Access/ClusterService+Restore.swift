@@ -76,9 +76,10 @@ extension ClusterService {
         else { return }
         let isAccepted = login.credential == .none ? user.isOpen : user.isEnabled
         guard !isAccepted || user.role != .admin else { return }
-        let message =
-            "the backup's user '\(user.name)' would lock you out; send the token of "
-            + "--bootstrap-token-file, or one of an admin with another name"
+        let message = """
+            restoring the user '\(user.name)' from the backup would lock you out; authenticate \
+            with the token from --bootstrap-token-file, or as a different admin user
+            """
         throw .blocked(by: .locksOut, of: "user:\(user.name)", message: message)
     }
 }
@@ -101,7 +102,7 @@ extension AccessState {
         let tokenNames = newTokens.map { "\($0.name) (\($0.role))" }
         return [("users", userNames), ("tokens", tokenNames)].compactMap { kind, names in
             guard !names.isEmpty else { return nil }
-            return .harm("these \(kind) are created: \(names.joined(separator: ", "))")
+            return .risk("the restore creates these \(kind): \(names.joined(separator: ", "))")
         }
     }
 

@@ -54,8 +54,10 @@ extension ClusterService {
         guard request.user != User.defaultName else {
             throw .invalidArgument(
                 pointer: "/user",
-                message: "'default' stands for clients without credentials; make a user first, "
-                    + "with PUT /v1/users/{name}")
+                message: """
+                    cannot create a token for 'default', the user of unauthenticated clients; \
+                    create another user first with PUT /v1/users/{name}
+                    """)
         }
         guard let user = try await stableState().access.users[request.user] else {
             throw .unknownUser(request.user)
@@ -63,14 +65,15 @@ extension ClusterService {
         // The token of a user without a role is a password for the Redis port.
         let highest = user.role ?? .viewer
         guard request.role ?? highest <= highest else {
-            let message = "a token has at most the role of its user; raise that first"
+            let message =
+                "a token cannot have a higher role than its user; raise the user's role first"
             throw .blocked(by: .roleTooHigh, of: "user:\(user.name)", message: message)
         }
         try requireClusterSecret()
         let token = Token(
             name: request.name, user: user.name, role: request.role ?? highest, hash: request.hash,
             createdAt: now, createdBy: caller.principal.name, expiresAt: request.expiresAt)
-        return entry(.changeAccess(.addToken(token))).then {
+        return entry(.changeAccess(.createToken(token))).then {
             await outcome(count: $0 == .changed ? 1 : 0)
         }
     }
@@ -84,7 +87,7 @@ extension ClusterService {
         guard let token = try await stableState().access.tokens[name] else {
             return .unchanged(nil)
         }
-        let command = ClusterCommand.changeAccess(.removeToken(name, revision: token.revision))
+        let command = ClusterCommand.changeAccess(.deleteToken(name, revision: token.revision))
         return entry(command).then { _ in await outcome(count: 1) }
     }
 }

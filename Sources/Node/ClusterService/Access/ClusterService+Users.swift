@@ -71,7 +71,7 @@ extension ClusterService {
         if let refusal = user.refusal { throw refusal }
         if user == known { return await unchangedAccess() }
         try requireClusterSecret()
-        let command = ClusterCommand.changeAccess(.putUsers(withDefault([user], in: state)))
+        let command = ClusterCommand.changeAccess(.setUsers(withDefault([user], in: state)))
         return PlannedChange { view throws(ClusterError) in
             var plan = try Self.plan(entry: command, in: view)
             if known?.hasSameRules(as: user) != true { plan.warnings += user.warnings }
@@ -112,7 +112,10 @@ extension ClusterService {
             }
             if let count = fields.keptPasswordCount {
                 guard count == hashes.count else {
-                    let message = "the user has \(hashes.count); send passwords to change them"
+                    let message = """
+                        must equal the user's current number of passwords (\(hashes.count)); to \
+                        change the passwords, set the field passwords
+                        """
                     throw .invalidArgument(pointer: "/password_count", message: message)
                 }
                 user.passwordHashes = hashes
@@ -147,7 +150,7 @@ extension ClusterService {
         let state = try await stableState()
         let known = Set(names.filter { state.access.users[$0] != nil }).sorted()
         guard !known.isEmpty else { return await unchangedAccess() }
-        return entry(.changeAccess(.removeUsers(known))).then { _ in
+        return entry(.changeAccess(.deleteUsers(known))).then { _ in
             await outcome(count: known.count)
         }
     }
@@ -180,10 +183,11 @@ extension ClusterService {
     /// A bus peer can read all keys and write to the log, so users would protect nothing.
     func requireClusterSecret() throws(ClusterError) {
         guard !published.access.hasClusterSecret else { return }
-        let message =
-            "users need a protected bus; restart all nodes with --cluster-secret-file at once, or "
-            + "without downtime in three rolling restarts, with --cluster-secret-phase accepting, "
-            + "then sending, then required"
+        let message = """
+            users require an encrypted cluster bus; restart all nodes at once with \
+            --cluster-secret-file, or avoid downtime with three rolling restarts that set \
+            --cluster-secret-phase to accepting, then sending, then required
+            """
         throw .blocked(by: .noClusterSecret, of: "node:\(view.selfID)", message: message)
     }
 

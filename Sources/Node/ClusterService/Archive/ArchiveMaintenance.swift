@@ -5,11 +5,11 @@ import KeyArchive
 struct ArchiveMaintenance {
     /// The raw values begin the text of a failure.
     enum Chore: String, CaseIterable {
-        case scrubbing = "the objects cannot be checked"
-        case reading = "the contents of objects cannot be checked"
-        case sweeping = "old objects cannot be deleted, so the location keeps growing"
-        case merging = "segments cannot be merged, so restores get slower"
-        case removingMerged = "merged segments cannot be deleted, so the location keeps growing"
+        case scrubbing = "cannot check the archive's objects"
+        case reading = "cannot verify the contents of the archive's objects"
+        case sweeping = "cannot delete old objects, so the archive keeps growing"
+        case merging = "cannot merge log segments, so restores get slower"
+        case removingMerged = "cannot delete merged log segments, so the archive keeps growing"
     }
 
     private struct Failure {

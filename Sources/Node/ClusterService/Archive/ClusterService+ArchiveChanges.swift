@@ -33,44 +33,57 @@ extension ClusterService {
     ///
     /// - Throws: The commit throws ``ClusterError/unsupported(_:)`` if that takes too long. The
     ///   point is taken back then.
-    package func addRestorePoint(
+    package func createRestorePoint(
         named name: String, createdBy author: String
     ) async throws(ClusterError) -> PlannedChange<RestorePoint> {
         try authorize(.admin)
         guard ArchiveState.isName(name) else {
             throw .invalidArgument(
-                pointer: "/name", message: "must have 1 to 64 letters, digits, '.', '-' and '_'")
+                pointer: "/name", message: "must be 1 to 64 letters, digits, '.', '-' or '_'")
         }
         if receipt != nil { return .unchanged(try await repeatedPoint(named: name)) }
         let view = try await archiveView()
         let points = try await restorePoints(in: view.state)
-        var plan = ChangePlan(of: ChangeSummary("add_restore_point", of: "point:\(name)"), in: view)
+        var plan = ChangePlan(
+            of: ChangeSummary("create_restore_point", of: "point:\(name)"), in: view)
         if points.contains(where: { $0.id == name }) {
-            let message = "a restore point has this name; choose another, or remove that one"
+            let message = """
+                a restore point with this name already exists; choose another name, or delete \
+                the existing restore point
+                """
             plan.blockers.append(.blocked(by: .nameTaken, of: "point:\(name)", message: message))
         }
         if let refusal = view.state.refusalOfPoints { plan.blockers.append(refusal) }
         if let move = view.state.runningMigration,
             try await catalog(of: nil)?.isWindowGrowing != true
         {
-            let message =
-                "the present moment is in no restorable window, and none can begin while operation "
-                + "\(move.id) moves slots; wait for it, or cancel it"
+            let message = """
+                the current time is outside the restorable window, and a new window cannot start \
+                while operation \(move.id) is moving slots; wait for the operation to finish, or \
+                cancel it
+                """
             plan.blockers.append(.archiveUnavailable(message, at: "operation:\(move.id)"))
         }
         if points.count >= Catalog.pointLimit, let oldest = points.first {
-            plan.warnings.append(.harm("the oldest restore point, '\(oldest.id)', is removed"))
+            plan.warnings.append(
+                .risk(
+                    """
+                    the limit on restore points is reached, so the oldest, '\(oldest.id)', will be \
+                    deleted
+                    """))
         }
         return PlannedChange(plan: { [plan] _ in plan }) { [plan] () throws(ClusterError) in
             if let refusal = plan.blockers.first { throw refusal }
             // A new archive, or one with a gap, first needs a backup.
             guard try await catalog(satisfying: \.isWindowGrowing) != nil else {
                 throw .archiveUnavailable(
-                    "the present moment is in no restorable window; repeat when the next backup "
-                        + "has ended, or see GET /v1/cluster/findings")
+                    """
+                    the current time is outside the restorable window; retry after the next \
+                    backup has finished, or see GET /v1/cluster/findings
+                    """)
             }
             let point = RestorePoint(name, createdBy: author, cuts: try await cutAllStreams())
-            try await commit(.archive(.request(.addPoint(point))))
+            try await commit(.archive(.request(.createPoint(point))))
             return try await confirm(point)
         }
     }
@@ -79,7 +92,10 @@ extension ClusterService {
         guard let point = try await restorePoints(in: view.state).first(where: { $0.id == name })
         else {
             throw .unsupported(
-                "the restore point of this Idempotency-Key was taken back or removed; use a new key"
+                """
+                the restore point created with this Idempotency-Key was rolled back or deleted; \
+                retry with a new key
+                """
             )
         }
         return try await confirm(point)
@@ -91,11 +107,12 @@ extension ClusterService {
         let state = view.state
         // Another request may have taken the name.
         if (try? await restorePoints(in: state))?.contains(point) ?? true {
-            try await unconditional.commit(.archive(.request(.removePoint(point.id))))
+            try await unconditional.commit(.archive(.request(.deletePoint(point.id))))
         }
         let cause = state.archive.trouble?.message ?? "see GET /v1/archive"
         throw .unsupported(
-            "the restore point was taken back, because the archive has not reached it in time; "
+            "the restore point was rolled back, because the writes before it were not archived "
+                + "in time; "
                 + cause)
     }
 
@@ -106,30 +123,30 @@ extension ClusterService {
         var points = catalog?.points ?? []
         for pending in state.archive.pending where pending.index > catalog?.appliedIndex ?? 0 {
             switch pending.request {
-            case .addPoint(let point): points = points.filter { $0.id != point.id } + [point]
-            case .removePoint(let name): points.removeAll { $0.id == name }
-            case .tenures, .restart, .removeBackup, .expire: continue
+            case .createPoint(let point): points = points.filter { $0.id != point.id } + [point]
+            case .deletePoint(let name): points.removeAll { $0.id == name }
+            case .tenures, .restart, .deleteBackup, .expire: continue
             }
         }
         return points
     }
 
     /// Removes a restore point. The result is false if none has this name.
-    package func removeRestorePoint(
+    package func deleteRestorePoint(
         named name: String
     ) async throws(ClusterError) -> PlannedChange<Bool> {
         let state = try await archiveView().state
         guard try await restorePoints(in: state).contains(where: { $0.id == name }) else {
             return .unchanged(false)
         }
-        return removal(.removePoint(name))
+        return removal(.deletePoint(name))
     }
 
     // MARK: Backups
 
     /// Removes a backup. The commit returns when the manifest has dropped it, and its result is
     /// false if the archive has none with this id.
-    package func removeBackup(_ id: JobID) async throws(ClusterError) -> PlannedChange<Bool> {
+    package func deleteBackup(_ id: JobID) async throws(ClusterError) -> PlannedChange<Bool> {
         let state = try await archiveView().state
         // The leader would list it again.
         if state.archiveJob(id)?.order.backup != nil {
@@ -138,23 +155,24 @@ extension ClusterService {
         guard let catalog = try await catalog(of: nil), catalog.backup(id) != nil else {
             return .unchanged(false)
         }
-        let message =
-            "the restorable window needs backup \(id); without it, the times and restore points "
-            + "before the next backup are lost"
-        let harm = Harm(code: .losesKeys, subject: "backup:\(id)", message: message)
-        return removal(.removeBackup(id), harm: catalog.needs(id) ? harm : nil)
+        let message = """
+            point-in-time recovery depends on backup \(id); if you delete it, you can no longer \
+            restore to times or restore points before the next backup
+            """
+        let risk = Risk(code: .losesKeys, subject: "backup:\(id)", message: message)
+        return removal(.deleteBackup(id), risk: catalog.needs(id) ? risk : nil)
     }
 
     /// The commit throws ``ClusterError/outcomeUnknown`` if no manifest takes the request in time.
     /// While the location takes no manifests, the log is enough, and the leader deletes by that.
-    private func removal(_ request: ArchiveRequest, harm: Harm? = nil) -> PlannedChange<Bool> {
+    private func removal(_ request: CatalogRequest, risk: Risk? = nil) -> PlannedChange<Bool> {
         let command = ClusterCommand.archive(.request(request))
         if let refusal = view.state.archive.refusalOfRemovals {
             return .refused(refusal, in: view.state)
         }
         return reviewed { view throws(ClusterError) in
             var plan = try Self.plan(entry: command, in: view)
-            if let harm { plan.add(harm) }
+            if let risk { plan.add(risk) }
             return plan
         } commit: { () throws(ClusterError) in
             try await commit(command)
@@ -169,23 +187,23 @@ extension ClusterService {
     // MARK: Schedules
 
     /// Makes or replaces a schedule. The result says whether it is new.
-    package func putSchedule(
+    package func setSchedule(
         _ schedule: BackupSchedule
     ) async throws(ClusterError) -> PlannedChange<Bool> {
         if let refusal = schedule.refusal { throw refusal }
         let isNew = try await archiveView().state.archive.schedules[schedule.id] == nil
-        return entry(.archive(.putSchedule(schedule))).then { _ in isNew }
+        return entry(.archive(.setSchedule(schedule))).then { _ in isNew }
     }
 
     /// Removes a schedule; its backups stay. The result is false if none has this name.
-    package func removeSchedule(
+    package func deleteSchedule(
         named name: String
     ) async throws(ClusterError) -> PlannedChange<Bool> {
         try authorize(.admin)
         guard try await viewToPlanOn().state.archive.schedules[name] != nil else {
             return .unchanged(false)
         }
-        return entry(.archive(.removeSchedule(name))).then { _ in true }
+        return entry(.archive(.deleteSchedule(name))).then { _ in true }
     }
 
     // MARK: Reset
@@ -198,32 +216,47 @@ extension ClusterService {
         }
         // Until a reset has written its manifest, nothing could be deleted from a full location.
         if archive != nil, let trouble = view.state.archive.trouble, trouble.kind == .unavailable {
-            let message = "\(trouble.message); repair that, because a reset would not help"
+            let message = """
+                \(trouble.message); fix this error first, because resetting the archive would \
+                not help
+                """
             return .refused(.archiveUnavailable(message), in: view.state)
         }
         return PlannedChange { view throws(ClusterError) in
             var plan = try Self.plan(entry: .archive(.reset), in: view)
             if await lacksManifests(of: view.state) {
-                let message =
-                    "the location has no manifest of this cluster, so the archive would begin "
-                    + "anew; if the location's volume is only unmounted, mount it instead"
-                plan.warnings.append(.harm(message))
+                let message = """
+                    the archive location contains no manifest of this cluster, so a reset would \
+                    start an empty archive; if the volume is only unmounted, mount it instead
+                    """
+                plan.warnings.append(.risk(message))
             }
             if view.state.archivesStreams {
-                plan.warnings.append(.harm("the restorable window has a gap until a new backup"))
+                plan.warnings.append(
+                    .risk(
+                        "the restorable window will have a gap until the next backup"))
             }
             if let end = view.state.archive.summary.window?.upperBound,
                 TimeMark.isSetback(from: end, to: wallMilliseconds())
             {
                 plan.warnings.append(
-                    .harm("its times after the correction of the clocks are dropped"))
+                    .risk(
+                        """
+                        the clocks were set back, so restorable times after the clock correction \
+                        will be discarded
+                        """))
             }
             if view.state.archive.trouble?.kind == .diverged {
-                plan.warnings.append(.harm("another cluster that writes there stops archiving"))
                 plan.warnings.append(
-                    .harm(
-                        "objects that its last manifest does not list are removed, but for whole "
-                            + "backups; if you are copying the archive there, finish that first"))
+                    .risk(
+                        "any other cluster that writes to this archive will stop archiving"))
+                plan.warnings.append(
+                    .risk(
+                        """
+                        objects that the latest manifest does not list will be deleted, except \
+                        complete backups; if you are still copying the archive to this location, \
+                        finish the copy first
+                        """))
             }
             return plan
         } commit: { () throws(ClusterError) in
@@ -259,8 +292,10 @@ extension ArchiveState {
     fileprivate var refusalOfRemovals: ClusterError? {
         guard adoptsLocation, isUnavailable else { return refusalOfWrites }
         return .archiveUnavailable(
-            "nothing can be deleted until the reset has written a manifest; if the location is "
-                + "full, make room for one small object")
+            """
+            cannot delete from the archive until the reset has written a manifest; if the \
+            archive location is full, free enough space for one small object
+            """)
     }
 }
 
@@ -272,7 +307,10 @@ extension ClusterState {
     fileprivate var refusalOfPoints: ClusterError? {
         guard settings.archivesContinuously else {
             return .archiveUnavailable(
-                "restore points need the setting continuous_archive; make a backup instead")
+                """
+                restore points require the setting continuous_archive; enable it, or create a \
+                backup instead
+                """)
         }
         if let trouble = archive.trouble {
             return archive.refusalOfWrites ?? .archiveUnavailable(trouble.message)

@@ -16,8 +16,8 @@ package struct KeyRestoreRequest: Sendable {
         self.cluster = cluster
     }
 
-    fileprivate func order(_ reading: ArchiveReading) -> RestoreOrder {
-        var order = RestoreOrder(reading)
+    fileprivate func order(_ reading: ArchiveReading) -> RestoreRequest {
+        var order = RestoreRequest(reading)
         order.pattern = policy.pattern
         order.slots = policy.slots
         order.isPerShard = moment == .latestPerShard
@@ -30,7 +30,7 @@ package struct KeyRestoreRequest: Sendable {
 extension ChangePlan {
     /// The keys that a restore would write.
     package struct RestorePreview: Hashable, Sendable {
-        package let order: RestoreOrder
+        package let order: RestoreRequest
         /// Empty unless the shards are restored to different times.
         package var shards: [ShardMoment] = []
         /// All keys of these slots are counted.
@@ -45,9 +45,9 @@ extension ClusterService {
     /// Resolves the moment of a restore. A job that has the same key keeps its moment.
     func order(
         for request: KeyRestoreRequest, idempotencyKey key: String?
-    ) async throws(ClusterError) -> ArchiveOrder {
+    ) async throws(ClusterError) -> ArchiveRequest {
         let state = try await archiveView().state
-        if let earlier = state.archiveOrder(withKey: key)?.restore {
+        if let earlier = state.archiveRequest(withKey: key)?.restore {
             var order = request.order(earlier.reading)
             order.database = try await mapping(of: request, order.reading, in: state).database
             order.keptToken = earlier.keptToken
@@ -55,7 +55,7 @@ extension ClusterService {
             // The first request may have taken parts by default, when the cluster was empty.
             let policy = request.policy
             order.parts = policy.added + earlier.parts.filter { !policy.skipped.contains($0) }
-            return ArchiveOrder(.restore(order))
+            return ArchiveRequest(.restore(order))
         }
         var order = request.order(try await reading(of: request.moment, in: request.cluster))
         let mapping = try await mapping(of: request, order.reading, in: state)
@@ -71,7 +71,7 @@ extension ClusterService {
         } else if !request.policy.skipped.contains(.users) {
             try await requireProtection(ofKeysIn: order.reading, in: state)
         }
-        return ArchiveOrder(.restore(order))
+        return ArchiveRequest(.restore(order))
     }
 
     /// Refuses to put keys into an open cluster, unless the old one is known to have been open.
@@ -101,9 +101,9 @@ extension ClusterService {
     /// key keeps its moment.
     package func verification(
         at moment: RestoreMoment, in cluster: ClusterID?
-    ) async throws(ClusterError) -> ArchiveOrder {
+    ) async throws(ClusterError) -> ArchiveRequest {
         let state = try await archiveView().state
-        if let earlier = state.archiveOrder(withKey: context?.key?.text),
+        if let earlier = state.archiveRequest(withKey: context?.key?.text),
             case .verify = earlier.action, earlier.verifiedBackup == nil
         {
             return earlier
@@ -111,7 +111,7 @@ extension ClusterService {
         let reading = try await reading(of: moment, in: cluster)
         // The primaries replay only the keys.
         _ = try await savedState(of: reading)
-        return ArchiveOrder(.verify(reading))
+        return ArchiveRequest(.verify(reading))
     }
 
     /// The order to verify a backup; nil if the archive has none with this id.
@@ -119,9 +119,9 @@ extension ClusterService {
     /// - Parameter cluster: The one that wrote it; nil for this one.
     package func verification(
         of id: JobID, in cluster: ClusterID?
-    ) async throws(ClusterError) -> ArchiveOrder? {
+    ) async throws(ClusterError) -> ArchiveRequest? {
         let state = try await archiveView().state
-        if let earlier = state.archiveOrder(withKey: context?.key?.text),
+        if let earlier = state.archiveRequest(withKey: context?.key?.text),
             earlier.verifiedBackup == id
         {
             return earlier
@@ -129,16 +129,17 @@ extension ClusterService {
         guard let catalog = try await catalog(of: cluster), let backup = catalog.backup(id) else {
             return nil
         }
-        return ArchiveOrder(.verify(ArchiveReading(id, of: catalog.cluster, at: backup.startedAt)))
+        return ArchiveRequest(
+            .verify(ArchiveReading(id, of: catalog.cluster, at: backup.startedAt)))
     }
 
     /// The blockers of the plan also refuse the real request.
     func startArchiveJob(
-        _ order: ArchiveOrder, createdBy author: String, idempotencyKey key: String?
+        _ order: ArchiveRequest, createdBy author: String, idempotencyKey key: String?
     ) async throws(ClusterError) -> PlannedChange<Job> {
         let view = try await archiveView()
         // The first request has passed the checks, and its job may have written keys since.
-        let isRepeat = view.state.archiveOrder(withKey: key) != nil
+        let isRepeat = view.state.archiveRequest(withKey: key) != nil
         return PlannedChange { _ throws(ClusterError) in
             let plan = try Self.plan(.archive(order), key, in: view)
             return isRepeat ? plan : try await check(order, in: view, adding: plan)
@@ -156,14 +157,14 @@ extension ClusterService {
     }
 
     private func check(
-        _ order: ArchiveOrder, in view: ClusterView, adding first: ChangePlan
+        _ order: ArchiveRequest, in view: ClusterView, adding first: ChangePlan
     ) async throws(ClusterError) -> ChangePlan {
         var plan = first
         let state = view.state
         if order.backup != nil, let refusal = state.archive.refusalOfWrites {
             plan.blockers.append(refusal)
         }
-        plan.warnings += view.obstacles(in: order.slots, waitsForOpenSlots: order.restore != nil)
+        plan.warnings += view.blockers(in: order.slots, waitsForOpenSlots: order.restore != nil)
             .map { .waits("\($0.reason)") }
         switch order.action {
         case .backup:
@@ -177,28 +178,29 @@ extension ClusterService {
     }
 
     private func checkLocation(in view: ClusterView, into plan: inout ChangePlan) async {
-        let obstacles: [JobObstacle]
+        let blockers: [JobBlocker]
         do throws(ClusterError) {
             let probe = try await probeLocation(in: view)
-            obstacles = probe.obstacles
+            blockers = probe.blockers
             if let error = probe.removalError {
                 plan.warnings.append(
-                    .harm("objects cannot be deleted, so the archive keeps growing: \(error)"))
+                    .risk("cannot delete objects, so the archive will keep growing: \(error)"))
             }
         } catch {
-            obstacles = [JobObstacle(address: view.selfAddress.resp, reason: error)]
+            blockers = [JobBlocker(address: view.selfAddress.resp, reason: error)]
         }
-        plan.blockers += obstacles.map {
-            let message =
-                "node \($0.address) cannot use the location: \($0.reason.clause); all nodes need "
-                + "the same directory or bucket, and the same key"
+        plan.blockers += blockers.map {
+            let message = """
+                node \($0.address) cannot use the archive location: \($0.reason.clause); all \
+                nodes need the same directory or bucket, and the same encryption key
+                """
             return .archiveUnavailable(message, at: "address:\($0.address)")
         }
     }
 }
 
 extension ClusterState {
-    fileprivate func archiveOrder(withKey key: String?) -> ArchiveOrder? {
+    fileprivate func archiveRequest(withKey key: String?) -> ArchiveRequest? {
         guard let key,
             case .archive(let order)? = jobs.first(where: { $0.idempotencyKey == key })?
                 .kind
@@ -214,33 +216,33 @@ extension ClusterError {
     }
 }
 
-extension ArchiveOrder: ServedJob {
+extension ArchiveRequest: ServedJob {
     var cancellingRole: AccessRole { requiredRole }
 
-    func obstacles(of job: Job, in view: ClusterView) -> [JobObstacle] {
-        guard let running = view.state.archiveJob(job.id) else { return job.obstacles }
+    func blockers(of job: Job, in view: ClusterView) -> [JobBlocker] {
+        guard let running = view.state.archiveJob(job.id) else { return job.blockers }
         let state = view.state
         let isWriting = running.record.isWriting
-        var found = view.obstacles(
+        var found = view.blockers(
             in: running.remaining, writes: isWriting, waitsForOpenSlots: isWriting)
         // A backup also reads the target's half of an open slot.
         for open in state.openSlots where backup != nil && running.remaining.contains(open.slot) {
-            let other = state.shards[open.target].flatMap { view.obstacle(in: $0, to: "operation") }
+            let other = state.shards[open.target].flatMap { view.blocker(in: $0, to: "operation") }
             if let other, !found.contains(other) { found.append(other) }
         }
         let leader = view.leader?.address.resp ?? ""
         if let slot = running.remaining.intersection(state.slots.unassigned).ranges.first?.start {
-            found.append(JobObstacle(address: leader, reason: .slotUnassigned(slot)))
+            found.append(JobBlocker(address: leader, reason: .slotUnassigned(slot)))
         }
-        found += job.obstacles.map {
-            JobObstacle(address: $0.address, reason: .archiveUnavailable($0.reason.clause))
+        found += job.blockers.map {
+            JobBlocker(address: $0.address, reason: .archiveUnavailable($0.reason.clause))
         }
         // A backup and a verification end with a manifest.
         var trouble = restore == nil ? state.archive.trouble?.message : nil
-        if !state.archive.isOn { trouble = "the archive is off" }
-        if let trouble, job.obstacles.isEmpty {
-            found.append(JobObstacle(address: leader, reason: .archiveUnavailable(trouble)))
+        if !state.archive.isOn { trouble = "the archive is disabled" }
+        if let trouble, job.blockers.isEmpty {
+            found.append(JobBlocker(address: leader, reason: .archiveUnavailable(trouble)))
         }
-        return Array(found.prefix(JobObstacle.countLimit))
+        return Array(found.prefix(JobBlocker.countLimit))
     }
 }

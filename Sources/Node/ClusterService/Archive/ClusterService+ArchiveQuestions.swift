@@ -24,7 +24,7 @@ extension ClusterService {
                 return .done
             case .probe(let name):
                 guard name.hasPrefix(ArchiveNames(of: view.state.id).folder), !name.contains(".")
-                else { throw .refused("that is no object of this cluster") }
+                else { throw .refused("the object does not belong to this cluster") }
                 try await archive.location.readProbe(name)
                 return .done
             case .damage: return reportUnrecordedDamage(in: archive)
@@ -39,12 +39,13 @@ extension ClusterService {
                 return .done
             case .pause(let token):
                 guard await archive.stream.pauseWrites(token, for: Self.pauseLimit) else {
-                    throw .interrupted("it writes no marks now")
+                    throw .interrupted("the node cannot record a restore point at the moment")
                 }
                 return .done
             case .mark(let token):
                 guard let cut = await archive.stream.markPoint(token) else {
-                    throw .interrupted("its pause has ended early")
+                    throw .interrupted(
+                        "the write pause ended before the restore point was recorded")
                 }
                 return .cut(cut)
             case .preview(let order):
@@ -64,7 +65,7 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/notReady(_:)``, which names a primary that does not take part.
     func cutAllStreams() async throws(ClusterError) -> [StreamCut] {
-        var obstacle = "slots keep changing hands"
+        var blocker = "slot ownership keeps changing"
         for _ in 0..<Self.pauseAttemptLimit {
             let view = try await linearizableView()
             let state = view.state
@@ -78,7 +79,7 @@ extension ClusterService {
                 {
                     return cut.mark.revision >= state.revision ? cut : nil
                 }
-                obstacle = "the primary \(state.address(of: node) ?? node.short) does not take part"
+                blocker = "the primary \(state.address(of: node) ?? node.short) did not confirm it"
                 return nil
             }
             let after = try await linearizableView().state
@@ -89,7 +90,7 @@ extension ClusterService {
             }
             await control.sleep(for: Self.pauseLimit)
         }
-        throw .notReady("no restore point was made, because \(obstacle)")
+        throw .notReady("the restore point was not created, because \(blocker)")
     }
 
     // MARK: Dry runs
@@ -100,7 +101,7 @@ extension ClusterService {
     ///   Also the error of the removal, if that has failed.
     func probeLocation(
         in view: ClusterView
-    ) async throws(ClusterError) -> (obstacles: [JobObstacle], removalError: ArchiveError?) {
+    ) async throws(ClusterError) -> (blockers: [JobBlocker], removalError: ArchiveError?) {
         let name = ArchiveNames(of: view.state.id).probe(
             control.randomNumber(), after: view.state.archive.summary.manifest)
         let location = try await withArchive { archive throws(ArchiveError) in
@@ -108,12 +109,12 @@ extension ClusterService {
             return archive.location
         }
         let answers = await survey(.archive(.probe(name)), of: view.state.nodes.map(\.id), in: view)
-        let obstacles = view.state.nodes.compactMap { node -> JobObstacle? in
+        let blockers = view.state.nodes.compactMap { node -> JobBlocker? in
             guard case .archive(.failed(let error))? = answers[node.id] else { return nil }
-            return JobObstacle(address: node.address.resp, reason: error)
+            return JobBlocker(address: node.address.resp, reason: error)
         }
-        do { try await location.store.remove([name]) } catch { return (obstacles, error) }
-        return (obstacles, nil)
+        do { try await location.store.remove([name]) } catch { return (blockers, error) }
+        return (blockers, nil)
     }
 
     /// Has each primary count what the restore would change, for ``ArchiveQuestion/previewTime``.
@@ -121,7 +122,7 @@ extension ClusterService {
     /// - Returns: The counts of each shard that has answered, and the slots that they cover.
     /// - Throws: The first error of a primary, such as a damaged object.
     func preview(
-        _ order: RestoreOrder, in view: ClusterView
+        _ order: RestoreRequest, in view: ClusterView
     ) async throws(ClusterError) -> [(shard: ShardID, slots: SlotSet, counts: ArchiveCounts)] {
         let shards = view.state.owners(of: order.slots)
         let answers = await survey(
@@ -148,7 +149,7 @@ extension ClusterService {
                 do throws(ArchiveError) {
                     let reader = try await reader(of: reading, in: archive)
                     reader.checkpoint = { () throws(ArchiveError) in
-                        if end <= now() { throw .interrupted("the time is over") }
+                        if end <= now() { throw .interrupted("timed out reading the archive") }
                     }
                     return .success(try await reader.usedDatabases())
                 } catch {
@@ -159,10 +160,13 @@ extension ClusterService {
         }
     }
 
-    private func previewHere(_ order: RestoreOrder, in archive: NodeArchive) async -> ArchiveAnswer
+    private func previewHere(_ order: RestoreRequest, in archive: NodeArchive) async
+        -> ArchiveAnswer
     {
         guard !archive.state.withLock({ exchange(&$0.isPreviewing, with: true) }) else {
-            return .failed(.notReady("another dry run of a restore is counting keys"))
+            return .failed(
+                .notReady(
+                    "another restore dry run is still counting keys; retry when it has finished"))
         }
         defer { archive.state.withLock { $0.isPreviewing = false } }
         let view = view
@@ -172,7 +176,7 @@ extension ClusterService {
         do throws(ArchiveError) {
             let reader = try await reader(of: order.reading, for: order, in: archive)
             reader.checkpoint = { () throws(ArchiveError) in
-                if end <= now() { throw .interrupted("the time is over") }
+                if end <= now() { throw .interrupted("timed out reading the archive") }
             }
             let slots = view.state.slots(servedBy: view.selfID).intersection(order.slots)
             try await reader.read(slots, matching: order.pattern) { batch in

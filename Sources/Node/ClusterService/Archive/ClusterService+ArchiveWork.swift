@@ -9,7 +9,7 @@ import KeyArchive
 import RDBFormat
 
 extension ClusterService {
-    /// An interruption that lasts for so many intervals is an obstacle, and slows the attempts.
+    /// An interruption that lasts for so many intervals is a blocker, and slows the attempts.
     private static let interruptionLimit = 5
     /// A job gets so many attempts, however long they take. One attempt at a large database can
     /// outlast ``ArchiveSettings/stallLimit`` while it makes steady progress.
@@ -79,10 +79,10 @@ extension ClusterService {
             try? await end(job, .failed(error.clusterError))
             return true
         }
-        // One obstacle is enough to find the cause, and each is an entry.
-        guard view.state.jobs[job.id]?.obstacles.isEmpty == true else { return true }
-        let obstacle = JobObstacle(address: view.selfAddress.resp, reason: error.clusterError)
-        try? await commitForArchive(.obstructJob(job.id, [obstacle]))
+        // One blocker is enough to find the cause, and each is an entry.
+        guard view.state.jobs[job.id]?.blockers.isEmpty == true else { return true }
+        let blocker = JobBlocker(address: view.selfAddress.resp, reason: error.clusterError)
+        try? await commitForArchive(.blockJob(job.id, [blocker]))
         return true
     }
 
@@ -92,7 +92,7 @@ extension ClusterService {
     ) async throws(ArchiveError) {
         let archive = try requireArchive()
         guard let history = await archive.stream.history(), history.shard == share.shard else {
-            throw .interrupted("this node is no primary yet")
+            throw .interrupted("this node is not a primary yet")
         }
         guard let reading = job.order.reading else {
             return try await save(share, of: job, in: history, state, to: archive)
@@ -127,18 +127,20 @@ extension ClusterService {
         let state = view.state
         guard isRunning, state.jobs[job.id]?.status == .running,
             state.shards[history.shard]?.primarySince == history.since
-        else { throw .interrupted("the job has ended, or has another node") }
+        else { throw .interrupted("the operation has ended or moved to another node") }
     }
 
     /// - Parameter order: Nil to get the keys as the backup has them.
     func reader(
-        of reading: ArchiveReading, for order: RestoreOrder? = nil, in archive: NodeArchive,
+        of reading: ArchiveReading, for order: RestoreRequest? = nil, in archive: NodeArchive,
         isWriting: Bool = false
     ) async throws(ArchiveError) -> ArchiveReader {
         guard let catalog = try await archive.location.catalog(of: reading.cluster) else {
             throw .unavailable(
-                "it sees no manifest of cluster \(reading.cluster); all nodes need the same "
-                    + "directory or bucket")
+                """
+                the node cannot find a manifest of cluster \(reading.cluster); all nodes need \
+                the same directory or bucket
+                """)
         }
         // A restore that has begun to write has read all its objects once. It waits for one that
         // is refused now, instead of ending halfway.
@@ -178,7 +180,7 @@ extension ClusterService {
         // A failover within the in-sync set then keeps all that the part has.
         guard let saved, await archive.stream.secure(history) else {
             if saved != nil { try await archive.location.store.remove([folder.part(part.id)]) }
-            throw .interrupted("no slot is confirmed")
+            throw .interrupted("no slots were backed up in this attempt")
         }
         try await commitForArchive(.steerArchiveJob(job.id, .saved(saved)))
     }
@@ -224,7 +226,7 @@ extension ClusterService {
     }
 
     private func target(
-        of order: RestoreOrder, by mapping: KeyMapping, with memory: NodeMemory?,
+        of order: RestoreRequest, by mapping: KeyMapping, with memory: NodeMemory?,
         in state: ClusterState
     ) async throws(ArchiveError) -> RestoreTarget {
         var target = RestoreTarget(databaseCount: state.settings.databaseCount)
@@ -264,7 +266,7 @@ extension ClusterService {
 
     /// Reads the next batch while the data thread writes the one before it.
     private func restore(
-        _ slots: SlotSet, by order: RestoreOrder, of job: ArchiveJob, from reader: ArchiveReader,
+        _ slots: SlotSet, by order: RestoreRequest, of job: ArchiveJob, from reader: ArchiveReader,
         in history: History
     ) async throws(ArchiveError) {
         let (batches, sink) = AsyncStream.makeStream(of: KeyBatch.self)
@@ -290,7 +292,7 @@ extension ClusterService {
             try await reader.read(slots, matching: order.pattern) { batch throws(ArchiveError) in
                 sink.yield(batch)
                 guard await receipt.next() != nil else {
-                    throw .interrupted("the writer has ended")
+                    throw .interrupted("the restore stopped writing keys")
                 }
                 return true
             }
@@ -317,7 +319,7 @@ extension ClusterService {
             var waits = true
             if Mutant.restoreReportedEarly.isPlanted { waits = false }
             if waits, await !stream.secure(history) {
-                throw .interrupted("the replicas or the disk do not have the keys")
+                throw .interrupted("the restored keys have not reached the replicas or the disk")
             }
             let done = written.subtracting(unserved)
             try await commitForArchive(
@@ -355,7 +357,7 @@ extension ClusterService {
                 return try await stream.write(batch.keys, by: rules, in: history)
             } catch {
                 guard retrying, case .unavailable = error else { throw error }
-                // The next attempt frees the disk, which may be all that the key log needs.
+                // The next attempt frees the disk, which may be all that the append-only log needs.
                 if await ownMemory()?.isDiskTight == true { throw error }
                 _ = await report(error, of: job, failingFor: start.duration(to: now()))
             }
@@ -366,7 +368,7 @@ extension ClusterService {
 }
 
 extension NodeMemory {
-    /// Whether the key log may refuse the next batches of a restore.
+    /// Whether the append-only log may refuse the next batches of a restore.
     fileprivate var isDiskTight: Bool { diskRoom ?? .max < 64 << 20 }
 }
 

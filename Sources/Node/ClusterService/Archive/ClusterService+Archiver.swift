@@ -54,11 +54,14 @@ extension ClusterService {
 
     /// This node's answer to ``ArchiveQuestion/run``.
     func reportRun() -> ArchiveAnswer {
-        guard let archive else { return .run(nil, trouble: "it was started without --archive-url") }
-        guard archive.stream.hasKeyLog else {
-            let trouble =
-                "it keeps no keys on disk, which the continuous archive needs; start it with "
-                + "--persistence, or set continuous_archive to false"
+        guard let archive else {
+            return .run(nil, trouble: "the node was started without --archive-url")
+        }
+        guard archive.stream.hasAppendOnlyLog else {
+            let trouble = """
+                continuous archiving requires persistence, which is disabled on this node; start \
+                the node with --persistence, or set continuous_archive to false
+                """
             return .run(nil, trouble: trouble)
         }
         return archive.state.withLock { .run($0.run, trouble: $0.trouble) }

@@ -95,19 +95,22 @@ extension ClusterService {
     ) async throws(ClusterError) -> ArchiveReading {
         guard var catalog = try await catalog(of: cluster) else {
             throw .invalidArgument(
-                pointer: "/cluster_id", message: "names no cluster that has written to the location"
+                pointer: "/cluster_id",
+                message: "no cluster with this ID was found in the archive location"
             )
         }
         switch moment {
         case .backup(let id):
             guard let backup = catalog.backup(id) else {
-                throw .invalidArgument(pointer: "/backup_id", message: "names no backup")
+                throw .invalidArgument(
+                    pointer: "/backup_id",
+                    message: "backup not found in the archive")
             }
             return ArchiveReading(id, of: catalog.cluster, at: backup.startedAt)
         case .point(let name):
             guard let point = catalog.points.first(where: { $0.id == name }),
                 let reading = catalog.reading(of: point)
-            else { throw .invalidArgument(pointer: "/point", message: "names no restore point") }
+            else { throw .invalidArgument(pointer: "/point", message: "restore point not found") }
             return reading
         case .latest: return try await reading(at: catalog.endOfWindow(), in: catalog)
         case .latestPerShard:
@@ -144,7 +147,10 @@ extension ClusterService {
         guard let found else {
             throw .invalidArgument(
                 pointer: "/at",
-                message: "is not in the restorable window, which GET /v1/archive shows")
+                message: """
+                    is not in the restorable window; GET /v1/archive shows which times can be \
+                    restored
+                    """)
         }
         return found
     }
@@ -168,7 +174,7 @@ extension ClusterService {
     }
 
     /// The leader takes over the settings, functions and users that the restore asks for.
-    func takeOver(for order: RestoreOrder, of job: Job) async throws(ClusterError) {
+    func takeOver(for order: RestoreRequest, of job: Job) async throws(ClusterError) {
         guard order.takesUsers || order.takesFunctions || order.takesSettings else { return }
         let (saved, wasClosed) = try await savedState(of: order.reading)
         let service = acting(
@@ -193,7 +199,8 @@ extension Catalog {
     fileprivate func endOfWindow() throws(ClusterError) -> Int64 {
         guard window.isEmpty, !recordedWindow.isEmpty else { return window.last?.end ?? 0 }
         throw .invalidArgument(
-            pointer: "/at", message: "has no restorable window, because \(causeOfHiddenTimes)")
+            pointer: "/at",
+            message: "no point in time can be restored, because \(causeOfHiddenTimes)")
     }
 }
 

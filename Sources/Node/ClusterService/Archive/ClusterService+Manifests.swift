@@ -171,14 +171,16 @@ extension ClusterService {
             // A later writer may have gone on while this one has read.
             guard (try? await linearizableView())?.state.archive.writers.last == writer.number
             else {
-                throw .interrupted("another leader writes the manifests now")
+                throw .interrupted("another leader has taken over writing the archive's manifests")
             }
             let cause =
                 catalog.number < known.manifest
-                ? "the location was changed or emptied" : "a copy of this cluster writes there"
+                ? "the archive location was changed or emptied"
+                : "a copy of this cluster is writing to the same location"
             return ArchiveTrouble(
                 .diverged,
-                "the location's last manifest is not number \(known.manifest) of this cluster; "
+                "the latest manifest in the archive is not the one that this cluster last wrote "
+                    + "(number \(known.manifest)); "
                     + cause)
         }
         writer.catalog = catalog
@@ -214,7 +216,7 @@ extension ClusterService {
     ) async throws(ArchiveError) -> Catalog {
         // The state must have every job and move that the runs show, also on a deposed leader.
         guard let state = runs.isEmpty ? view.state : try? await linearizableView().state else {
-            throw .interrupted("this node may not be the leader any more")
+            throw .interrupted("this node may no longer be the leader")
         }
         let time = wallMilliseconds()
         let elapsed = writer.passedAt?.duration(to: now()) ?? .zero
@@ -222,7 +224,7 @@ extension ClusterService {
         writer.passedAt = now()
         guard let last = writer.catalog, let number = writer.number,
             state.archive.writers.last == number, state.id == last.cluster
-        else { throw .interrupted("another leader writes the manifests now") }
+        else { throw .interrupted("another leader has taken over writing the archive's manifests") }
         if state.archive.isUnavailable, !writer.isAdopted, !state.hasArchiveReader,
             let expiry = last.expiry(for: state, at: retentionTime)
         {
@@ -317,7 +319,7 @@ extension ClusterService {
         var time = max(catalog.time, catalog.recordedWindow.last?.end ?? .min)
         // A change that came just before a restore point belongs to that point.
         for pending in state.archive.pending where pending.index > revision {
-            if case .addPoint(let point) = pending.request { time = min(time, point.time) }
+            if case .createPoint(let point) = pending.request { time = min(time, point.time) }
         }
         // Each backup lists the same state again. At an earlier time it would hide older states.
         if let last = catalog.states.last, last.revision == revision { time = max(time, last.time) }
@@ -350,8 +352,8 @@ extension ClusterService {
             schedule != nil
                 || catalog.wantsBase(in: state, interval: interval, at: time)
         else { return }
-        let order = ArchiveOrder(
-            .backup(BackupOrder(schedule.map { .schedule($0.id) } ?? .archive)))
+        let order = ArchiveRequest(
+            .backup(BackupRequest(schedule.map { .schedule($0.id) } ?? .archive)))
         guard order.refusal(in: state) == nil else { return }
         // A base that has failed or was cancelled is not begun again at once.
         if schedule == nil, let last = state.jobs.last(where: { $0.kind == .archive(order) }),

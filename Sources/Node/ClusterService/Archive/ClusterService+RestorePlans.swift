@@ -11,7 +11,7 @@ extension ClusterService {
 
     /// Adds the steps, blockers and warnings of a restore, and in a dry run its counts.
     func check(
-        _ order: RestoreOrder, in view: ClusterView, into plan: inout ChangePlan
+        _ order: RestoreRequest, in view: ClusterView, into plan: inout ChangePlan
     ) async throws(ClusterError) {
         let state = view.state
         let shards = state.owners(of: order.slots)
@@ -23,7 +23,7 @@ extension ClusterService {
             memory[shard.primary]?.follow(settings.parameters, after: state.settings.parameters)
         }
         let catalog = try await catalog(of: order.reading.cluster)
-        plan.warnings += catalog?.doubts(about: order, in: state).map { .harm($0) } ?? []
+        plan.warnings += catalog?.doubts(about: order, in: state).map { .risk($0) } ?? []
         let mapping = KeyMapping(
             from: catalog?.keyspace ?? .slots, to: state.settings.keyspace, database: order.database
         )
@@ -42,10 +42,12 @@ extension ClusterService {
             if !order.reading.cuts.isEmpty, error.damagedObject != nil {
                 let advice =
                     catalog?.isDamageOfBackup(error) == true
-                    ? "verify backup \(order.reading.backup); if that fails, this moment is "
-                        + "replayed over an earlier one, as far as the archive has one"
-                    : "later moments need that object too, up to the next backup; make one now"
-                plan.warnings.append(.harm(advice))
+                    ? "verify backup \(order.reading.backup); if the verification fails, "
+                        + "restores to this time will start from an earlier backup, if the "
+                        + "archive contains one"
+                    : "restores to any later time before the next backup also need this object; "
+                        + "create a new backup now"
+                plan.warnings.append(.risk(advice))
             }
             return plan.blockers.append(error)
         }
@@ -55,7 +57,7 @@ extension ClusterService {
 
     /// Adds the counts of the primaries, and says if the keys do not fit or if there are none.
     private static func add(
-        _ found: [ShardCounts], of order: RestoreOrder, by mapping: KeyMapping,
+        _ found: [ShardCounts], of order: RestoreRequest, by mapping: KeyMapping,
         memory: [NodeID: NodeMemory], in state: ClusterState, to plan: inout ChangePlan
     ) {
         var whole = ChangePlan.RestorePreview(order: order)
@@ -69,7 +71,7 @@ extension ClusterService {
             if let share, let memory = memory[shard.primary], isKnown || mapping != .slots {
                 let scale = mapping == .slots ? Double(owned.count) / Double(share.slots.count) : 1
                 if let shortage = Shortage(of: share.counts, times: scale, at: shard.id, memory) {
-                    plan.add(order.harm(of: shortage, by: mapping, in: state))
+                    plan.add(order.risk(of: shortage, by: mapping, in: state))
                 }
             }
             if memory[shard.primary].map({ !isKnown && $0.limit.byteCount != 0 }) ?? true {
@@ -77,10 +79,11 @@ extension ClusterService {
             }
         }
         if whole.isComplete, let warning = RestorePolicy.noWritesWarning(for: whole.counts) {
-            plan.warnings.append(.harm(warning))
+            plan.warnings.append(.risk(warning))
         } else if whole.counts.createdCount + whole.counts.replacedCount == 0 {
             plan.warnings.append(
-                .harm("this restore may write no keys: the plan has found none in its time"))
+                .risk(
+                    "this restore may write no keys: none were found before the preview timed out"))
         }
         plan.restore = whole
     }
@@ -100,9 +103,11 @@ extension ClusterService {
                 if let database = mapping.database, !found.isComplete {
                     used.insert(database.slot)
                 }
-                plan.warnings += mapping.warnings(about: used).map { .harm($0) }
+                plan.warnings += mapping.warnings(about: used).map { .risk($0) }
                 if !found.isComplete, mapping.target == .slots {
-                    plan.warnings.append(.harm("further databases may be left out, too"))
+                    plan.warnings.append(
+                        .risk(
+                            "the preview is incomplete, so other databases may also be skipped"))
                 }
             } catch {
                 // The count of the keys, or the verification, names a damaged object.
@@ -119,7 +124,7 @@ extension ClusterService {
     ///
     /// - Returns: The settings under which the keys are written.
     private func planTakeover(
-        for order: RestoreOrder, in view: ClusterView, memory: [NodeID: NodeMemory],
+        for order: RestoreRequest, in view: ClusterView, memory: [NodeID: NodeMemory],
         into plan: inout ChangePlan
     ) async throws(ClusterError) -> ClusterSettings {
         var settings = view.state.settings
@@ -133,7 +138,7 @@ extension ClusterService {
         if order.takesSettings {
             let change = SettingsChange(restoring: saved.settings)
             plan.add(try Self.plan(.configure(change), as: .configure(view.state.id), in: view))
-            plan.addHarm(of: .apply(.configure(change)), in: view, memory: memory)
+            plan.addRisk(of: .apply(.configure(change)), in: view, memory: memory)
             settings = change.changed(settings)
         }
         if order.takesFunctions,
@@ -165,13 +170,14 @@ extension ClusterService {
     ) async -> [ChangePlan.Warning] {
         do throws(ClusterError) {
             guard try await exposesKeys(of: reading, in: state) else { return [] }
-            return [.harm(RestorePolicy.leftOpenWarning)]
+            return [.risk(RestorePolicy.leftOpenWarning)]
         } catch {
             // The keys can be restored without the saved users, so this is no blocker.
-            let message =
-                "this cluster stays open to anybody, and it is not known whether the old one "
-                + "required credentials: \(error.clause)"
-            return [.harm(message)]
+            let message = """
+                this cluster will not require authentication, and the restore cannot determine \
+                whether the original cluster did: \(error.clause)
+                """
+            return [.risk(message)]
         }
     }
 
@@ -184,7 +190,7 @@ extension ClusterService {
         guard count == 0, let silent = state.owners(of: slots.subtracting(keys.slots)).first else {
             return count
         }
-        throw .notReady("the primary of shard \(silent.id.short) does not answer")
+        throw .notReady("the primary of shard \(silent.id.short) is not responding")
     }
 }
 
@@ -216,42 +222,47 @@ private struct Shortage {
     var isCertain: Bool { neededByteCount / 5 * 4 > room }
 
     var clause: String {
-        "shard \(shard.short) uses \(memory.byteCount) bytes and would get about "
-            + "\(neededByteCount) more, but its maxmemory is \(memory.limit.byteCount)"
+        """
+        shard \(shard.short) uses \(memory.byteCount) bytes and would receive about \
+        \(neededByteCount) more, but its maxmemory is \(memory.limit.byteCount)
+        """
     }
 }
 
-extension RestoreOrder {
+extension RestoreRequest {
     /// Whether the primary with this memory may get more keys than fit, and evicts the excess.
     func acceptsEviction(in memory: NodeMemory, by mapping: KeyMapping) -> Bool {
         allowsEviction && mayEvict(by: mapping) && memory.isCache
     }
 
     /// A blocker with its remedies, or a warning if the restore may well succeed.
-    fileprivate func harm(
+    fileprivate func risk(
         of shortage: Shortage, by mapping: KeyMapping, in state: ClusterState
-    ) -> Harm {
+    ) -> Risk {
         let subject = "shard:\(shortage.shard)"
         let evicts = shortage.memory.isCache && mayEvict(by: mapping)
         guard shortage.isCertain, !acceptsEviction(in: shortage.memory, by: mapping) else {
-            let risk = evicts ? "some keys may be evicted" : "the last keys may not fit"
-            return Harm(code: nil, subject: subject, message: "\(shortage.clause), so \(risk)")
+            let risk = evicts ? "some keys may be evicted" : "some keys may not fit"
+            return Risk(code: nil, subject: subject, message: "\(shortage.clause), so \(risk)")
         }
         var advice = [
-            "raise that limit, " + (state.hasDatabases ? "" : "add shards, ") + "or use a pattern"
+            "raise maxmemory, " + (state.hasDatabases ? "" : "add shards, ")
+                + "or restore fewer keys by using a pattern"
         ]
         if takesSettings {
             advice.append(
-                "if the limit comes with the restored settings, skip those (emberctl: "
-                    + "--skip-settings)")
+                """
+                if this maxmemory comes from the backup's settings, do not restore the settings \
+                (emberctl: --skip settings)
+                """)
         }
         if evicts {
-            advice.append("to let the cache evict what does not fit, set allow_eviction")
+            advice.append("to evict the keys that do not fit, set allow_eviction")
         } else if allowsEviction {
-            advice.append("eviction is allowed only in a cache that has no keys yet")
+            advice.append("allow_eviction applies only to a cache that is still empty")
         }
         let message = ([shortage.clause] + advice).joined(separator: "; ")
-        return Harm(code: .noMemory, subject: subject, message: message)
+        return Risk(code: .noMemory, subject: subject, message: message)
     }
 }
 
@@ -270,41 +281,56 @@ extension Catalog {
     /// A clause for a ``window`` that is shorter than the recorded one.
     var causeOfHiddenTimes: String {
         guard let backup = backups.last(where: \.isDamaged) else {
-            return damage.last?.message ?? "an object is damaged"
+            return damage.last?.message ?? "an object in the archive is damaged"
         }
-        return "backup \(backup.id) was found damaged; if its objects are back, verify that backup"
+        return """
+            backup \(backup.id) is marked as damaged; if you have repaired its objects, verify \
+            the backup again
+            """
     }
 
     /// Clauses that say why the restore may not bring the keys that its client wants.
-    fileprivate func doubts(about order: RestoreOrder, in state: ClusterState) -> [String] {
+    fileprivate func doubts(about order: RestoreRequest, in state: ClusterState) -> [String] {
         let reading = order.reading
         var doubts: [String] = []
         if backup(reading.backup)?.isPartial == true {
-            doubts.append("the backup lacks the slots that had no owner when it was made")
+            doubts.append(
+                "the backup does not contain the slots that were unassigned when it was created")
         }
         if backup(reading.backup)?.isDamaged == true {
-            doubts.append("backup \(reading.backup) was found damaged")
+            doubts.append("backup \(reading.backup) is marked as damaged")
         }
         if !reading.cuts.isEmpty, !order.isPerShard, !damage.isEmpty, !isRestorable(reading.time) {
             doubts.append(
-                "this moment has left the restorable window, because an object is damaged")
+                """
+                the requested time is no longer in the restorable window, because an object in \
+                the archive is damaged
+                """)
         }
         if let end = window.last?.end, let recorded = recordedWindow.last?.end, end < recorded,
             !reading.cuts.isEmpty, order.isPerShard || reading.time == end
         {
             doubts.append(
-                "the archive goes on for \((recorded - end) / 1_000) s after the end of its "
-                    + "window, but \(causeOfHiddenTimes)")
+                """
+                the archive contains another \((recorded - end) / 1_000) s of writes after the \
+                end of the restorable window, but \(causeOfHiddenTimes)
+                """)
         }
         if !reading.cuts.isEmpty, isAmbiguous(reading.time) {
             doubts.append(
-                "clocks were set back across this moment; if they had been ahead, its keys are "
-                    + "older, and only a backup has the later ones")
+                """
+                the requested time is ambiguous, because the clocks were set back; if they had \
+                been running ahead, you will get older data than expected, and the newer data is \
+                only available from a backup
+                """)
         }
         if let flush = recentFlush(ofKeysIn: order, state) {
             doubts.append(
-                "shard \(flush.shard.short) was flushed \(reading.time - flush.time) ms before "
-                    + "this moment; to get its keys too, restore the time of that flush")
+                """
+                shard \(flush.shard.short) was flushed \(reading.time - flush.time) ms before \
+                the requested time; to recover the flushed keys, restore to the timestamp of the \
+                flush instead
+                """)
         }
         if !order.isPerShard, order.slots == .all, !reading.cuts.isEmpty,
             reading.time == window.last?.end,
@@ -312,15 +338,17 @@ extension Catalog {
             lead > Self.shardLeadLimit
         {
             doubts.append(
-                "some shards have data that is up to \(lead / 1_000) s newer; to get it, restore "
-                    + "the moment latest-per-shard")
+                """
+                some shards have data that is up to \(lead / 1_000) s newer; to include it, \
+                restore to latest-per-shard
+                """)
         }
         return doubts + doubtsAboutLostShards(in: order)
     }
 
     /// A flush just before the moment, unless it has removed only keys that the restore leaves out.
     private func recentFlush(
-        ofKeysIn order: RestoreOrder, _ state: ClusterState
+        ofKeysIn order: RestoreRequest, _ state: ClusterState
     ) -> (shard: ShardID, time: Int64)? {
         guard !order.reading.cuts.isEmpty else { return nil }
         let before = (order.reading.time - Self.flushSpread)..<order.reading.time
@@ -342,7 +370,7 @@ extension Catalog {
     }
 
     /// If shards are lost one after the other, the window ends with the first of them.
-    private func doubtsAboutLostShards(in order: RestoreOrder) -> [String] {
+    private func doubtsAboutLostShards(in order: RestoreRequest) -> [String] {
         let reading = order.reading
         guard !order.isPerShard, window.contains(where: { $0.end == reading.time }) else {
             return []
@@ -354,8 +382,10 @@ extension Catalog {
                 lastWrite - reading.time > Self.shardLeadLimit
             else { return nil }
             let seconds = (lastWrite - reading.time) / 1_000
-            return "shard \(moment.shard.short) has gone on for \(seconds) s after "
-                + "this moment, and its later writes are not restored"
+            return """
+                shard \(moment.shard.short) accepted writes for \(seconds) s after the requested \
+                time; those writes will not be restored
+                """
         }
     }
 }

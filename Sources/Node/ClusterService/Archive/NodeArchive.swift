@@ -9,7 +9,7 @@ import Synchronization
 /// The data thread of a primary, as the archive uses it. Each call ends within a bounded time.
 package protocol PrimaryStream: StreamSource {
     /// Whether this node keeps its keys on a disk. The archiver reads the stream from there.
-    var hasKeyLog: Bool { get }
+    var hasAppendOnlyLog: Bool { get }
 
     /// The history that this node writes; nil unless it is a primary.
     func history() async -> History?
@@ -153,7 +153,7 @@ extension ClusterService {
 
     /// - Throws: ``ArchiveError/unavailable(_:)`` for a node without a location.
     func requireArchive() throws(ArchiveError) -> NodeArchive {
-        guard let archive else { throw .unavailable("it was started without --archive-url") }
+        guard let archive else { throw .unavailable("the node was started without --archive-url") }
         return archive
     }
 
@@ -166,7 +166,7 @@ extension ClusterService {
     func confirmLocation(of state: ClusterState) async throws(ArchiveError) {
         let number = state.archive.summary.manifest
         guard number > 0, state.archive.trouble?.kind != .diverged else {
-            throw .interrupted("the leader has not opened the archive")
+            throw .interrupted("the leader has not initialized the archive yet")
         }
         let location = try requireArchive().location
         do throws(ArchiveError) {

@@ -5,12 +5,14 @@ import EmberCluster
 import KeyArchive
 
 extension Job {
-    fileprivate var restoreOrder: RestoreOrder? {
+    fileprivate var restoreRequest: RestoreRequest? {
         if case .archive(let order) = kind { order.restore } else { nil }
     }
 
     /// Nil unless the job is a restore.
-    fileprivate var restoredSlots: SlotSet? { restoreOrder?.slots ?? importOrder?.upload?.slots }
+    fileprivate var restoredSlots: SlotSet? {
+        restoreRequest?.slots ?? importRequest?.upload?.slots
+    }
 
     /// Whether this job restores all keys that the other one was to restore.
     ///
@@ -19,12 +21,12 @@ extension Job {
     func covers(_ other: Job) -> Bool {
         guard let slots = restoredSlots, other.restoredSlots?.subtracting(slots).isEmpty == true
         else { return false }
-        guard let order = restoreOrder else {
+        guard let order = restoreRequest else {
             // The client filters an upload, and appends each filter to the name of its backup.
-            guard let name = importOrder?.upload?.name else { return false }
-            return other.importOrder?.upload?.name.hasPrefix(name) == true
+            guard let name = importRequest?.upload?.name else { return false }
+            return other.importRequest?.upload?.name.hasPrefix(name) == true
         }
-        guard let earlier = other.restoreOrder else { return false }
+        guard let earlier = other.restoreRequest else { return false }
         return order.reading.cluster == earlier.reading.cluster
             && (order.pattern == nil || order.pattern == earlier.pattern)
             && (order.database == nil || order.database == earlier.database)
@@ -57,11 +59,11 @@ extension ClusterState {
 
     /// The slots of which the job brings back all keys that this cluster had before the time.
     private func completeSlots(of job: Job, before time: Int64) -> SlotSet {
-        if let upload = job.importOrder?.upload, let origin = upload.origin {
+        if let upload = job.importRequest?.upload, let origin = upload.origin {
             guard origin.cluster == id, origin.time < time else { return SlotSet() }
             return origin.completeSlots.intersection(upload.slots)
         }
-        guard let order = job.restoreOrder, order.reading.cluster == id, order.reading.time < time
+        guard let order = job.restoreRequest, order.reading.cluster == id, order.reading.time < time
         else { return SlotSet() }
         // A backup that has waited for the lost shard has read the slots from their new owner.
         if order.reading.cuts.isEmpty, let end = jobs[order.reading.backup]?.endedAt, end > time {
@@ -89,9 +91,9 @@ extension ClusterState {
     }
 }
 
-extension RestoreOrder {
+extension RestoreRequest {
     /// The base of a moment does not count: a repeat takes an earlier one if it was damaged.
-    fileprivate func hasSameKeys(as other: RestoreOrder) -> Bool {
+    fileprivate func hasSameKeys(as other: RestoreRequest) -> Bool {
         reading.cluster == other.reading.cluster && reading.cuts == other.reading.cuts
             && (!reading.cuts.isEmpty || reading.backup == other.reading.backup)
             && pattern == other.pattern && slots == other.slots && database == other.database
@@ -101,23 +103,29 @@ extension RestoreOrder {
 extension ChangePlan {
     /// The slots must be empty, unless an unfinished run of the same restore has found them empty.
     mutating func checkKeys(
-        _ count: UInt64, in slots: SlotSet, beside order: RestoreOrder, _ state: ClusterState
+        _ count: UInt64, in slots: SlotSet, beside order: RestoreRequest, _ state: ClusterState
     ) {
         guard count > 0 else { return }
         let earlier = state.unfinishedRestores.filter {
             state.jobRecords.archiveJobs[$0.id]?.isWriting == true
-                && $0.restoreOrder?.onConflict == .refuse
+                && $0.restoreRequest?.onConflict == .refuse
         }
-        if let same = earlier.first(where: { $0.restoreOrder?.hasSameKeys(as: order) == true }) {
+        if let same = earlier.first(where: { $0.restoreRequest?.hasSameKeys(as: order) == true }) {
             return warnings.append(.repeatsRestore(same.id, keyCount: count))
         }
         let note = earlier.first.map {
-            "to finish operation \($0.id), give the exact moment and the options that it shows"
+            """
+            to resume operation \($0.id), repeat the restore with exactly the time and options \
+            of that operation
+            """
         }
         var advice =
-            "set on_conflict to keep or replace, which says what becomes of keys of the same name"
+            "set on_conflict to keep or replace to choose what happens to keys that already exist"
         if order.reading.cluster != state.id, order.slots == .all, order.parts.isEmpty {
-            advice += "; users, functions and settings then come only on request (emberctl: --with)"
+            advice += """
+                ; users, functions and settings are then restored only if you request them \
+                (emberctl: --with)
+                """
         }
         blockers.append(state.refusal(ofKeys: count, in: slots, advice: advice, note: note))
     }

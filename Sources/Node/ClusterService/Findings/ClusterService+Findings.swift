@@ -75,7 +75,10 @@ extension ClusterService {
     private func ownReport(release: String) -> NodeReport {
         var failing = readiness.filter { !$0.ok }.map { (name: $0.name, message: $0.message) }
         if published.access.table.anonymous != nil, !published.isLoopbackOnly {
-            failing.append((FindingRules.credentialsCheck, "clients need no credentials"))
+            failing.append(
+                (
+                    FindingRules.credentialsCheck, "clients can connect without authentication"
+                ))
         }
         if let conflict = view.condition.timingConflict { failing.append(conflict.failure) }
         if let risk = view.condition.leaseRisk { failing.append(risk.failure) }

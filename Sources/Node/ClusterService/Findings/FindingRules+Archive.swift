@@ -33,18 +33,21 @@ extension FindingRules {
         switch trouble.kind {
         case .unavailable:
             return Finding(
-                .archiveUnavailable, of: cluster, "the archive does not go on: \(trouble.message)",
-                remedy:
-                    "give all nodes access to the location, or delete backups if it is full; the "
-                    + "dry run of a backup tries each node; "
-                    + "if --archive-url was removed on purpose, reset the archive",
+                .archiveUnavailable, of: cluster, "archiving has stalled: \(trouble.message)",
+                remedy: """
+                    give all nodes access to the archive location, or delete backups if it is \
+                    full (a backup dry run tests access from each node); if you removed \
+                    --archive-url on purpose, reset the archive
+                    """,
                 [.request(method: "POST", path: "/v1/backups?dry_run=true")])
         case .diverged:
             return Finding(
-                .archiveDiverged, of: cluster, "nothing is archived: \(trouble.message)",
-                remedy: "if the location's volume is unmounted, just mount it; otherwise check "
-                    + "--archive-url, stop any copy of this cluster, and reset the archive, which "
-                    + "goes on with what the location has",
+                .archiveDiverged, of: cluster, "archiving has stopped: \(trouble.message)",
+                remedy: """
+                    if the archive's volume is unmounted, mount it; otherwise check \
+                    --archive-url, stop any copy of this cluster, and reset the archive to \
+                    continue from its current contents
+                    """,
                 [Self.showArchive, .request(method: "POST", path: "/v1/archive/reset")])
         }
     }
@@ -54,7 +57,10 @@ extension FindingRules {
         guard let clause = state.stalledBackup(at: wallTime) else { return nil }
         return Finding(
             .archiveUnavailable, of: cluster, clause,
-            remedy: "remove that cause; if the location is full, raise its quota or delete backups",
+            remedy: """
+                fix the reported error; if the archive location is full, raise its quota or \
+                delete backups
+                """,
             [Self.showArchive])
     }
 
@@ -62,8 +68,10 @@ extension FindingRules {
         guard let damage = state.archive.summary.damage else { return nil }
         return Finding(
             .archiveDamaged, of: cluster, "a part of the archive cannot be read: \(damage)",
-            remedy: "find out what has removed or changed the object, such as a lifecycle rule of "
-                + "the bucket; then put it back, or accept the loss by making a backup",
+            remedy: """
+                find out what deleted or changed the object, such as a bucket lifecycle rule; \
+                then put the object back, or accept the loss and create a new backup
+                """,
             [Self.showArchive, .request(method: "POST", path: "/v1/backups")])
     }
 
@@ -71,9 +79,9 @@ extension FindingRules {
         guard let error = state.archive.summary.maintenanceError else { return nil }
         let remedy =
             error.hasPrefix(Catalog.inconsistency)
-            ? "this is a bug, so please report it; meanwhile verify a backup, and watch the size "
-                + "of the location"
-            : "allow all nodes to list, read, write and delete objects in the location"
+            ? "this is a bug, so please report it; meanwhile, verify a backup and monitor the "
+                + "size of the archive"
+            : "allow all nodes to list, read, write and delete objects in the archive location"
         return Finding(
             .archiveMaintenanceFailed, of: cluster, error, remedy: remedy, [Self.showArchive]
         ).part(of: archiveCauses, adding: error)
@@ -94,7 +102,7 @@ extension FindingRules {
         let age = "\((wallTime &- since) / 1_000) s"
         let fact =
             end == nil
-            ? "there has been no restorable window for \(age)"
+            ? "point-in-time recovery has been unavailable for \(age)"
             : "the writes of the last \(age) cannot be restored"
         let cause = causeOfDelay
         return Finding(
@@ -109,19 +117,25 @@ extension FindingRules {
         if let shard = servingShards.first(where: { !view.service(of: $0).isPresent }) {
             return (
                 "shard \(shard.id.short) is not served",
-                "start its primary, or let a replica take over"
+                "start the shard's primary, or fail over to a replica"
             )
         }
         if let slot = state.slots.unassigned.ranges.first?.start {
-            return ("slot \(slot) has no owner", "assign all slots; a window needs a whole backup")
+            return (
+                "slot \(slot) is unassigned",
+                "assign all slots; point-in-time recovery requires a backup that covers every slot"
+            )
         }
         if let backup = state.archiveJobs.first(where: { $0.order.backup != nil }) {
-            return ("backup \(backup.id) has not ended", "wait for that operation")
+            return ("backup \(backup.id) has not finished", "wait for the backup to finish")
         }
         return state.runningMigration.map {
             (
-                "operation \($0.id) moves slots, and a window cannot begin within a move",
-                "wait for that operation, or cancel it"
+                """
+                operation \($0.id) is moving slots, and a restorable window cannot start during \
+                a migration
+                """,
+                "wait for the migration to finish, or cancel it"
             )
         }
     }
@@ -154,7 +168,7 @@ extension FindingRules {
                 return Finding(
                     .backupFailed, of: "operation:\(job.id)", since: job.endedAt,
                     "\(work) has failed: \(error.clause)",
-                    remedy: "remove the cause, and make another backup",
+                    remedy: "fix the reported error, then create a new backup",
                     [.request(method: "POST", path: "/v1/backups")]
                 ).part(of: archiveCauses, adding: "\(work) has failed")
             }
@@ -169,13 +183,13 @@ extension FindingRules {
         let fact =
             "the backup of schedule \(schedule.id) is \((wallTime &- due) / 60_000) minutes late"
         let running = state.archiveJobs.first { $0.order.backup != nil }
-        let refusal = ArchiveOrder(.backup(BackupOrder(.archive))).refusal(in: state)
+        let refusal = ArchiveRequest(.backup(BackupRequest(.archive))).refusal(in: state)
         let cause = running.flatMap { view.trouble(of: $0.job) } ?? refusal?.description
         let path = running.map { "/v1/operations/\($0.id)" } ?? "/v1/backup_schedules"
         return Finding(
             .backupOverdue, of: "schedule:\(schedule.id)", since: due + Self.scheduleGrace,
             fact + (cause.map { ": \($0)" } ?? ""),
-            remedy: "remove the cause; the backup then goes on by itself",
+            remedy: "fix the cause of the delay; the backup then continues automatically",
             [.request(method: "GET", path: path)]
         ).part(of: archiveCauses, adding: fact)
     }
@@ -198,19 +212,21 @@ extension ClusterState {
         guard archivesStreams else { return nil }
         guard let end = summary.window?.upperBound else {
             return awaitsFirstBackup(at: now)
-                ? nil : "there is no restorable window; see GET /v1/cluster/findings"
+                ? nil : "point-in-time recovery is unavailable; see GET /v1/cluster/findings"
         }
         guard end < now - windowGrace || TimeMark.isSetback(from: end, to: now) else { return nil }
-        return "the restorable window does not end at the present; see GET /v1/cluster/findings"
+        return "the restorable window is not up to date; see GET /v1/cluster/findings"
     }
 
     /// A clause about a backup that is over 30 s old, and whose last attempt has failed.
     fileprivate func stalledBackup(at now: Int64) -> String? {
         for backup in archiveJobs where backup.order.backup != nil {
-            guard let obstacle = backup.job.obstacles.first, now &- backup.job.createdAt > 30_000
+            guard let blocker = backup.job.blockers.first, now &- backup.job.createdAt > 30_000
             else { continue }
-            return "backup \(backup.id) is being retried, because its last attempt has failed on "
-                + "node \(obstacle.address): \(obstacle.reason.clause)"
+            return """
+                backup \(backup.id) is being retried, because its last attempt failed on node \
+                \(blocker.address): \(blocker.reason.clause)
+                """
         }
         return nil
     }
@@ -231,7 +247,7 @@ extension ClusterView {
     /// does not go on is still due.
     package func dueTime(of schedule: BackupSchedule) -> Int64? {
         let own = state.archiveJobs.first { $0.order.backup?.origin == .schedule(schedule.id) }
-        guard let job = own?.job, !obstacles(of: job).isEmpty else { return schedule.dueAt }
+        guard let job = own?.job, !blockers(of: job).isEmpty else { return schedule.dueAt }
         return job.createdAt
     }
 }

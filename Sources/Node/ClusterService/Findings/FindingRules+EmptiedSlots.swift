@@ -26,9 +26,11 @@ extension FindingRules {
             }
             return Finding(
                 .slotsEmptied, of: "loss:\(record.id)", since: record.time,
-                "the slots \(ranges) have a new owner, but not their former keys",
-                remedy: "restore these slots as of the start of the last gap in the restorable "
-                    + "window, and keep newer keys; or dismiss this finding to accept the loss",
+                "slots \(ranges) were reassigned to another shard without their keys",
+                remedy: """
+                    restore these slots to the last restorable time before they were reassigned, \
+                    keeping newer keys; or dismiss this finding to accept the loss
+                    """,
                 [.request(method: "GET", path: "/v1/archive")])
         }
     }

@@ -22,9 +22,10 @@ extension FindingRules {
             Finding(
                 .keysFlushed, of: further.subject, since: further.times.lowerBound,
                 "\(subject) removed \(further.keyCount.keys)",
-                remedy:
-                    "find their times in the audit log or in GET /v1/archive, and restore the "
-                    + "moments whose keys you need; then dismiss this finding",
+                remedy: """
+                    look up the flush times in the audit log or in GET /v1/archive, and restore \
+                    to those times if you need the keys; then dismiss this finding
+                    """,
                 [.request(method: "GET", path: "/v1/audit?kind=change&action=flush")])
         ]
     }
@@ -40,13 +41,14 @@ extension FindingRules {
                     + "you need the keys; then dismiss this finding",
                 [.request(method: "GET", path: "/v1/backups")])
         }
-        var remedy =
-            "restore the moment before the flush, which keeps newer keys; or dismiss this finding "
-            + "if the flush was intended"
+        var remedy = """
+            restore to the time just before the flush (keys written since then are kept), or \
+            dismiss this finding if the flush was intended
+            """
         // The log knows only the latest span of the window.
         let isInWindow = state.archive.summary.window?.contains(round.time) == true
         if !isInWindow, wallTime &- round.time > state.windowGrace {
-            remedy += "; if that moment cannot be restored, the refusal names the last one that can"
+            remedy += "; if that time cannot be restored, the error shows the latest time that can"
         }
         return Finding(
             .keysFlushed, of: round.subject, since: round.time, evidence, remedy: remedy,

@@ -15,10 +15,16 @@ extension FindingRules {
         var evidence = "\(name(node)) \(impairment.evidence)"
         var offer = isReplica ? replacementOffer(for: node) : handoverOffer(for: node)
         if impairment.isWidespread {
-            evidence += "; other nodes are impaired as well, so moving its work would not help"
+            evidence += """
+                ; other nodes are also impaired, so moving this node's work to them would not \
+                help
+                """
             offer = nil
         } else if hasPersistentFault(node) {
-            offer = ("see in the plan why another node would not help", [Self.showPlan])
+            offer = (
+                "see the autopilot's plan for why replacing the node would not help",
+                [Self.showPlan]
+            )
         }
         let stopsWrites = !isReplica && impairment.cause == .diskFull
         return Finding(
@@ -34,8 +40,8 @@ extension FindingRules {
         return Finding(
             .clockSkew, of: "node:\(skew.id)",
             "the clock of \(name(skew.id)) is about \(seconds) s "
-                + (skew.milliseconds > 0 ? "ahead of" : "behind") + " the others",
-            remedy: "synchronise the clock of its machine with NTP",
+                + (skew.milliseconds > 0 ? "ahead of" : "behind") + " the other nodes",
+            remedy: "synchronise the clock of the node's machine with NTP",
             [.shell("timedatectl set-ntp true")])
     }
 
@@ -50,21 +56,23 @@ extension FindingRules {
         }
         guard state.shapingSpec != nil else {
             let commands = replicaOffer(to: shard, among: spareOffers).commands
-            return ("give its shard another replica, and then remove this one", commands)
+            return ("add another replica to the shard and then remove this node", commands)
         }
         if state.nodes[node]?.isLeaving == true {
-            return ("see what the plan needs to replace it", [Self.showPlan])
+            return (
+                "see the autopilot's plan for what is needed to replace the node", [Self.showPlan]
+            )
         }
         let leave = Finding.Command.request(
             method: "PATCH", path: "/v1/nodes/\(node)", body: #"{"is_leaving": true}"#)
-        return ("mark it as leaving, so that a spare replaces it", [leave])
+        return ("mark the node as leaving, so that a spare replaces it", [leave])
     }
 
     /// Nil unless the node serves slots that another shard could take.
     func drainOffer(for node: NodeID) -> Offer? {
         let serving = servingShards
         guard serving.count > 1, serving.contains(where: { $0.primary == node }) else { return nil }
-        return ("drain it", [Self.drain(node)])
+        return ("drain the node", [Self.drain(node)])
     }
 
     /// Nil unless the node serves slots, and a healthy replica could take over.
@@ -76,7 +84,7 @@ extension FindingRules {
         let handover = Finding.Command.request(
             method: "POST", path: "/v1/failovers?wait=60s",
             body: #"{"shard_id": "\#(shard.id)", "mode": "graceful"}"#)
-        return ("hand its shard over to \(name(successor))", [handover])
+        return ("run a planned failover to \(name(successor))", [handover])
     }
 }
 
@@ -84,11 +92,14 @@ extension Impairment.Cause {
     /// What ends the cause, as a clause.
     fileprivate var repair: String {
         switch self {
-        case .diskFull: "make room on its disk"
-        case .fsyncOverdue, .diskSlow: "check its disk for errors, throttling and other writers"
-        case .cpuStarved: "check its machine for a CPU limit, swapping and other processes"
+        case .diskFull: "free up disk space on the node"
+        case .fsyncOverdue, .diskSlow:
+            "check the node's disk for errors, throttling and competing I/O"
+        case .cpuStarved:
+            "check the node's machine for CPU limits, swapping and competing processes"
         case .packetLoss: "check the network between these nodes"
-        case .outOfSync: "check that it reaches its primary and has room for a copy of the keys"
+        case .outOfSync:
+            "check that the replica can reach its primary and has enough space for a full sync"
         }
     }
 }

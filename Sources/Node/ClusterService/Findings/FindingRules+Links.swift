@@ -7,7 +7,7 @@ extension FindingRules {
     /// The evidence names so many links, and counts the others.
     private static let namedLinkLimit = 5
 
-    /// The roles of its two ends decide the harm of a cut. The most harmful case comes first.
+    /// The roles of its two ends decide the risk of a cut. The most harmful case comes first.
     private enum Relation: Comparable {
         case primaryAndReplica
         case leaderAndFollower
@@ -16,10 +16,10 @@ extension FindingRules {
 
         var consequence: String {
             switch self {
-            case .primaryAndReplica: "the replica cannot follow its primary"
-            case .leaderAndFollower: "one is the leader, and cannot send its log to the other"
-            case .replicas: "neither replica could follow the other after a failover"
-            case .other: "slots and Pub/Sub messages cannot pass between them"
+            case .primaryAndReplica: "the replica cannot replicate from its primary"
+            case .leaderAndFollower: "the leader cannot send its Raft log to the follower"
+            case .replicas: "neither replica could replicate from the other after a failover"
+            case .other: "they cannot exchange slots or Pub/Sub messages"
             }
         }
     }
@@ -31,13 +31,15 @@ extension FindingRules {
             .sorted { $0 < $1 }
         guard let worst = links.first?.link else { return [] }
         var clauses = links.prefix(Self.namedLinkLimit).map { relation, link in
-            "the link between \(name(link.first)) and \(name(link.second)) is cut "
-                + "(\(relation.consequence))"
+            """
+            the link between \(name(link.first)) and \(name(link.second)) is down \
+            (\(relation.consequence))
+            """
         }
         if links.count > clauses.count {
             let count =
                 links.count < CutLink.countLimit ? "\(links.count)" : "at least \(links.count)"
-            clauses.append("\(count) links are cut in total")
+            clauses.append("\(count) links are down in total")
         }
         return [
             Finding(

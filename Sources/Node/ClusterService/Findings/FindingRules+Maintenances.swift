@@ -17,8 +17,8 @@ extension FindingRules {
             return Finding(
                 .underMaintenance, of: "operation:\(maintenance.id)",
                 since: maintenance.record.grant?.time,
-                "\(maintenance.owner) has a maintenance of \(names(absent))",
-                remedy: "wait until the work is done, and the nodes are back in sync",
+                "\(maintenance.owner) has a maintenance window open for \(names(absent))",
+                remedy: "wait until the maintenance is finished and the nodes are back in sync",
                 [.request(method: "GET", path: "/v1/maintenance_windows/\(maintenance.id)")])
         }
     }
@@ -28,9 +28,14 @@ extension FindingRules {
             Finding(
                 .maintenanceExpired, of: "operation:\(maintenance.id)",
                 since: maintenance.job.endedAt,
-                "the maintenance of \(maintenance.owner) has expired, and "
-                    + "\(names(nodes.map(\.id))) did not come back",
-                remedy: "ask its owner, and start the nodes; they count as failed now",
+                """
+                the maintenance window of \(maintenance.owner) has expired, and \
+                \(names(nodes.map(\.id))) did not come back
+                """,
+                remedy: """
+                    contact the owner of the maintenance window and start the nodes; they are \
+                    now treated as failed
+                    """,
                 [.request(method: "GET", path: "/v1/maintenance_windows/\(maintenance.id)")])
         }
     }

@@ -15,11 +15,12 @@ extension FindingRules {
         let word = health == .suspect ? "suspect" : health == .dead ? "dead" : "stopped"
         let maintenance = state.nodesUnderMaintenance[node.id]
         let evidence =
-            "\(name(node.id)) is \(word)" + (maintenance == nil ? "" : ", under a maintenance")
+            "\(name(node.id)) is \(word)"
+            + (maintenance == nil ? "" : " during a maintenance window")
         let (ifLost, commands) = remedy(forLoss: node, under: maintenance)
         let finding = Finding(
             .nodeDown, of: "node:\(node.id)", since: healthChange(of: node.id), evidence,
-            remedy: "start it again, or fix its network; \(ifLost)",
+            remedy: "restart the node, or fix its network; \(ifLost)",
             health.isPresent ? [] : commands
         ).lowered(to: .info, if: maintenance != nil)
         let domains = [domain("zone", node.zone), domain("host", node.host)]
@@ -37,9 +38,14 @@ extension FindingRules {
         if let maintenance {
             let show = Finding.Command.request(
                 method: "GET", path: "/v1/maintenance_windows/\(maintenance)")
-            return ("it counts as failed only when its maintenance is over", [show])
+            return ("it is not treated as failed until its maintenance window ends", [show])
         }
-        guard let shard = state.shards[node.shard] else { return ("it has no shard", []) }
+        guard let shard = state.shards[node.shard] else {
+            return (
+                "it does not belong to a shard",
+                []
+            )
+        }
         let hasSlots = !state.slots.slots(of: shard.id).isEmpty
         if hasSlots, shard.replicas.isEmpty {
             return ("no other node has its keys, so the cluster cannot replace it", [])
@@ -50,38 +56,43 @@ extension FindingRules {
         guard let spec = state.shapingSpec else {
             let removal = Finding.Command.request(method: "DELETE", path: "/v1/nodes/\(node.id)")
             let isRemovable = state.removalBlockers(of: node).isEmpty
-            return ("remove it only if it is lost for good", isRemovable ? [removal] : [])
+            return ("remove it only if it is permanently lost", isRemovable ? [removal] : [])
         }
         if state.isSpare(node.id), state.isNeededAsVoter(node.id) {
-            let remedy =
-                "if it is lost for good, add a node: until then it stays a member, because the "
-                + "cluster would have fewer voters without it"
+            let remedy = """
+                if it is permanently lost, add a new node; the lost node remains a member until \
+                then, because removing it would reduce the number of voters
+                """
             return (remedy, [Self.addNode])
         }
         if let since = healthChange(of: node.id),
             wallTime - since > spec.repairWait.wholeMilliseconds
         {
-            return ("the plan for the spec shows what the autopilot can do", [Self.showPlan])
+            return ("the autopilot's plan shows which repairs are possible", [Self.showPlan])
         }
         // The planner removes a member that its shard needs only when a successor is in sync.
         let isNeeded = hasSlots && shard.replicas.count <= summary.wantedReplicaCount
         let fate = state.isNeededAsVoter(node.id) ? "releases" : "removes"
         let wait = spec.repairWait.wholeMilliseconds / 1_000
-        let clause =
-            "the plan for the spec \(isNeeded ? "replaces" : fate) it when it has been down "
-            + "for \(wait) s"
+        let clause = """
+            the autopilot's plan \(isNeeded ? "replaces" : fate) the node once it has been down \
+            for \(wait) s
+            """
         return (clause, [Self.showPlan])
     }
 
     func nodeMissing(_ record: FailureRecord) -> Finding {
         let loss =
             state.isLost(zone: record.zone)
-            ? "zone \(record.zone) has no node left" : "the cluster has fewer nodes than it had"
+            ? "zone \(record.zone) has no node left" : "the cluster has fewer nodes than before"
         let zone = record.zone.isEmpty ? "" : " in zone \(record.zone)"
         return Finding(
             .nodeMissing, of: "node:\(record.id)", since: max(0, min(record.beganAt, wallTime)),
             "the autopilot has removed the lost node \(record.id.short), so \(loss)",
-            remedy: "start it again, or add a node\(zone); to accept the loss, remove it for good",
+            remedy: """
+                restart the node, or add a new node\(zone); to accept the smaller cluster, \
+                remove the lost node permanently
+                """,
             [.request(method: "DELETE", path: "/v1/nodes/\(record.id)")])
     }
 

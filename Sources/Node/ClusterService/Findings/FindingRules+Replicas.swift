@@ -8,14 +8,14 @@ extension FindingRules {
     var replicasMissing: [Finding] {
         guard !summary.shardsLackingReplicas.isEmpty else { return [] }
         let offers = spareOffers
-        let standard = state.shapingSpec == nil ? "others have" : "the spec has"
+        let standard = state.shapingSpec == nil ? "other shards have" : "the spec requires"
         return summary.shardsLackingReplicas.compactMap { state.shards[$0] }.map { shard in
             let offer = replicaOffer(to: shard, among: offers)
             let count = shard.replicas.count
             let own = count == 0 ? "no replica" : count == 1 ? "1 replica" : "\(count) replicas"
             return Finding(
                 .replicasMissing, of: "shard:\(shard.id)",
-                "shard \(shard.id.short) has \(own), and \(standard) \(summary.wantedReplicaCount)",
+                "shard \(shard.id.short) has \(own), but \(standard) \(summary.wantedReplicaCount)",
                 remedy: offer.remedy, offer.commands
             ).part(
                 of: (count == 0 ? refusal(.noReplica, in: shard.id) : [])
@@ -27,7 +27,10 @@ extension FindingRules {
         if wantsNoReplicas {
             let finding = Finding(
                 .noPromotableReplica, of: cluster,
-                "the spec has no replicas, so a shard stops when its primary does",
+                """
+                the spec requests no replicas, so a shard becomes unavailable when its primary \
+                fails
+                """,
                 remedy: "raise replicas_per_shard in the spec", [Self.showSpec])
             return [finding.lowered(to: .info, if: true)]
         }
@@ -39,7 +42,8 @@ extension FindingRules {
             let claim = "no replica could take over shard \(shard.id.short)"
             let reasons = preview.candidates.map { "\(name($0.node)) \($0.verdict.explanation)" }
             let evidence =
-                "\(claim): " + (reasons.isEmpty ? "it has none" : reasons.joined(separator: ", "))
+                "\(claim): "
+                + (reasons.isEmpty ? "the shard has no replicas" : reasons.joined(separator: ", "))
             if let barred = preview.candidates.first(where: { $0.verdict == .forbidden }) {
                 let body = #"{"promotion_rule": "neutral"}"#
                 return Finding(
@@ -84,7 +88,10 @@ extension FindingRules {
         }
         let finding = Finding(
             .replicaBehind, of: subject, evidence,
-            remedy: "wait while it copies the keys; if it does not, check its link to the primary",
+            remedy: """
+                wait for the replica to finish syncing; if it makes no progress, check its \
+                connection to the primary
+                """,
             [link]
         ).part(of: refusal(.noReplica, in: node.shard), adding: evidence)
         return attributed(finding, toMaintenanceOf: id)
@@ -115,7 +122,9 @@ extension FindingRules {
     ) -> (remedy: String, commands: [Finding.Command]) {
         let spare = offers[shard.id]
         if let spec = state.shapingSpec { return replicaOffer(by: spec, hasSpare: spare != nil) }
-        let remedy = spare.map { "make \(name($0)) its replica" } ?? "add a node as its replica"
+        let remedy =
+            spare.map { "make \(name($0)) a replica of the shard" }
+            ?? "add a node as a replica of the shard"
         return (remedy, attach(spare, to: shard))
     }
 
@@ -127,10 +136,13 @@ extension FindingRules {
         guard !near.isEmpty else { return [] }
         let partner = exchangePartner(outside: zone)
         return near.map { replica in
-            var remedy = "add a node of another zone as a replica of the shard"
+            var remedy = "add a node in another zone as a replica of the shard"
             var commands = attach(nil, to: shard)
             if let partner {
-                remedy = "exchange it with \(name(partner.replica)); both copy their new keys"
+                remedy = """
+                    swap this replica with \(name(partner.replica)); both nodes will need a full \
+                    sync
+                    """
                 commands = attach(partner.replica, to: shard) + attach(replica, to: partner.shard)
             }
             return Finding(

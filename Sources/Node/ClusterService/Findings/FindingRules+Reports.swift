@@ -46,7 +46,8 @@ extension FindingRules {
             let isFull = view.impairment(of: node)?.cause == .diskFull
             return Finding(
                 .diskNearlyFull, of: subject, since: since, evidence,
-                remedy: "make room on its disk" + (offer.map { ", or \($0.remedy)" } ?? ""),
+                remedy:
+                    "free up disk space on the node" + (offer.map { ", or \($0.remedy)" } ?? ""),
                 offer?.commands ?? [Self.showChecks(of: node)]
             ).part(
                 of: (primary == nil ? refusal(.diskFull, in: shard?.id) : [])
@@ -55,20 +56,23 @@ extension FindingRules {
             let (remedy, commands) = relief(of: "the keys")
             return Finding(
                 .memoryNearlyFull, of: subject, since: since, evidence,
-                remedy: "raise its maxmemory, or \(remedy)", commands
+                remedy: "raise the node's maxmemory, or \(remedy)", commands
             ).part(
                 of: primary.map { [(.memoryNearlyFull, $0)] } ?? refusal(.memoryFull, in: shard?.id)
             )
         case .certificate:
             return Finding(
                 .certificateExpiring, of: subject, since: since, evidence,
-                remedy: "replace its files; the node loads them without a restart",
+                remedy: """
+                    replace the certificate and key files; the node reloads them without a \
+                    restart
+                    """,
                 [.shell("cp NEW_KEY KEY_FILE && cp NEW_CERTIFICATE CERTIFICATE_FILE")])
         default:
             guard age >= Self.checkGrace, !isFoundElsewhere(failure.check) else { return nil }
             var finding = Finding(
                 .nodeCheckFailed, of: subject, since: since, evidence,
-                remedy: "see the check \(failure.check) and the log of that node",
+                remedy: "see the node's readiness check \(failure.check) and its log",
                 [.request(method: "GET", path: "/readyz?verbose", to: node)])
             finding.id += ":\(failure.check)"
             guard let shard, primary == nil, Self.checksOfServing.contains(failure.check) else {
@@ -99,9 +103,11 @@ extension FindingRules {
         return [
             Finding(
                 .noCredentials, of: cluster,
-                "clients need no credentials at \(names(open.map(\.node).sorted()))",
-                remedy: "restart these nodes with a cluster secret and a bootstrap token; if the "
-                    + "user default was turned on, give it a password",
+                "clients can connect without authentication to \(names(open.map(\.node).sorted()))",
+                remedy: """
+                    restart these nodes with a cluster secret and a bootstrap token; if you \
+                    enabled the user 'default', give it a password
+                    """,
                 [
                     .shell(
                         "ember-node --cluster-secret-file FILE --bootstrap-token-file FILE OPTIONS")
@@ -119,7 +125,8 @@ extension FindingRules {
         }
         return [
             Finding(
-                .mixedVersions, of: cluster, "the members run \(parts.joined(separator: "; "))",
+                .mixedVersions, of: cluster,
+                "the nodes run different versions: \(parts.joined(separator: "; "))",
                 remedy: "finish the upgrade, one node at a time",
                 [.request(method: "GET", path: "/v1/cluster/feature_level")])
         ]
@@ -134,8 +141,9 @@ extension FindingRules {
         guard let first = silent.first else { return [] }
         return [
             Finding(
-                .reportsMissing, of: cluster, "no report has come in time from \(names(silent))",
-                remedy: "ask these nodes themselves",
+                .reportsMissing, of: cluster,
+                "timed out waiting for a health report from \(names(silent))",
+                remedy: "query these nodes directly",
                 [.request(method: "GET", path: "/readyz?verbose", to: first)])
         ]
     }

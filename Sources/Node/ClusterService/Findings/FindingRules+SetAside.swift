@@ -10,10 +10,13 @@ extension FindingRules {
     private static let setAsideLimit = 4
 
     static func failures(of entries: [SetAsideData]) -> [(name: String, message: String)] {
-        let total = entries.count > setAsideLimit ? "; it has \(entries.count) such entries" : ""
+        let total =
+            entries.count > setAsideLimit
+            ? "; the node has \(entries.count) set-aside entries in total" : ""
         return entries.prefix(setAsideLimit).map { entry in
             let message =
-                "\(entry.byteCount) bytes that no other node is known to hold are set aside as "
+                "\(entry.byteCount) bytes of keys that may exist on no other node were saved to "
+                + "files, as set-aside entry "
                 + entry.id + total
             return (setAsideCheckPrefix + entry.id, message)
         }
@@ -29,8 +32,10 @@ extension FindingRules {
         guard id.allSatisfy({ $0.isLetter || $0.isNumber || $0 == "-" }) else { return nil }
         var finding = Finding(
             .dataSetAside, of: "node:\(node)", since: since, evidence,
-            remedy: "if you need its keys, send them to the primary that has their slots; then "
-                + "remove the entry",
+            remedy: """
+                if you need the saved keys, export them to the primary that owns their slots; \
+                then delete the set-aside entry
+                """,
             [
                 .shell(
                     "ember-node --data-dir DIRECTORY --export-set-aside \(id) "

@@ -8,7 +8,7 @@ import ClusterEngine
 import EmberCluster
 
 extension FindingRules {
-    private typealias Obstacle = ClusterPlan.Obstacle
+    private typealias PlanBlocker = ClusterPlan.Blocker
 
     static let showPlan = Finding.Command.request(method: "GET", path: "/v1/cluster/plan")
     static let showSpec = Finding.Command.request(method: "GET", path: "/v1/cluster/spec")
@@ -17,8 +17,8 @@ extension FindingRules {
     /// One finding for each kind of blocker, because one cause can block all shards.
     var specBlocked: [Finding] {
         guard let plan else { return [] }
-        return Obstacle.Code.allCases.compactMap { code -> Finding? in
-            let own = plan.obstacles.filter { $0.code == code }
+        return PlanBlocker.Code.allCases.compactMap { code -> Finding? in
+            let own = plan.blockers.filter { $0.code == code }
             let reported = leaderFailure(code.check)
             guard let evidence = own.map(\.message).abridged ?? reported?.message,
                 let (remedy, commands) = remedy(for: code)
@@ -45,26 +45,33 @@ extension FindingRules {
         return [
             Finding(
                 .stepsAdvised, of: cluster, since: steps.isEmpty ? reported.first?.since : nil,
-                "steps of the plan wait for an operator: \(reasons)",
-                remedy: "review the plan and apply it, or set the mode auto in the spec",
+                "the autopilot's plan has steps that an operator must apply: \(reasons)",
+                remedy: "review and apply the plan, or set mode to auto in the spec",
                 [Self.showPlan, Self.applyPlan]
             ).lowered(to: .info, if: !concernsShape)
         ]
     }
 
     /// Nil for what passes by itself, and for what the findings about slots report.
-    private func remedy(for code: Obstacle.Code) -> (String, [Finding.Command])? {
+    private func remedy(for code: PlanBlocker.Code) -> (String, [Finding.Command])? {
         switch code {
         case .waiting, .noPrimary, .slotsUnassigned: return nil
         case .needsNodes:
-            return ("add nodes, start those that are down, or change the spec", [Self.addNode])
+            return ("add nodes, start the nodes that are down, or change the spec", [Self.addNode])
         case .tooFewDomains:
             let domain = state.automation.spec?.failureDomain == .host ? "host-label" : "zone"
-            return ("add a node there, or correct --\(domain) of the nodes", [Self.addNode])
+            return (
+                """
+                add a node in the missing failure domain, or correct the nodes' --\(domain) \
+                option
+                """,
+                [Self.addNode]
+            )
         case .noRoom:
-            let remedy =
-                "raise maxmemory, make room on the disks (data that is set aside takes some), or "
-                + "add larger nodes"
+            let remedy = """
+                raise maxmemory, free up disk space (check for files of set-aside keys), or add \
+                larger nodes
+                """
             return (remedy, [Self.showPlan])
         case .noCandidate where !state.impairments.isEmpty:
             let remedy = "repair the impaired node, or give its shard a healthy replica"
@@ -75,29 +82,40 @@ extension FindingRules {
         case .noCandidate:
             let remedy = "change the promotion rule of a replica, or the spec's preferred_zones"
             return (remedy, [Self.showPlan])
-        case .tooManyDown: return ("repair goes on when two thirds are up", [Self.addNode])
+        case .tooManyDown:
+            return (
+                "start or add nodes; automatic repair resumes when two thirds of the nodes are up",
+                [Self.addNode]
+            )
         case .paused where state.pause(of: .autopilot, at: wallTime) != nil:
             let resume = Finding.Command.request(
                 method: "DELETE", path: "/v1/cluster/pauses/autopilot")
-            return ("end the pause when the work is done", [resume])
+            return ("resume the autopilot when you no longer need the pause", [resume])
         case .paused: return ("wait, or lower hold_ms in the spec", [Self.showSpec])
-        case .stepFailed: return ("remove the cause of that failure", [Self.showPlan])
-        case .harmful:
-            let remedy =
-                "remove the cause, or change the spec; to accept a loss of keys, set the spec "
-                + "again with the override loses_keys"
+        case .stepFailed: return ("fix the error that made the step fail", [Self.showPlan])
+        case .risky:
+            let remedy = """
+                fix the cause of the risk, or change the spec; to accept losing keys, set the \
+                spec again with the override loses_keys
+                """
             return (remedy, [Self.showPlan])
-        case .faultPersists:
+        case .impairmentPersists:
             let remedy = "check the size and the load of that shard, and the network of its primary"
             return (remedy, [Self.showPlan])
         case .linkCut: return ("repair the network between these nodes", [Self.showPlan])
-        case .hotSlot: return ("spread its keys or their load over more slots", [Self.showPlan])
+        case .hotSlot:
+            return (
+                "spread the hot slot's keys or load over more slots", [Self.showPlan]
+            )
         case .needsShards:
-            return ("add nodes, and raise shards in the spec", [Self.addNode, Self.showSpec])
+            return (
+                "add nodes, and increase the number of shards in the spec",
+                [Self.addNode, Self.showSpec]
+            )
         }
     }
 
-    private func blocker(_ code: Obstacle.Code) -> Finding.Whole {
+    private func blocker(_ code: PlanBlocker.Code) -> Finding.Whole {
         (.specBlocked, "\(cluster):\(code.rawValue)")
     }
 
@@ -112,8 +130,8 @@ extension FindingRules {
     func hasPersistentFault(_ node: NodeID) -> Bool {
         guard let plan, let shard = state.nodes[node]?.shard else { return false }
         let goal: ClusterPlan.Goal = state.role(of: node) == .replica ? .copies : .primaries
-        return plan.obstacles.contains {
-            $0.code == .faultPersists && $0.goal == goal && $0.subject == "shard:\(shard)"
+        return plan.blockers.contains {
+            $0.code == .impairmentPersists && $0.goal == goal && $0.subject == "shard:\(shard)"
         }
     }
 
@@ -121,7 +139,7 @@ extension FindingRules {
     func repairBlockers(of shard: ShardID) -> [Finding.Whole] {
         guard let plan, let spec = state.shapingSpec else { return [] }
         let subject = "shard:\(shard)"
-        let own = plan.obstacles.filter {
+        let own = plan.blockers.filter {
             $0.goal == .copies && ($0.subject == subject || $0.subject == cluster)
         }
         let advice: [Finding.Whole] =
@@ -132,7 +150,7 @@ extension FindingRules {
     /// The same for a node that is down. Empty while it may still come back.
     func repairBlockers(ofAbsent node: ClusterNode) -> [Finding.Whole] {
         let subject = "node:\(node.id)"
-        let isAwaited = plan?.obstacles.contains { $0.code == .waiting && $0.subject == subject }
+        let isAwaited = plan?.blockers.contains { $0.code == .waiting && $0.subject == subject }
         return isAwaited == false ? repairBlockers(of: node.shard) : []
     }
 
@@ -141,11 +159,20 @@ extension FindingRules {
         by spec: ClusterSpec, hasSpare: Bool
     ) -> (remedy: String, commands: [Finding.Command]) {
         switch (state.isAutomatic(.copies, by: spec), hasSpare) {
-        case (true, true): return ("wait until the autopilot gives it a spare", [Self.showPlan])
-        case (true, false): return ("add a node for the autopilot to give it", [Self.addNode])
-        case (false, true): return ("apply the plan, which gives it a spare", [Self.applyPlan])
+        case (true, true):
+            return (
+                "wait for the autopilot to assign a spare to the shard", [Self.showPlan]
+            )
+        case (true, false):
+            return (
+                "add a node, which the autopilot will assign to the shard", [Self.addNode]
+            )
+        case (false, true):
+            return (
+                "apply the autopilot's plan to assign a spare to the shard", [Self.applyPlan]
+            )
         case (false, false):
-            return ("add a node and apply the plan", [Self.addNode, Self.applyPlan])
+            return ("add a node and apply the autopilot's plan", [Self.addNode, Self.applyPlan])
         }
     }
 
@@ -155,10 +182,10 @@ extension FindingRules {
     static func failures(
         of plan: ClusterPlan, in state: ClusterState
     ) -> [(name: String, message: String)] {
-        let blockers = plan.blockers.filter {
-            $0.goal == .load || [.noRoom, .needsShards, .harmful].contains($0.code)
+        let blockers = plan.lastingBlockers.filter {
+            $0.goal == .load || [.noRoom, .needsShards, .risky].contains($0.code)
         }
-        var failures = Obstacle.Code.allCases.compactMap { code in
+        var failures = PlanBlocker.Code.allCases.compactMap { code in
             blockers.filter { $0.code == code }.map(\.message).abridged
                 .map { (name: code.check, message: $0) }
         }
@@ -192,7 +219,7 @@ extension ClusterPlan {
     }
 }
 
-extension ClusterPlan.Obstacle.Code {
+extension ClusterPlan.Blocker.Code {
     /// The name of its failure in the leader's report.
     fileprivate var check: String { "\(Finding.Code.specBlocked.rawValue):\(rawValue)" }
 }

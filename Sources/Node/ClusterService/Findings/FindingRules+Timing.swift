@@ -13,7 +13,7 @@ extension FindingRules {
         guard let first = conflicts.first else { return [] }
         var evidence = "\(name(first.node)): \(first.message)"
         let others = conflicts.dropFirst().map(\.node)
-        if !others.isEmpty { evidence += "; likewise \(names(others))" }
+        if !others.isEmpty { evidence += "; also affected: \(names(others))" }
         let remedy = "raise lease_ms, or restart these nodes with a lower --election-timeout-ms"
         let raise = Finding.Command.shell("emberctl config set lease_ms=MILLISECONDS")
         return [Finding(.leaseTooShort, of: cluster, evidence, remedy: remedy, [raise])]
@@ -26,20 +26,23 @@ extension FindingRules {
         guard let worst = risks.max(by: { need($0.message) < need($1.message) }) else { return [] }
         var evidence = "\(name(worst.node)): \(worst.message)"
         let others = risks.map { $0.node }.filter { $0 != worst.node }
-        if !others.isEmpty { evidence += "; likewise \(names(others))" }
+        if !others.isEmpty { evidence += "; also affected: \(names(others))" }
         // A lease that outlasts the freezes of one machine would delay the failovers of all shards.
         let stalling = risks.filter { LeaseRisk.hasStalls(in: $0.message) }.map { $0.node }
         let lease = state.settings.leaseLength ?? ClusterSettings.defaultLeaseLength
         let outlastsLease = .milliseconds(need(worst.message)) > lease * LeaseRisk.margin
         if stalling == [worst.node], outlastsLease, state.nodes.count > 1 {
-            let remedy =
-                "check the machine of that node for pauses, swapping and a CPU limit, or replace "
-                + "the node; no other node stalls, and a longer lease would delay every failover"
+            let remedy = """
+                check the node's machine for pauses, swapping and CPU limits, or replace the \
+                node; raising lease_ms is not recommended, because no other node stalls and a \
+                longer lease delays every failover
+                """
             let checks = Self.showChecks(of: worst.node)
             return [Finding(.leaseAtRisk, of: cluster, evidence, remedy: remedy, [checks])]
         }
         let length = LeaseRisk.fittingLease(in: worst.message).map { "\($0)" } ?? "MILLISECONDS"
-        let remedy = "remove the cause, such as a limit of CPU or a slow network, or raise lease_ms"
+        let remedy =
+            "fix the cause of the delays, such as a CPU limit or a slow network, or raise lease_ms"
         let raise = Finding.Command.shell("emberctl config set lease_ms=\(length)")
         return [Finding(.leaseAtRisk, of: cluster, evidence, remedy: remedy, [raise])]
     }
@@ -59,9 +62,11 @@ extension LeaseRisk {
         var kinds: [String] = []
         if let stall { kinds.append("stalls of \(stall.wholeMilliseconds) ms") }
         if let roundTrip { kinds.append("round trips of \(roundTrip.wholeMilliseconds) ms") }
-        let message =
-            "it has had repeated \(kinds.joined(separator: " and ")) or more; lease_ms is "
-            + "\(lease.wholeMilliseconds), and these delays need \(fittingLease.wholeMilliseconds)"
+        let message = """
+            the node has had repeated \(kinds.joined(separator: " and ")) or more; lease_ms is \
+            \(lease.wholeMilliseconds), but to tolerate these delays it must be at least \
+            \(fittingLease.wholeMilliseconds)
+            """
         return (Finding.Code.leaseAtRisk.rawValue, message)
     }
 

@@ -138,13 +138,22 @@ package struct FindingRules: Sendable {
         let usage = Finding.Command.request(method: "GET", path: "/v1/nodes/stats")
         guard !state.hasDatabases else {
             return (
-                "restore a backup of database 0 into a cluster with the keyspace slots", [usage]
+                """
+                move to a sharded cluster (keyspace 'slots') by restoring a backup of database 0 \
+                into it
+                """,
+                [usage]
             )
         }
-        guard servingShards.count > 1 else { return ("add a shard for some of \(keys)", [usage]) }
+        guard servingShards.count > 1 else {
+            return (
+                "add a shard to hold some of \(keys)",
+                [usage]
+            )
+        }
         let rebalance = Finding.Command.request(
             method: "POST", path: "/v1/rebalances", body: #"{"strategy": "memory"}"#)
-        return ("spread \(keys) by their size", [rebalance])
+        return ("rebalance \(keys) by memory usage", [rebalance])
     }
 
     // MARK: Causes
@@ -167,17 +176,21 @@ package struct FindingRules: Sendable {
 
     private var noLeader: [Finding] {
         guard view.raft.leader == nil else { return [] }
-        let missing = -view.raft.autopilot.failureTolerance
+        let missing = -view.raft.voterStatus.failureTolerance
         var evidence = "no leader is known"
-        var remedy = "check that the voters reach each other"
+        var remedy = "check that the voters can reach each other"
         if view.isStale {
-            evidence =
-                "this node has restarted and waits for a leader; what it shows is the last state "
-                + "on its disk"
+            evidence = """
+                this node has restarted and is waiting for a leader; it is showing the last \
+                cluster state saved on its disk
+                """
             remedy = "start the other voters"
         } else if missing > 0 {
-            evidence += ", because most voters are not alive"
-            remedy = "start \(missing) of them, or see --force-new-configuration if they are lost"
+            evidence += ", because too few voters are alive to form a quorum"
+            remedy = """
+                start \(missing) of the voters that are down, or see --force-new-configuration \
+                if they are permanently lost
+                """
         }
         let raft = Finding.Command.request(method: "GET", path: "/v1/raft")
         return [Finding(.noLeader, of: cluster, evidence, remedy: remedy, [raft])]
@@ -188,7 +201,10 @@ package struct FindingRules: Sendable {
         return [
             Finding(
                 .secondLeader, of: "node:\(other)",
-                "\(name(other)) leads this cluster, too, with a log of its own",
+                """
+                split brain: \(name(other)) is also acting as leader of this cluster, with a \
+                separate Raft log
+                """,
                 remedy: ClusterEngine.secondLeaderRemedy)
         ]
     }
@@ -204,7 +220,7 @@ package struct FindingRules: Sendable {
             return Finding(
                 .restoreUnfinished, of: "operation:\(job.id)", since: end,
                 "the restore \(job.id) has not finished, so keys may be missing",
-                remedy: "run the same emberctl restore again",
+                remedy: "run the same emberctl restore command again",
                 [.request(method: "GET", path: "/v1/operations/\(job.id)")])
         }
     }
@@ -212,12 +228,15 @@ package struct FindingRules: Sendable {
     private var notFormed: [Finding] {
         let own = view.condition.notFormed
         var waiting = state.waitingNewcomers.filter { own == nil || $0 != view.selfID }
-            .map { (node: $0, evidence: "\(name($0)) has joined, and waits for its role") }
+            .map {
+                (node: $0, evidence: "\(name($0)) has joined and is waiting to be assigned a role")
+            }
         if let own { waiting.insert((view.selfID, own), at: 0) }
         return waiting.map { node, evidence in
             Finding(
                 .notFormed, of: "node:\(node)", evidence,
-                remedy: "it goes on by itself when the cause is gone",
+                remedy:
+                    "cluster formation continues automatically once the reported cause is resolved",
                 [.request(method: "GET", path: "/readyz?verbose", to: node)]
             ).lowered(to: .warning, if: state.slots.assignedCount > 0)
         }
@@ -238,12 +257,14 @@ package struct FindingRules: Sendable {
         causes += down.map { (.nodeDown, "node:\($0.id)") }
         let clause =
             down.isEmpty && cuts.isEmpty || view.raft.leader == nil
-            ? nil : "no further voter may be lost"
+            ? nil : "losing another voter would break the quorum"
         return [
             Finding(
                 .lowFailureTolerance, of: cluster,
-                "no further voter may be lost; nodes: \(state.nodes.count), alive: "
-                    + "\(summary.nodeCount(.alive)), voters: \(voters)",
+                """
+                losing a voter would break the quorum; nodes: \(state.nodes.count), alive: \
+                \(summary.nodeCount(.alive)), voters: \(voters)
+                """,
                 remedy: isSmall
                     ? "add nodes until there are three"
                     : "start the voters that are down, or add nodes that can replace them",
@@ -255,18 +276,24 @@ package struct FindingRules: Sendable {
     private var mixedTLS: [Finding] {
         let nodes = state.nodes.filter { $0.address != .none }
         let kinds: [(name: String, lacking: [ClusterNode])] = [
-            ("port with TLS", nodes.filter { $0.tls == nil }),
-            ("plain port for Redis clients", nodes.filter { $0.tls?.resp == $0.address.respPort }),
+            ("TLS port", nodes.filter { $0.tls == nil }),
+            (
+                "plaintext port for Redis clients",
+                nodes.filter { $0.tls?.resp == $0.address.respPort }
+            ),
         ]
         let clauses = kinds.filter { !$0.lacking.isEmpty && $0.lacking.count < nodes.count }
-            .map { "there is no \($0.name) at \(names($0.lacking.map(\.id)))" }
+            .map { "there is no \($0.name) on \(names($0.lacking.map(\.id)))" }
         guard !clauses.isEmpty else { return [] }
         return [
             Finding(
                 .mixedTLS, of: cluster,
                 clauses.joined(separator: ", and ")
-                    + "; clients of that kind fail when they are redirected there",
-                remedy: "restart these nodes with the kinds of ports that the others have",
+                    + "; clients that need such a port fail when they are redirected there",
+                remedy: """
+                    restart these nodes with the same TLS and plaintext ports enabled as on the \
+                    other nodes
+                    """,
                 [.request(method: "GET", path: "/v1/nodes")])
         ]
     }
@@ -276,8 +303,8 @@ package struct FindingRules: Sendable {
         return [
             Finding(
                 .joining, of: "node:\(view.selfID)",
-                "this node is on its way into cluster \(seal.target)",
-                remedy: "wait, or withdraw the join",
+                "this node is joining cluster \(seal.target)",
+                remedy: "wait for the join to finish, or cancel it",
                 [.request(method: "DELETE", path: "/v1/cluster/join", to: view.selfID)])
         ]
     }
@@ -291,26 +318,30 @@ package struct FindingRules: Sendable {
         if !foundersAwaited.isEmpty {
             let listing = Finding.Command.request(
                 method: "GET", path: "/v1/cluster/findings?code=not_formed", to: view.selfID)
-            let remedy = "the founders assign them when all are there"
+            let remedy = "the slots are assigned automatically when all founders have joined"
             return [
                 Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [listing])
                     .part(of: foundersAwaited, adding: "no slot is served until then")
             ]
         }
         if view.membership == .removed {
-            let evidence = "this node was removed from its cluster, or reset, and is alone now"
-            let remedy = "ask a member of the cluster; stop this node, or add it to a cluster again"
+            let evidence =
+                "this node was removed from its cluster or was reset, and is now standalone"
+            let remedy = """
+                send your requests to a current member of the cluster; stop this node, or add it \
+                to a cluster again
+                """
             let checks = Finding.Command.request(
                 method: "GET", path: "/readyz?verbose", to: view.selfID)
             return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [checks])]
         }
         let sizes = servingShards.map { (id: $0.id, count: state.slots.slots(of: $0.id).count) }
         guard let smallest = sizes.min(by: { $0.count < $1.count }) else {
-            let nodes = state.nodes.map { #"{"address": "\#($0.address.respAuthority)"}"# }
+            let nodes = state.nodes.map { "\"\($0.address.respAuthority)\"" }
             let bootstrap = Finding.Command.request(
                 method: "POST", path: "/v1/cluster/bootstrap?wait=60s",
                 body: #"{"nodes": [\#(nodes.joined(separator: ", "))]}"#)
-            let remedy = "bootstrap the cluster, and name all its nodes"
+            let remedy = "bootstrap the cluster with a list of all its nodes"
             return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [bootstrap])]
         }
         // Any other shard would serve the slots without their keys, which is refused.
@@ -325,8 +356,10 @@ package struct FindingRules: Sendable {
         let assignment = Finding.Command.request(
             method: "PUT", path: "/v1/slots/assignments",
             body: #"{"assignments": [{"shard_id": "\#(target)", "slots": [\#(ranges)]}]}"#)
-        let remedy =
-            "assign them to the shard that has their keys, or else to the one with the fewest slots"
+        let remedy = """
+            assign the slots to the shard that holds their keys, or otherwise to the shard with \
+            the fewest slots
+            """
         return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [assignment])]
     }
 
@@ -348,7 +381,8 @@ package struct FindingRules: Sendable {
                 .slotsUnserved, of: subject,
                 "\(slots) may not be served: "
                     + (view.raft.leader == nil
-                        ? "no leader renews the lease of \(primary)" : "\(primary) is suspect"),
+                        ? "there is no leader to renew the lease of \(primary)"
+                        : "\(primary) is suspected to be down"),
                 remedy: "check the network of the primary and of the voters",
                 [canFailOver ? preview : members]
             ).lowered(to: .warning, if: true)
@@ -362,9 +396,9 @@ package struct FindingRules: Sendable {
             .slotsUnserved, of: subject,
             since: isAlive ? state.outage(of: shard)?.noticedAt : healthChange(of: shard.primary),
             "\(slots) are not served: \(primary) is "
-                + (isAlive ? "alive and does not serve" : "down"),
-            remedy: (isAlive ? "see /readyz?verbose of that node" : "start that node")
-                + (hasSuccessor ? ", or let a replica take over" : "; no replica can take over")
+                + (isAlive ? "alive but not serving requests" : "down"),
+            remedy: (isAlive ? "check /readyz?verbose on that node" : "start that node")
+                + (hasSuccessor ? ", or fail over to a replica" : "; no replica can take over")
                 + (isAlive || hasSuccessor || !state.archive.isOn
                     ? "" : "; if its disk is lost, see 'A shard is lost' in the manual"),
             [canFailOver ? failover : members])
@@ -387,7 +421,10 @@ package struct FindingRules: Sendable {
             let body = #"{"sync_without_replicas": "degrade"}"#
             return Finding(
                 .writesRefused, of: "shard:\(id)", evidence,
-                remedy: "bring a replica back, or let shards go on without one",
+                remedy: """
+                    bring a replica back in sync, or set sync_without_replicas to degrade to \
+                    accept writes without a replica
+                    """,
                 [.request(method: "PATCH", path: "/v1/cluster/config", body: body)])
         case .memoryFull:
             let (remedy, commands) = relief(of: "them")
@@ -401,7 +438,8 @@ package struct FindingRules: Sendable {
             return Finding(
                 .writesRefused, of: "shard:\(id)", since: state.outage(of: shard)?.noticedAt,
                 evidence,
-                remedy: "make room on \(name(shard.primary))" + (canDrain ? ", or drain it" : ""),
+                remedy: "free up disk space on \(name(shard.primary))"
+                    + (canDrain ? ", or drain it" : ""),
                 [canDrain ? Self.drain(shard.primary) : Self.showChecks(of: shard.primary)])
         }
     }
@@ -421,47 +459,15 @@ package struct FindingRules: Sendable {
         return Finding(
             .openSlot, of: "slot:\(slot)", since: since,
             open.isReturning
-                ? "the keys of slot \(slot) return from shard \(target) to shard \(source)"
-                : "slot \(slot) is open from shard \(source) to shard \(target)",
+                ? "the keys of slot \(slot) are being moved back from shard \(target) to shard "
+                    + "\(source)"
+                : "slot \(slot) is open for a manual migration from shard \(source) to shard "
+                    + "\(target)",
             remedy: open.isReturning
-                ? "wait; both primaries must be up"
-                : "move the rest of its keys, or cancel operation \(open.job) to bring them back",
+                ? "wait for the keys to move back; both primaries must be up"
+                : "migrate the slot's remaining keys, or cancel operation \(open.job) to move "
+                    + "the migrated keys back",
             [open.isReturning ? .request(method: "GET", path: "/v1/operations/\(open.job)") : move]
         ).lowered(to: .info, if: since ?? 0 > wallTime - Self.openSlotGrace)
-    }
-
-    // MARK: Automation
-
-    private func failoverBlocked(_ shard: Shard) -> Finding? {
-        guard let block = state.failoverBlock(of: shard.id, at: wallTime),
-            let last = state.failovers[block.failover]?.operationID
-        else { return nil }
-        return Finding(
-            .failoverBlocked, of: "shard:\(shard.id)",
-            "shard \(shard.id.short) has had too many failovers, and gets no other by itself",
-            remedy: "find the cause, then acknowledge the last one",
-            [.request(method: "POST", path: "/v1/failovers/\(last)/acknowledge")])
-    }
-
-    private var failoverDisabled: [Finding] {
-        guard !state.settings.failsOver else { return [] }
-        let body = #"{"automatic_failover": true}"#
-        return [
-            Finding(
-                .failoverDisabled, of: cluster, "automatic failovers are turned off",
-                remedy: "turn them on in the cluster's settings",
-                [.request(method: "PATCH", path: "/v1/cluster/config", body: body)])
-        ]
-    }
-
-    private var failoverPaused: [Finding] {
-        guard let pause = state.pause(of: .failover, at: wallTime) else { return [] }
-        return [
-            Finding(
-                .failoverPaused, of: cluster, since: pause.createdAt,
-                "failovers are paused by \(pause.createdBy): \(pause.reason)",
-                remedy: "end the pause when the work is done",
-                [.request(method: "DELETE", path: "/v1/cluster/pauses/failover")])
-        ]
     }
 }

@@ -16,7 +16,11 @@ extension ClusterService {
         try authorize(.admin)
         let own = try LibraryCompiler.name(of: source)
         guard own.hasSameBytes(as: name) else {
-            throw .invalidLibrary("its first line names the library '\(own)', and not '\(name)'")
+            throw .invalidLibrary(
+                """
+                the first line of the code names the library '\(own)', but the request names \
+                '\(name)'
+                """)
         }
         let table = try await stableState().functions
         let libraries = try await compile([source], .replace, for: table)

@@ -63,7 +63,11 @@ package struct ImportedLibraries: Sendable {
     private mutating func add(_ code: [UInt8], of source: Int) throws(ClusterError) {
         let name = try LibraryCompiler.name(of: code)
         guard holders[name] != nil || holders.count < FunctionTable.libraryLimit else {
-            throw .invalidLibrary("the source has over \(FunctionTable.libraryLimit) libraries")
+            throw .invalidLibrary(
+                """
+                the source contains more than \(FunctionTable.libraryLimit) function libraries, \
+                which is the limit
+                """)
         }
         holders[name, default: []].insert(source)
         deletions.remove(name)

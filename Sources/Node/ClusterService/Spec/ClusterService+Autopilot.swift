@@ -12,7 +12,7 @@ extension ClusterService {
     private static let planPause = Duration.milliseconds(50)
     /// The nodes are asked for their memory at most this often, however many steps there are.
     private static let surveyInterval = Duration.seconds(1)
-    /// The same for a plan that has only obstacles, which may last for days.
+    /// The same for a plan that has only blockers, which may last for days.
     private static let blockedSurveyInterval = Duration.seconds(5)
     /// They are asked at least this often, because a shard can outgrow the memory of a replica.
     private static let surveyAgeLimit = Duration.seconds(30)
@@ -75,7 +75,11 @@ extension ClusterService {
         _ view: ClusterView, _ survey: inout Survey?
     ) async throws(ClusterError) -> Bool {
         if let job = view.state.outdatedPlanJob {
-            try await end(job, .failed(.notReady("the spec has changed; apply its plan")))
+            try await end(
+                job,
+                .failed(
+                    .notReady(
+                        "the spec has changed since this plan was made; apply the new plan")))
             return true
         }
         if let update = view.failureUpdate(at: now()) {
@@ -130,9 +134,9 @@ extension ClusterService {
                 $0.status == .running && $0.createdBy == Job.autopilot
             })
         else { return false }
-        if plan.isInShape {
+        if plan.isConverged {
             try await end(job, .succeeded)
-        } else if let blocker = plan.blockers.first, !plan.isWaiting {
+        } else if let blocker = plan.lastingBlockers.first, !plan.isWaiting {
             try await end(job, .failed(.notReady(blocker.message)))
         } else {
             return false
@@ -168,10 +172,10 @@ extension ClusterPlan {
 
     /// Whether steps may become ready by themselves. Nobody waits for the window of the load.
     fileprivate var isWaiting: Bool {
-        obstacles.contains { $0.code == .waiting && $0.goal != .load }
+        blockers.contains { $0.code == .waiting && $0.goal != .load }
     }
 
-    private var lacksRoom: Bool { obstacles.contains { $0.code == .noRoom || $0.code == .harmful } }
+    private var lacksRoom: Bool { blockers.contains { $0.code == .noRoom || $0.code == .risky } }
 }
 
 extension ClusterState {

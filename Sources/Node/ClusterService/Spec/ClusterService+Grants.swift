@@ -57,13 +57,18 @@ extension ClusterService {
             return true
         }
         if let late = expired.first {
-            try await end(late, .failed(.notReady("it was not renewed in time")), in: view)
+            try await end(
+                late,
+                .failed(
+                    .notReady(
+                        "the maintenance window expired, because it was not renewed in time")),
+                in: view)
             return true
         }
         // A granted one has steps if a failover or an election has chosen one of its nodes.
         let drafts = open.map { (maintenance: $0, plan: MaintenancePlan(for: $0, in: view)) }
             .filter { $0.maintenance.status == .waiting || !$0.plan.steps.isEmpty }
-        var readings = await readings(for: drafts.map(\.plan).filter(\.obstacles.isEmpty), in: view)
+        var readings = await readings(for: drafts.map(\.plan).filter(\.blockers.isEmpty), in: view)
         if Mutant.nodesNotProbed.isPlanted { readings.boots = nil }
         // The answers took a while, so the steps follow from the latest view.
         let latest = self.view
@@ -71,11 +76,11 @@ extension ClusterService {
         guard latest.isLeading,
             open.allSatisfy({ latest.state.maintenance($0.id)?.status == $0.status })
         else { return false }
-        var reports: [(id: JobID, obstacles: [JobObstacle])] = []
+        var reports: [(id: JobID, blockers: [JobBlocker])] = []
         for (maintenance, draft) in drafts {
             var plan = draft
             var failure: ClusterError?
-            if draft.obstacles.isEmpty {
+            if draft.blockers.isEmpty {
                 plan = MaintenancePlan(for: maintenance, in: latest, readings: readings)
                 do {
                     if try await advance(maintenance, by: plan, in: latest) { return true }
@@ -85,13 +90,13 @@ extension ClusterService {
                     failure = error
                 }
             }
-            let obstacles = latest.obstacles(of: plan, after: failure)
-            if maintenance.status == .waiting, obstacles != maintenance.job.obstacles {
-                reports.append((maintenance.id, obstacles))
+            let blockers = latest.blockers(of: plan, after: failure)
+            if maintenance.status == .waiting, blockers != maintenance.job.blockers {
+                reports.append((maintenance.id, blockers))
             }
         }
         guard let report = reports.first else { return false }
-        try await acting(for: .node).commit(.obstructJob(report.id, report.obstacles))
+        try await acting(for: .node).commit(.blockJob(report.id, report.blockers))
         return true
     }
 
@@ -134,7 +139,10 @@ extension ClusterService {
         let condition = Precondition(
             cluster: view.state.id, subject: .job(maintenance.id),
             revisions: [maintenance.job.revision])
-        let name = if case .failed = status { "expire_maintenance" } else { "end_maintenance" }
+        let name =
+            if case .failed = status { "expire_maintenance_window" } else {
+                "end_maintenance_window"
+            }
         try await asAutopilot.commit(
             .endJob(maintenance.id, status, at: wallMilliseconds()).expecting(condition),
             as: ChangeSummary(name, of: "operation:\(maintenance.id)"))
@@ -161,10 +169,10 @@ extension ClusterView {
     /// The reasons of a waiting maintenance, for its record.
     ///
     /// - Parameter failure: The error of its last step.
-    fileprivate func obstacles(of plan: MaintenancePlan, after failure: ClusterError?)
-        -> [JobObstacle]
+    fileprivate func blockers(of plan: MaintenancePlan, after failure: ClusterError?)
+        -> [JobBlocker]
     {
-        var found = plan.obstacles.map { (node: $0.node, error: $0.error) }
+        var found = plan.blockers.map { (node: $0.node, error: $0.error) }
         if let failure, let node = plan.nodes.first { found.append((node, failure)) }
         for case .handOver(let order) in plan.steps {
             guard case .failed(let error)? = failedHandover(of: order.shard, within: .max)?.status,
@@ -173,10 +181,10 @@ extension ClusterView {
             found.append((primary, .notReady("the handover has failed: \(error)")))
         }
         // The bus leaves out whether a blocker can be overridden, so the record has only its text.
-        return found.prefix(JobObstacle.countLimit).map { node, error in
+        return found.prefix(JobBlocker.countLimit).map { node, error in
             var reason = error
             if case .blocked(let blockers) = error { reason = .notReady(blockers[0].message) }
-            return JobObstacle(address: state.address(of: node) ?? node.short, reason: reason)
+            return JobBlocker(address: state.address(of: node) ?? node.short, reason: reason)
         }
     }
 }

@@ -6,10 +6,10 @@ package import EmberCluster
 extension ClusterService {
     /// The job of a maintenance. The caller's overrides add to the order's tolerance.
     ///
-    /// A dry run says whether the nodes could stop now. The real request is refused only for harm
+    /// A dry run says whether the nodes could stop now. The real request is refused only for a risk
     /// that no waiting avoids.
     func requestMaintenance(
-        _ order: MaintenanceOrder, createdBy author: String, idempotencyKey key: String?
+        _ order: MaintenanceRequest, createdBy author: String, idempotencyKey key: String?
     ) throws(ClusterError) -> PlannedChange<Job> {
         if let flaw = order.flaw { throw flaw }
         var order = order
@@ -28,7 +28,7 @@ extension ClusterService {
     }
 
     private func planMaintenance(
-        _ order: MaintenanceOrder, idempotencyKey key: String?, in view: ClusterView
+        _ order: MaintenanceRequest, idempotencyKey key: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
         var change = try Self.plan(.maintenance(order), key, in: view)
         let same = view.state.openMaintenance(of: order)
@@ -44,19 +44,19 @@ extension ClusterService {
         change.steps = prospect.reinforced.map {
             .change(ChangeSummary("add_replica", of: "shard:\($0)"))
         }
-        // The steps above remove these obstacles.
+        // The steps above remove these blockers.
         let hasSpares =
             !prospect.reinforced.isEmpty && prospect.reinforced.count <= plan.freeSpareCount
-        let obstacles = plan.obstacles.filter { !(hasSpares && $0.awaitsSpare) }
-        let steps = obstacles.isEmpty ? plan.steps + plan.deferredSteps : []
+        let blockers = plan.blockers.filter { !(hasSpares && $0.awaitsSpare) }
+        let steps = blockers.isEmpty ? plan.steps + plan.deferredSteps : []
         change.steps += steps.map { step in
             switch step {
             case .handOver(let order): .failOver(order.shard)
             case .transferLeadership(let node): .change(.transfer(to: node))
             }
         }
-        change.blockers = obstacles.map(\.error)
-        change.warnings = plan.acceptedHarms.map { .harm($0) }
+        change.blockers = blockers.map(\.error)
+        change.warnings = plan.acceptedRisks.map { .risk($0) }
         return change
     }
 
@@ -134,7 +134,7 @@ extension ClusterService {
         }
         guard found.isOpen else { return .unchanged(found) }
         let status: Job.Status = found.status == .granted ? .succeeded : .cancelled
-        let summary = ChangeSummary("end_maintenance", of: "operation:\(found.id)")
+        let summary = ChangeSummary("end_maintenance_window", of: "operation:\(found.id)")
         return entry(.endJob(found.id, status, at: wallMilliseconds()), as: summary)
             .then { _ throws(ClusterError) in try await maintenance(text) }
     }

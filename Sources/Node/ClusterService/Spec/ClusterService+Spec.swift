@@ -8,10 +8,10 @@ extension ClusterService {
     private static let planPollInterval = Duration.milliseconds(25)
 
     /// Replaces the spec. A dry run also shows the steps that the planner would take, and their
-    /// harm. With the override `loses_keys`, the steps of this spec may evict keys.
+    /// risk. With the override `loses_keys`, the steps of this spec may evict keys.
     ///
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` for a field out of its range.
-    package func putSpec(_ spec: ClusterSpec) throws(ClusterError) -> PlannedChange<Void> {
+    package func setSpec(_ spec: ClusterSpec) throws(ClusterError) -> PlannedChange<Void> {
         if let refusal = spec.refusal { throw refusal }
         return PlannedChange { view throws(ClusterError) in
             try await plan(specifying: spec, in: view)
@@ -56,7 +56,7 @@ extension ClusterService {
     }
 
     /// Leaves the shape of the cluster to operators. The result is false if there is no spec.
-    package func removeSpec() async throws(ClusterError) -> PlannedChange<Bool> {
+    package func deleteSpec() async throws(ClusterError) -> PlannedChange<Bool> {
         guard try await viewToPlanOn().state.automation.spec != nil else {
             return .unchanged(false)
         }
@@ -77,7 +77,7 @@ extension ClusterService {
             case .plan: return await namingHotKeys(in: planForReaders())
             }
         }
-        throw .notReady("the request has ended before its plan")
+        throw .notReady("the request was cancelled before the plan was ready")
     }
 
     private func planForReaders() async -> SpecReading? {
@@ -116,7 +116,7 @@ extension ClusterService {
 
     /// The job that lets the planner take the steps which it only advises. If one runs, it is that.
     func applyPlan(
-        _ order: PlanOrder, createdBy author: String, idempotencyKey key: String?
+        _ order: PlanRequest, createdBy author: String, idempotencyKey key: String?
     ) -> PlannedChange<Job> {
         PlannedChange { view throws(ClusterError) in
             var change = try Self.plan(.plan(order), key, in: view)
@@ -131,21 +131,21 @@ extension ClusterService {
 }
 
 extension ChangePlan {
-    /// Adds the planner's steps and their harm. An obstacle is only a warning, unless
+    /// Adds the planner's steps and their risk. A blocker is only a warning, unless
     /// the change asks for a number of shards that cannot be reached without losing keys.
     fileprivate mutating func add(
         _ plan: ClusterPlan, in view: ClusterView, isResizing: Bool = false
     ) {
         steps += plan.steps.map(Step.planned)
-        for obstacle in plan.blockers {
-            if isResizing, obstacle.goal == .shards, obstacle.harm?.isKeyLoss == true {
-                add(Harm(code: .losesKeys, subject: obstacle.subject, message: obstacle.message))
+        for blocker in plan.lastingBlockers {
+            if isResizing, blocker.goal == .shards, blocker.risk?.isKeyLoss == true {
+                add(Risk(code: .losesKeys, subject: blocker.subject, message: blocker.message))
             } else {
-                warnings.append(.waits(obstacle.message))
+                warnings.append(.waits(blocker.message))
             }
         }
-        let ofMembers = Impact.harms(of: .changeMembers(plan.reductions), in: view)
-        warnings += (plan.acceptedHarms + ofMembers).map { .harm($0.message) }
+        let ofMembers = Impact.risks(of: .changeMembers(plan.reductions), in: view)
+        warnings += (plan.acceptedRisks + ofMembers).map { .risk($0.message) }
     }
 }
 

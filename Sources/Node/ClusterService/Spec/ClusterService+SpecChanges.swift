@@ -17,7 +17,7 @@ extension ClusterService {
     /// Makes the wanted spec from the present one, which is nil if the cluster has none.
     package typealias SpecEdit = (ClusterSpec?) throws(ClusterError) -> ClusterSpec
 
-    /// Stores the edited spec with ``putSpec(_:)``. A dry run also lists the changed fields.
+    /// Stores the edited spec with ``setSpec(_:)``. A dry run also lists the changed fields.
     ///
     /// - Parameter edit: Runs again if another change comes first, at most `attemptLimit` times.
     package func changeSpec(
@@ -28,7 +28,7 @@ extension ClusterService {
         let spec = try edit(state.automation.spec)
         let unchanged = Precondition(
             cluster: state.id, subject: .spec, revisions: [try state.revision(of: .spec)])
-        let change = try expecting(unchanged).putSpec(spec)
+        let change = try expecting(unchanged).setSpec(spec)
         return PlannedChange { view throws(ClusterError) in
             var plan = try await change.plan?(view) ?? ChangePlan(revision: view.state.revision)
             plan.changedFields = spec.changes(from: state.automation.spec)

@@ -38,10 +38,12 @@ extension Impact {
             abs(shards.count - wanted) > abs(before.shards.count - wanted)
         else { return [] }
         let advice =
-            shards.count < before.shards.count ? ", or set is_leaving of the nodes that go" : ""
-        let message =
-            "the number of shards with slots would be \(shards.count), against the spec (shards is "
-            + "\(wanted)); change that with PATCH /v1/cluster/spec\(advice)"
+            shards.count < before.shards.count
+            ? ", or set is_leaving on the nodes that you want to remove" : ""
+        let message = """
+            the number of shards with slots would be \(shards.count), but the spec requires \
+            \(wanted); change the spec with PATCH /v1/cluster/spec\(advice)
+            """
         return [Blocker(code: .contradictsSpec, subject: "cluster:\(state.id)", message: message)]
     }
 }
@@ -73,13 +75,15 @@ extension ClusterState {
         guard abs(new - wanted) > abs(old - wanted) else { return nil }
         let (comparison, advice) =
             new < old
-            ? ("fewer", "set is_leaving of the node, and the autopilot replaces it first")
+            ? ("fewer", "set is_leaving on the node, so that the autopilot replaces it first")
             : ("more", "leave the node as a spare")
         return Blocker(
             code: .contradictsSpec, subject: "shard:\(shard)",
-            message: "shard \(shard.short) would have \(comparison) replicas than the spec keeps "
-                + "(replicas_per_shard is \(spec.replicasPerShard)); change that with "
-                + "PATCH /v1/cluster/spec, or \(advice)")
+            message: """
+                shard \(shard.short) would have \(comparison) replicas than the spec requires \
+                (replicas_per_shard is \(spec.replicasPerShard)); change the spec with PATCH \
+                /v1/cluster/spec, or \(advice)
+                """)
     }
 
     /// The spec, if the autopilot restores its counts by itself.

@@ -78,7 +78,7 @@ final class PlanCache: Sendable {
 
     /// Whether the last local plan waits for a member, so that time alone can change it.
     var awaitsMember: Bool {
-        state.withLock { $0.local.reading?.plan.obstacles ?? [] }.contains {
+        state.withLock { $0.local.reading?.plan.blockers ?? [] }.contains {
             $0.code == .waiting && $0.goal == .copies
         }
     }

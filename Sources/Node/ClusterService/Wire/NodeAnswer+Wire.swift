@@ -18,6 +18,9 @@ extension NodeAnswer: WireCodable {
         case .streamEnd(let position): writer.kind(5, position)
         case .importStatus(let status): writer.kind(6, status)
         case .archive(let answer): writer.kind(7, answer)
+        case .usageHistory(let samples):
+            writer.uint8(8)
+            writer.list(samples)
         }
     }
 
@@ -31,6 +34,7 @@ extension NodeAnswer: WireCodable {
         case 5: self = .streamEnd(try reader.value())
         case 6: self = .importStatus(try reader.value())
         case 7: self = .archive(try reader.value())
+        case 8: self = .usageHistory(try reader.list("samples", limit: UsageSample.countLimit))
         case let kind: throw reader.error("answer", .unknownKind(UInt64(kind)))
         }
     }
@@ -61,6 +65,17 @@ extension NodeUsage: WireCodable {
         keyCount = try reader.amount("keys")
         replicas = try reader.list(
             "replicas", limit: ClusterState.nodeLimit, elementByteCountMin: 22)
+    }
+}
+
+extension UsageSample: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.amount(ageMilliseconds)
+        writer.value(usage)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(ageMilliseconds: try reader.amount("age"), usage: try reader.value())
     }
 }
 
@@ -139,7 +154,7 @@ extension KeyName: WireCodable {
         let name = try reader.counted("name", limit: ListedKey.nameByteLimit)
         self.init(name, isTruncated: try reader.bool("is truncated"))
         guard bytes.count == name.count else {
-            throw reader.error("name", .malformed("it ends inside a character"))
+            throw reader.error("name", .malformed("the name ends with an incomplete character"))
         }
     }
 }

@@ -7,6 +7,7 @@
 //   5 stream end     shard
 //   6 import status  job
 //   7 archive        ArchiveQuestion
+//   8 usage history
 
 import ArchiveReplay
 import EmberCluster
@@ -29,6 +30,7 @@ extension NodeQuestion: WireCodable {
         case .streamEnd(let shard): writer.kind(5, shard)
         case .importStatus(let job): writer.kind(6, job)
         case .archive(let question): writer.kind(7, question)
+        case .usageHistory: writer.uint8(8)
         }
     }
 
@@ -40,13 +42,14 @@ extension NodeQuestion: WireCodable {
         case 3:
             let window = Duration.milliseconds(try reader.number("window", limit: Int(Int32.max)))
             guard KeyRates.windowRange.contains(window) else {
-                throw reader.error("window", .malformed("it is too short or too long"))
+                throw reader.error("window", .malformed("the duration is out of range"))
             }
             self = .hotKeys(window: window, database: try reader.optionalDatabase())
         case 4: self = .keys(try reader.value(), from: try reader.value(), try reader.value())
         case 5: self = .streamEnd(try reader.value())
         case 6: self = .importStatus(try reader.value())
         case 7: self = .archive(try reader.value())
+        case 8: self = .usageHistory
         case let kind: throw reader.error("question", .unknownKind(UInt64(kind)))
         }
     }

@@ -208,7 +208,11 @@ final class ScriptRun: ScriptHost {
         guard let shortage = unit.shortage else { return true }
         reply.removeAll()
         if shortage == .effects {
-            reply.error("ERR the script was stopped, and is undone: it writes too much at once")
+            reply.error(
+                """
+                ERR the script was stopped and rolled back, because it writes too much data at \
+                once
+                """)
         } else {
             reply.refuse(for: shortage)
         }

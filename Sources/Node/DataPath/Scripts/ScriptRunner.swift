@@ -69,7 +69,8 @@ package final class ScriptRunner {
         }
         guard registry.isEnabled else { return reply.error(text: ScriptRegistry.disabledError) }
         guard !watch.isOverdue else {
-            return reply.error("ERR an earlier script has used up the time of the transaction")
+            return reply.error(
+                "ERR an earlier script in this transaction has exceeded the time limit")
         }
         let target = catalog.find(frame[1], as: naming)
         let traits = ScriptTraits(
@@ -208,7 +209,8 @@ package final class ScriptRunner {
         }
         guard traits.mayWrite else { return true }
         if isInTransaction, !transactionMayWrite {
-            reply.error("ERR The function was replaced after it was queued, and may write now")
+            reply.error(
+                "ERR The function was replaced after it was queued, and is no longer read-only")
             return false
         }
         var memory: Admission = transactionLacksMemory == true ? .refused : .admitted

@@ -64,11 +64,12 @@ final class ScriptWatch: ScriptSupervisor {
         guard elapsed.wholeMilliseconds < limit else {
             isOverdue = true
             return .fail(
-                "ERR the script was stopped at script-time-limit (\(limit) ms), and is undone"
+                "ERR the script was stopped at script-time-limit (\(limit) ms) and rolled back"
             )
         }
         if !hasWritten, registry.slow.delaysFailover(after: elapsed) {
-            return .fail("TRYAGAIN the script was stopped, because this replica may take over")
+            return .fail(
+                "TRYAGAIN the script was stopped, because this replica may be promoted to primary")
         }
         let script = slow ?? register(request.frame, isFunction: request.isFunction, since: start)
         if now >= nextProbe {

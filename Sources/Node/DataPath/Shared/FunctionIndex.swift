@@ -19,7 +19,7 @@ package final class FunctionIndex: Sendable {
     /// The names in lower case, ascending.
     private let entries: [(name: [UInt8], location: Location)]
 
-    package static let loadingError = "LOADING the node does not know its functions yet"
+    package static let loadingError = "LOADING the node has not loaded its functions yet"
 
     init(_ view: ClusterView) {
         let table = view.functions

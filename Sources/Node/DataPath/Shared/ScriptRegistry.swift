@@ -49,7 +49,7 @@ package final class ScriptRegistry: Sendable {
     }
 
     /// The error for a client whose node has scripts turned off.
-    package static let disabledError = "ERR scripts are turned off on this node (--scripts off)"
+    package static let disabledError = "ERR scripts are disabled on this node (--scripts no)"
 }
 
 /// The settings of a node for scripts and functions.

@@ -46,12 +46,13 @@ extension DataDriver {
         }
     }
 
-    func preview(_ order: KeyJobOrder, of slots: SlotSet, for origin: QueryOrigin, at now: Instant)
-    {
+    func preview(
+        _ order: KeyJobRequest, of slots: SlotSet, for origin: QueryOrigin, at now: Instant
+    ) {
         guard keyJobs.previews.count < KeyJobWork.previewLimit else {
             return ports.report(.answer(.preview(KeyJobPreview()), for: origin))
         }
-        let count = KeyJobOrder(
+        let count = KeyJobRequest(
             .count, matching: order.pattern, type: order.type, in: order.database)
         keyJobs.previews.append(
             KeyJobWork.Preview(

@@ -16,7 +16,7 @@ struct SlotWalk {
     /// The time of the next turn.
     private(set) var due = Instant.zero
 
-    let order: KeyJobOrder
+    let order: KeyJobRequest
     private var cursor: KeyJobCursor
 
     /// A turn visits at most so many keys and slots, which takes about a millisecond. The links of
@@ -27,7 +27,7 @@ struct SlotWalk {
     /// The pause after a turn that found nothing to do.
     private static let retryDelay = Duration.milliseconds(20)
 
-    init(_ order: KeyJobOrder, over slots: SlotSet) {
+    init(_ order: KeyJobRequest, over slots: SlotSet) {
         self.order = order
         self.slots = slots
         cursor = KeyJobCursor(order)

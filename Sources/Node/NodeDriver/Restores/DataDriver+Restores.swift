@@ -72,6 +72,6 @@ extension DataDriver {
     }
 
     private static var leftHistory: RestoreWriter.Outcome {
-        .failure(.interrupted("this node is not the primary any more"))
+        .failure(.interrupted("this node is no longer the primary"))
     }
 }

@@ -65,12 +65,13 @@ struct RestoreWriter {
                 due = now.advanced(by: Self.retryDelay)
                 return nil
             }
-            error = .unavailable("it takes no keys, because \(reason)")
+            error = .unavailable("the node cannot write the restored keys, because \(reason)")
         case .disturbed(let reason):
-            error = .unavailable("it cannot finish a large value, because \(reason)")
+            error = .unavailable(
+                "the node cannot finish restoring a large value, because \(reason)")
         case .refused(let line):
             let slot = calls[0].keys[calls[0].position].slot
-            error = .refused("a value of slot \(slot) is refused: \(line)")
+            error = .refused("cannot restore a value in slot \(slot): \(line)")
         case .created, .replaced, .kept, .expired, .unfinished, .chunkDone, nil:
             guard calls[0].position == calls[0].keys.count else { return nil }
         }
@@ -104,7 +105,9 @@ struct RestoreWriter {
                 gate = ports.refreshedGate()
                 nextRefresh = byteCount + Self.refreshInterval
             }
-            guard let gate, gate.mayRead else { return .blocked("it may not serve its slots") }
+            guard let gate, gate.mayRead else {
+                return .blocked("it is not serving its slots at the moment")
+            }
             let key = call.keys[call.position]
             let slot = key.slot
             let size = restorer.neededByteCount(for: key)
@@ -123,8 +126,10 @@ struct RestoreWriter {
                     continue
                 }
                 guard call.written.counts.count(step) else { return step }
-            case .wait(.links): return .blocked("its replicas or its disk are behind")
-            case .wait: return .blocked("a slot is paused, or its disk needs a rewrite")
+            case .wait(.links): return .blocked("its replicas or its disk cannot keep up")
+            case .wait:
+                return .blocked(
+                    "a slot is paused, or the append-only log must be rewritten first")
             case .refuse(.diskFull): return .blocked("its disk is full")
             case .openSlot, .readCopy, .serveWithoutLease, .refuse:
                 restorer.abandon(in: keyspace, removing: false, now: wallTime)

@@ -48,7 +48,7 @@ extension RecoveredLog<ClusterCommand> {
         do {
             return try ClusterState(after: entries, from: snapshot, of: cluster)
         } catch {
-            throw .unknownRecord(file: "the log's snapshot", why: "\(error)")
+            throw .unknownRecord(file: "the Raft snapshot", why: "\(error)")
         }
     }
 }

@@ -100,7 +100,8 @@ package struct NodeStore<Files: NodeFiles> {
     private static func requireNoLog(on files: Files) throws(LogError) {
         let names = try onDisk { () throws(DiskError) in try files.root.list() }
         guard let log = names.first(where: { $0.hasPrefix("log-") }) else { return }
-        throw .missing(file: "identity", why: "there is a \(log), so it was there once")
+        throw .missing(
+            file: "identity", why: "the data directory contains \(log), so it has been used before")
     }
 
     /// Recovers the log of a generation, or begins it.

@@ -1,19 +1,32 @@
 // Generated from openapi/openapi.json by openapi/generate-documents. Do not edit.
 
-/// The client, as the node sees it.
+/// The result of deleting or restoring users, tokens or function libraries.
+public struct ChangeResultDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `change_result`.
+    public private(set) var object: String? = "change_result"
+    /// The nodes that did not confirm the change within two seconds. They keep using the previous
+    /// state until the change reaches them.
+    public var pending_node_ids: [String]
+
+    package init(pending_node_ids: [String]) {
+        self.pending_node_ids = pending_node_ids
+    }
+}
+
+/// The authenticated identity of the client.
 public struct IdentityDocument: Codable, Hashable, Sendable {
-    /// The name of its user.
+    /// The name of the user.
     public var user: String
-    /// What a user may do with the cluster itself. `none` is for applications, which only work with
-    /// keys. `viewer` reads. `operator` also changes nodes, shards, slots and settings. `admin`
-    /// also manages users and tokens, reads the audit, makes and restores backups, imports, and
-    /// lists or deletes keys.
+    /// The user's permissions for managing the cluster. `none` is for applications that only work
+    /// with keys. `viewer` can read the cluster's state. `operator` can also change nodes, shards,
+    /// slots and settings. `admin` can also manage users and tokens, read the audit log, back up,
+    /// restore, import, and list or delete keys.
     public var role: String
-    /// `none` where the user `default` needs no password.
+    /// How the client authenticated. `none` means that it is the passwordless user `default`.
     public var credential: String
-    /// Null unless the credential is `token`.
+    /// The token's name. Null unless `credential` is `token`.
     @Nullable public var token_name: String?
-    /// Null unless it is a token that expires.
+    /// When the token expires. Null unless the client used a token with an expiry time.
     @Nullable public var expires_at: String?
 
     package init(
@@ -31,34 +44,23 @@ public struct IdentityDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A user, a token or a function library has been deleted.
-public struct RevocationDocument: Codable, Hashable, Sendable {
-    /// The members that have not confirmed the change within two seconds. They go by what they knew
-    /// before, until they hear of it.
-    public var pending_node_ids: [String]
-
-    package init(pending_node_ids: [String]) {
-        self.pending_node_ids = pending_node_ids
-    }
-}
-
-/// A bearer token. Only the hash of its secret is kept, and no reply shows that.
+/// A bearer token. The cluster stores only a hash of the secret, and never returns the hash.
 public struct TokenDocument: Codable, Hashable, Sendable {
-    /// Unique in the cluster.
+    /// The name, which is unique in the cluster.
     public var name: String
-    /// The name of its user.
+    /// The name of the user.
     public var user: String
-    /// A token grants the lower one of its own role and that of its user.
+    /// The token's role. If the token's user has a lower role, the user's role applies.
     public var role: String
-    /// The name of the user who asked for it.
+    /// The user who created the token.
     public var created_by: String
-    /// RFC 3339.
+    /// When the token was created.
     public var created_at: String
-    /// Null for never.
+    /// When the token expires, or null if it never does.
     @Nullable public var expires_at: String?
-    /// An expired token is listed until it is deleted.
+    /// Whether the token has expired. Expired tokens are listed until you delete them.
     public var is_expired: Bool
-    /// Index of the entry that made it.
+    /// The revision at which the token was created.
     public var revision: UInt64
 
     package init(
@@ -82,11 +84,11 @@ public struct TokenDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Tokens, by name.
+/// A page of tokens.
 public struct TokenListDocument: Codable, Hashable, Sendable {
-    /// By name.
+    /// The items on this page, sorted by name.
     public var tokens: [TokenDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(tokens: [TokenDocument], next_page_token: String? = nil) {
@@ -95,15 +97,15 @@ public struct TokenListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A new token. Without `role` it has the role of its user.
+/// A request to create a token. `role` defaults to the user's role.
 public struct TokenRequestDocument: Codable, Hashable, Sendable {
-    /// Unique in the cluster.
+    /// The name, which is unique in the cluster.
     public var name: String
     /// An existing user other than `default`.
     public var user: String
-    /// A token grants the lower one of its own role and that of its user.
+    /// The token's role. If the token's user has a lower role, the user's role applies.
     public var role: String?
-    /// In the future. Without it the token never expires.
+    /// When the token expires, which must be in the future. By default, it never expires.
     public var expires_at: String?
 
     /// Creates the document. The server validates the values.
@@ -115,15 +117,17 @@ public struct TokenRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A token that has been made.
+/// The result of creating a token.
 public struct TokenResultDocument: Codable, Hashable, Sendable {
-    /// Its record.
+    /// The type of this document. Always `token_result`.
+    public private(set) var object: String? = "token_result"
+    /// The token's details.
     public var token: TokenDocument
-    /// For `Authorization: Bearer`. It is shown once: null if an earlier request has made the
-    /// token.
+    /// The value to send in `Authorization: Bearer`. It is shown only once, so it is null if an
+    /// earlier request created the token.
     @Nullable public var secret: String?
-    /// The members that have not confirmed the change within two seconds. They go by what they knew
-    /// before, until they hear of it.
+    /// The nodes that did not confirm the change within two seconds. They keep using the previous
+    /// state until the change reaches them.
     public var pending_node_ids: [String]
 
     package init(token: TokenDocument, secret: String? = nil, pending_node_ids: [String]) {
@@ -133,25 +137,28 @@ public struct TokenResultDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A user of both ports. No reply shows a password or its hash.
+/// A user account for both the Redis port and the HTTP API. Replies never include passwords or
+/// their hashes.
 public struct UserDocument: Codable, Hashable, Sendable {
-    /// Unique in the cluster.
+    /// The name, which is unique in the cluster.
     public var name: String
-    /// What a user may do with the cluster itself. `none` is for applications, which only work with
-    /// keys. `viewer` reads. `operator` also changes nodes, shards, slots and settings. `admin`
-    /// also manages users and tokens, reads the audit, makes and restores backups, imports, and
-    /// lists or deletes keys.
+    /// The user's permissions for managing the cluster. `none` is for applications that only work
+    /// with keys. `viewer` can read the cluster's state. `operator` can also change nodes, shards,
+    /// slots and settings. `admin` can also manage users and tokens, read the audit log, back up,
+    /// restore, import, and list or delete keys.
     public var role: String
-    /// Neither passwords nor tokens of a disabled user are accepted.
+    /// Whether the user can log in. A disabled user's passwords and tokens are rejected.
     public var is_enabled: Bool
-    /// If false, the Redis port accepts any password: Redis' `nopass`. For `default`, both ports
-    /// then serve clients without credentials.
+    /// If false, the Redis port accepts any password, like `nopass` in Redis. For the user
+    /// `default`, false means that the Redis port and the HTTP API accept clients without
+    /// credentials.
     public var needs_password: Bool
-    /// How many passwords the Redis port accepts.
+    /// The number of passwords that the user has for the Redis port.
     public var password_count: Int
-    /// The Redis ACL rules for keys, channels and commands, in their normal form.
+    /// The normalized Redis ACL rules for keys, channels and commands.
     public var rules: [String]
-    /// 0 for `default` while the log says nothing about it.
+    /// The revision of the last change to the user. It is 0 for a `default` user that was never
+    /// changed.
     public var revision: UInt64
 
     package init(
@@ -173,11 +180,11 @@ public struct UserDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Users, by name.
+/// A page of users.
 public struct UserListDocument: Codable, Hashable, Sendable {
-    /// By name.
+    /// The items on this page, sorted by name.
     public var users: [UserDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(users: [UserDocument], next_page_token: String? = nil) {
@@ -186,32 +193,33 @@ public struct UserListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The fields of a user. `PATCH` keeps those that are missing. `PUT` gives them their defaults:
-/// enabled, the role `none`, no password, and no rules. The reply of `GET` is a valid body, and
-/// changes nothing.
+/// The user's fields. `PATCH` keeps omitted fields. `PUT` resets them to the defaults: enabled, the
+/// role `none`, no password and no rules. Sending back the reply of `GET` changes nothing.
 public struct UserRequestDocument: Codable, Hashable, Sendable {
-    /// What a user may do with the cluster itself. `none` is for applications, which only work with
-    /// keys. `viewer` reads. `operator` also changes nodes, shards, slots and settings. `admin`
-    /// also manages users and tokens, reads the audit, makes and restores backups, imports, and
-    /// lists or deletes keys.
+    /// The user's permissions for managing the cluster. `none` is for applications that only work
+    /// with keys. `viewer` can read the cluster's state. `operator` can also change nodes, shards,
+    /// slots and settings. `admin` can also manage users and tokens, read the audit log, back up,
+    /// restore, import, and list or delete keys.
     public var role: String?
-    /// True by default.
+    /// Whether the user can log in. Defaults to true.
     public var is_enabled: Bool?
-    /// False removes all passwords, and accepts any.
+    /// Set this to false to remove all passwords and accept any password, like `nopass` in Redis.
     public var needs_password: Bool?
-    /// Together with `password_hashes` they replace all passwords of the user; at most 16.
+    /// Plaintext passwords. Together with `password_hashes`, they replace all the user's passwords.
+    /// The limit is 16.
     public var passwords: [String]?
-    /// SHA-256 of passwords, so that these need not be sent.
+    /// SHA-256 hashes of passwords, so that you do not have to send the plaintext.
     public var password_hashes: [String]?
     /// Redis ACL rules for keys, channels, commands and selectors. They replace all rules of the
     /// user; at most 4,096 bytes.
     public var rules: [String]?
-    /// As `GET` returns it. It must be the name in the path.
+    /// If present, this must match the name in the path.
     public var name: String?
-    /// As `GET` returns it. If the request has no passwords or hashes, the user keeps its
-    /// passwords, which must be so many.
+    /// Send the value from `GET`, without `passwords` or `password_hashes`, to keep the user's
+    /// passwords. It must match their current number.
     public var password_count: Int?
-    /// As `GET` returns it. It is ignored; use `If-Match`.
+    /// Ignored. It is accepted so that you can send back the reply of a `GET`. For a conditional
+    /// update, use `If-Match`.
     public var revision: UInt64?
 
     /// Creates the document. The server validates the values.
@@ -238,13 +246,13 @@ public struct UserRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The users and tokens of a backup.
+/// A request to restore users and tokens from a snapshot.
 public struct UserRestoreRequestDocument: Codable, Hashable, Sendable {
-    /// As `GET /v1/raft/snapshot` has returned it.
+    /// The unmodified reply of `GET /v1/raft/snapshot`.
     public var snapshot: SnapshotDocument
-    /// The cluster of the snapshot refused clients without credentials, so this one must too. A
-    /// snapshot does not show that if only `--bootstrap-token-file` had closed its cluster. Left
-    /// out, it is `false`.
+    /// Set this if the snapshot's cluster required credentials, so that this cluster must require
+    /// them too. The snapshot does not record that requirement if it came only from
+    /// `--bootstrap-token-file`. Defaults to false.
     public var was_closed: Bool?
 
     /// Creates the document. The server validates the values.
@@ -254,12 +262,14 @@ public struct UserRestoreRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A user that has been made or changed.
+/// The result of creating or updating a user.
 public struct UserResultDocument: Codable, Hashable, Sendable {
-    /// As it is now.
+    /// The type of this document. Always `user_result`.
+    public private(set) var object: String? = "user_result"
+    /// The user after the change.
     public var user: UserDocument
-    /// The members that have not confirmed the change within two seconds. They go by what they knew
-    /// before, until they hear of it.
+    /// The nodes that did not confirm the change within two seconds. They keep using the previous
+    /// state until the change reaches them.
     public var pending_node_ids: [String]
 
     package init(user: UserDocument, pending_node_ids: [String]) {

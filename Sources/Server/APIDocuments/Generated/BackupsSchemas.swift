@@ -1,36 +1,39 @@
 // Generated from openapi/openapi.json by openapi/generate-documents. Do not edit.
 
-/// The times that can be restored from one cluster's archive.
+/// The state of a cluster's archive, and the time ranges that can be restored from it.
 public struct ArchiveDocument: Codable, Hashable, Sendable {
-    /// The cluster that has written it.
+    /// The type of this document. Always `archive`.
+    public private(set) var object: String? = "archive"
+    /// The cluster that wrote this data.
     public var cluster_id: String
-    /// The `--archive-url` of the answering node. Missing if it has none.
+    /// The `--archive-url` of the responding node. Omitted if it has none.
     public var location: String?
-    /// `off`: the cluster has no location. `degraded`: an object is damaged, the window does not
-    /// reach the present, or objects cannot be checked, merged or deleted. `unavailable`: a node
-    /// cannot use it now. `diverged`: it has other manifests than the cluster knows, and nothing is
-    /// archived until `POST /v1/archive/reset`.
+    /// The health of the archive. `off`: no archive location is configured. `degraded`: an object
+    /// is damaged, recent writes cannot be restored, or objects cannot be checked, merged or
+    /// deleted. `unavailable`: a node cannot access the archive. `diverged`: the archive's contents
+    /// differ from the cluster's records, and archiving has stopped until you call `POST
+    /// /v1/archive/reset`.
     public var state: String
-    /// The cause, unless the state is `ok`.
+    /// An explanation of the state, unless the state is `ok`.
     public var message: String?
-    /// Whether writes are archived between the backups. For another cluster, whether it has a
-    /// window.
+    /// Whether writes are archived between backups. For another cluster's archive, this shows
+    /// whether any time range can be restored.
     public var is_continuous: Bool
-    /// The times that can be restored, oldest first. Only the last one while the location cannot be
-    /// read.
+    /// The time ranges that can be restored, oldest first. While the archive is unreadable, only
+    /// the latest range is listed.
     public var windows: [TimeSpanDocument]
-    /// The times between the windows.
+    /// The time ranges between `windows`, which cannot be restored.
     public var gaps: [TimeSpanDocument]
-    /// The moments just before `FLUSHALL` and `FLUSHDB` within the windows, oldest first. Of many
+    /// The restorable moments just before each `FLUSHALL` or `FLUSHDB`, oldest first. After many
     /// flushes in a row, only the latest are listed.
     public var flushes: [FlushDocument]
-    /// The start of the newest backup. Missing without one.
+    /// When the newest backup started. Omitted if there are no backups.
     public var last_backup_at: String?
     /// The number of backups.
     public var backup_count: Int
-    /// Of all backups and archived writes, as the location stores them.
+    /// The storage used by all backups and archived writes.
     public var byte_count: Int
-    /// All clusters that have written to the location.
+    /// The IDs of all clusters that have written to this archive location.
     public var cluster_ids: [String]
 
     package init(
@@ -64,37 +67,40 @@ public struct ArchiveDocument: Codable, Hashable, Sendable {
 
 /// A complete backup in the archive.
 public struct BackupDocument: Codable, Hashable, Sendable {
-    /// Also the id of the operation that has made it.
+    /// The backup's ID, which is also the ID of the operation that created it.
     public var id: String
-    /// The cluster that has written it.
+    /// The cluster that wrote this data.
     public var cluster_id: String
-    /// `databases` if its cluster has that keyspace. Missing for `slots`.
+    /// `databases` if the source cluster uses that keyspace. Omitted for `slots`.
     public var keyspace: String?
-    /// The reason for a backup. One of a `request` stays until it is removed, one of a `schedule`
-    /// as that says, and one of the `archive` while the restorable window needs it.
+    /// Why the backup was made, which determines how long it is kept. A `request` backup is kept
+    /// until you delete it. A `schedule` backup follows the schedule's retention. An `archive`
+    /// backup is kept while point-in-time recovery needs it.
     public var origin: String
-    /// The name of its schedule. Missing for other origins.
+    /// The schedule that created the backup, if any.
     public var schedule: String?
-    /// It has all writes that were acknowledged before this time.
+    /// When the backup started. It contains all writes acknowledged before this time.
     public var started_at: String
-    /// The time at which the archive listed it.
+    /// When the finished backup was recorded in the archive.
     public var ended_at: String
-    /// Since `started_at`.
+    /// The time since `started_at`.
     public var age_ms: Int64
-    /// A key in both halves of an open slot counts twice.
+    /// The number of keys. A key that was on both shards of a `CLUSTER SETSLOT` migration counts
+    /// twice.
     public var key_count: Int
-    /// As the location stores it.
+    /// The storage that the backup uses in the archive.
     public var byte_count: Int
-    /// The end of its last successful verification by its own cluster. Missing without one.
+    /// When the backup's own cluster last verified it successfully. Omitted if it was never
+    /// verified.
     public var verified_at: String?
-    /// Whether archived writes can be replayed over it.
+    /// Whether the backup can be a starting point for point-in-time recovery.
     public var is_base: Bool
-    /// Whether it lacks slots that had no owner.
+    /// Whether the backup skipped unassigned slots.
     public var is_partial: Bool
-    /// Whether a verification or a restore could not read it, and no verification has succeeded
-    /// since. Moments are then replayed over an earlier backup, if there is one.
+    /// True if a verification or restore could not read the backup, and no verification has
+    /// succeeded since. Point-in-time recovery then starts from an earlier backup, if there is one.
     public var is_damaged: Bool
-    /// Its folder below the location.
+    /// The backup's directory, relative to the archive location.
     public var path: String
 
     package init(
@@ -132,11 +138,11 @@ public struct BackupDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A page of backups, the newest first.
+/// A page of backups, newest first.
 public struct BackupListDocument: Codable, Hashable, Sendable {
-    /// At most `page_size`.
+    /// The items on this page, up to `page_size`.
     public var backups: [BackupDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(backups: [BackupDocument], next_page_token: String? = nil) {
@@ -147,7 +153,7 @@ public struct BackupListDocument: Codable, Hashable, Sendable {
 
 /// The options of a backup.
 public struct BackupRequestDocument: Codable, Hashable, Sendable {
-    /// Whether slots without an owner are left out. Without it, the request is refused for them.
+    /// Skips unassigned slots. By default, the request is rejected if any slot is unassigned.
     public var allow_unassigned: Bool?
 
     /// Creates the document. The server validates the values.
@@ -158,15 +164,18 @@ public struct BackupRequestDocument: Codable, Hashable, Sendable {
 
 /// The times at which the cluster starts backups, and how long it keeps them.
 public struct BackupScheduleDocument: Codable, Hashable, Sendable {
-    /// 1 to 64 letters, digits, dots, dashes and underscores.
+    /// The type of this document. Always `backup_schedule`.
+    public private(set) var object: String? = "backup_schedule"
+    /// The schedule's name: 1 to 64 letters, digits, dots, dashes or underscores.
     public var name: String
-    /// As in the request.
+    /// The cron expression, in UTC.
     public var cron: String
-    /// So many of its newest backups stay, however old they are.
+    /// How many of the schedule's newest backups are kept, regardless of age.
     public var keep_count: Int
-    /// Older backups than those stay for so long.
+    /// Backups beyond `keep_count` are kept until they reach this age.
     public var keep_ms: Int64
-    /// The time at which its next backup is due. It is in the past while that cannot start.
+    /// When the next backup is due. The time is in the past if that backup has not been able to
+    /// start.
     public var next_at: String?
 
     package init(
@@ -184,11 +193,11 @@ public struct BackupScheduleDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A page of schedules, by name.
+/// A page of backup schedules, sorted by name.
 public struct BackupScheduleListDocument: Codable, Hashable, Sendable {
-    /// At most `page_size`.
+    /// The items on this page, up to `page_size`.
     public var backup_schedules: [BackupScheduleDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(backup_schedules: [BackupScheduleDocument], next_page_token: String? = nil) {
@@ -197,19 +206,21 @@ public struct BackupScheduleListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A schedule. The reply of a `GET` is a valid one.
+/// A backup schedule to create or replace. You can send back the reply of `GET` as the body.
 public struct BackupScheduleRequestDocument: Codable, Hashable, Sendable {
-    /// If it is given, the name in the path.
+    /// If present, this must match the name in the path.
     public var name: String?
-    /// Minute, hour, day of the month, month and day of the week, in UTC, as `crontab(5)` writes
-    /// them with numbers; or `@hourly`, `@daily`, `@weekly` or `@monthly`.
+    /// A five-field cron expression in UTC, as in `crontab(5)` but without month or day names. You
+    /// can also use `@hourly`, `@daily`, `@weekly` or `@monthly`.
     public var cron: String
-    /// So many of its newest backups stay, however old they are. Without it, 7.
+    /// How many of the schedule's newest backups to keep, regardless of age. Defaults to 7.
     public var keep_count: Int?
-    /// Older backups than those stay for so long. Without it, 0.
+    /// Backups beyond `keep_count` are kept until they reach this age. Defaults to 0.
     public var keep_ms: Int64?
-    /// Ignored.
+    /// Ignored. It is accepted so that you can send back the reply of a `GET`.
     public var next_at: String?
+    /// Ignored. It is accepted so that you can send back the reply of a `GET`.
+    public var object: String?
 
     /// Creates the document. The server validates the values.
     public init(
@@ -217,23 +228,26 @@ public struct BackupScheduleRequestDocument: Codable, Hashable, Sendable {
         cron: String,
         keep_count: Int? = nil,
         keep_ms: Int64? = nil,
-        next_at: String? = nil
+        next_at: String? = nil,
+        object: String? = nil
     ) {
         self.name = name
         self.cron = cron
         self.keep_count = keep_count
         self.keep_ms = keep_ms
         self.next_at = next_at
+        self.object = object
     }
 }
 
-/// The last moment before a shard removed all its keys.
+/// The last moment before a `FLUSHALL` or `FLUSHDB` on a shard.
 public struct FlushDocument: Codable, Hashable, Sendable {
-    /// A restore to this time has the shard's keys.
+    /// Restore to this time to recover the shard's flushed keys.
     public var occurred_at: String
     /// The shard that was flushed.
     public var shard_id: String
-    /// Whether a restore has undone it. A cluster knows that only of its own latest flushes.
+    /// Whether a restore has undone the flush. A cluster tracks this only for its own recent
+    /// flushes.
     public var is_undone: Bool
 
     package init(occurred_at: String, shard_id: String, is_undone: Bool = false) {
@@ -243,13 +257,13 @@ public struct FlushDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A name for one exact moment of the whole cluster.
+/// A named point in time that is consistent across all shards.
 public struct RestorePointDocument: Codable, Hashable, Sendable {
-    /// Unique within its cluster's archive.
+    /// The name, which is unique within the cluster's archive.
     public var name: String
-    /// By the earliest clock of the primaries.
+    /// The time of the restore point, by the primary whose clock was furthest behind.
     public var at: String
-    /// As in an operation.
+    /// Who created the restore point, in the same format as an operation's `created_by`.
     public var created_by: String
 
     package init(name: String, at: String, created_by: String) {
@@ -259,11 +273,11 @@ public struct RestorePointDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A page of restore points, the newest first.
+/// A page of restore points, newest first.
 public struct RestorePointListDocument: Codable, Hashable, Sendable {
-    /// At most `page_size`.
+    /// The items on this page, up to `page_size`.
     public var restore_points: [RestorePointDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(restore_points: [RestorePointDocument], next_page_token: String? = nil) {
@@ -272,9 +286,9 @@ public struct RestorePointListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A name for the present moment.
+/// A request to create a restore point for the current moment.
 public struct RestorePointRequestDocument: Codable, Hashable, Sendable {
-    /// No other restore point may have it.
+    /// A name that no other restore point has.
     public var name: String
 
     /// Creates the document. The server validates the values.
@@ -283,46 +297,47 @@ public struct RestorePointRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Keys from the archive. It has exactly one of `backup_id`, `at` and `point`. In an operation, a
-/// restore point and `latest` stand as their time.
+/// A request to restore keys from the archive. Set exactly one of `backup_id`, `at` and `point`. In
+/// the resulting operation, a restore point or `latest` is replaced by its timestamp.
 public struct RestoreRequestDocument: Codable, Hashable, Sendable {
-    /// The keys of this backup.
+    /// The backup to restore.
     public var backup_id: String?
-    /// The keys at this time, in RFC 3339, which must be in a window of `GET /v1/archive`. `latest`
-    /// is the end of the last window. `latest-per-shard` takes each shard as far as its own data
-    /// goes.
+    /// The point in time, as an RFC 3339 timestamp within one of the `windows` of `GET
+    /// /v1/archive`. `latest` means the end of the last window. `latest-per-shard` uses each
+    /// shard's newest archived data, even if the shards' times differ.
     public var at: String?
-    /// The keys at the restore point of this name.
+    /// The name of the restore point to use.
     public var point: String?
-    /// The cluster that has written the archive. Without it, this one.
+    /// The cluster whose archive to read. Defaults to this cluster.
     public var cluster_id: String?
-    /// A glob, as in `SCAN MATCH`, of at most 1,024 bytes. Without it, all keys. In an operation
-    /// only an admin sees it, and others get `(redacted)`.
+    /// Restores only keys that match this glob pattern, as in `SCAN MATCH`, up to 1,024 bytes.
+    /// Defaults to all keys. When reading the operation, users other than admins see `(redacted)`.
     public var pattern: String?
-    /// `base64` for a pattern that is no text.
+    /// The encoding of `pattern`. Use `base64` for a binary pattern.
     public var pattern_encoding: String?
-    /// If the archive and the cluster both have the keyspace `databases`, only this database is
-    /// restored; without it, all. A sharded cluster gets the keys of this database, and the keys of
-    /// a sharded cluster go into it; without it, that is database 0. Between two sharded clusters
-    /// it can only be 0.
+    /// The database to restore. If both the archive and this cluster use the keyspace `databases`,
+    /// the default is all databases. If only the archive does, this is the database to read, and if
+    /// only this cluster does, it is the database to write; both default to 0. Between two sharded
+    /// clusters, it must be 0.
     public var database: Int?
-    /// The treatment of a key that the cluster has already. `refuse`, the default: the cluster must
-    /// be empty at the start, and keys that clients write meanwhile are kept. No restore removes
-    /// keys that the archive does not have.
+    /// How to handle keys that already exist. `keep` leaves them unchanged, and `replace`
+    /// overwrites them. `refuse` (the default) requires the cluster to be empty at the start, and
+    /// keeps keys that clients write during the restore. A restore never deletes keys that are not
+    /// in the archive.
     public var on_conflict: String?
-    /// Lets an empty cache evict the keys that do not fit below its `maxmemory`. Without it, that
-    /// blocks the restore. It has no effect with `slots`, or with an `on_conflict` other than
+    /// Allows an empty cache to evict restored keys that exceed its `maxmemory`. By default, a lack
+    /// of memory blocks the restore. Ignored if you set `slots`, or an `on_conflict` other than
     /// `refuse`.
     public var allow_eviction: Bool?
-    /// Only the keys of these slots are restored, and only these slots must be empty. The archive
-    /// and the cluster need the keyspace `slots`. Without it, all slots.
+    /// Restores only keys in these slots, and only these slots must be empty. Both the archive and
+    /// this cluster must use the keyspace `slots`. Defaults to all slots.
     public var slots: [SlotRangeInput]?
-    /// The things of that moment that it brings beside the keys, whatever the default is. By
-    /// default it brings all of them if the whole of another cluster is restored into an empty one,
-    /// and none otherwise. They replace those of the same name, before the first key is written.
-    /// The token of the request stays.
+    /// The parts of the configuration to restore in addition to the keys. By default, all parts are
+    /// restored when you restore another whole cluster into an empty cluster, and none otherwise.
+    /// Restored items replace items with the same name before any key is written. The token of this
+    /// request is never replaced.
     public var with: [String]?
-    /// The things that are left out, whatever the default is.
+    /// The parts of the configuration not to restore, even if they would be restored by default.
     public var skip: [String]?
 
     /// Creates the document. The server validates the values.
@@ -355,11 +370,11 @@ public struct RestoreRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A window includes both ends, and a gap includes neither.
+/// A time range. A restorable window includes both ends, and a gap includes neither.
 public struct TimeSpanDocument: Codable, Hashable, Sendable {
-    /// A window includes it, and a gap does not.
+    /// The start of the range. It is inclusive for a restorable window, and exclusive for a gap.
     public var start_at: String
-    /// A window includes it, and a gap does not.
+    /// The end of the range. It is inclusive for a restorable window, and exclusive for a gap.
     public var end_at: String
 
     package init(start_at: String, end_at: String) {
@@ -368,15 +383,15 @@ public struct TimeSpanDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A moment of the archive. It has exactly one of `at` and `point`.
+/// The point in time to verify. Set exactly one of `at` and `point`.
 public struct VerificationRequestDocument: Codable, Hashable, Sendable {
-    /// The keys at this time, in RFC 3339, which must be in a window of `GET /v1/archive`. `latest`
-    /// is the end of the last window. `latest-per-shard` takes each shard as far as its own data
-    /// goes.
+    /// The point in time, as an RFC 3339 timestamp within one of the `windows` of `GET
+    /// /v1/archive`. `latest` means the end of the last window. `latest-per-shard` uses each
+    /// shard's newest archived data, even if the shards' times differ.
     public var at: String?
-    /// The keys at the restore point of this name.
+    /// The name of the restore point to use.
     public var point: String?
-    /// The cluster that has written the archive. Without it, this one.
+    /// The cluster whose archive to read. Defaults to this cluster.
     public var cluster_id: String?
 
     /// Creates the document. The server validates the values.

@@ -1,13 +1,13 @@
 // Generated from openapi/openapi.json by openapi/generate-documents. Do not edit.
 
-/// An operation that has not ended.
+/// A running operation.
 public struct ActiveOperationDocument: Codable, Hashable, Sendable {
     /// A UUID, for `GET /v1/operations/{id}`.
     public var id: String
     /// One of `bootstrap`, `join`, `failover`, `migration`, `rebalance`, `drain`, `import`,
     /// `key_operation`, `membership`, `plan`, `maintenance`, `backup`, `verification`, `restore`.
     public var kind: String
-    /// The present step.
+    /// The current step.
     public var phase: String
 
     package init(id: String, kind: String, phase: String) {
@@ -17,41 +17,44 @@ public struct ActiveOperationDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The progress of an operation of the kind `backup`, `verification` or `restore`. A backup has the
-/// phase `copying`, a verification `verifying`, and a restore first `verifying` and then `writing`.
+/// The progress of a backup, verification or restore. A backup has the phase `copying`, and a
+/// verification has the phase `verifying`. A restore goes through `verifying` and then `writing`.
 public struct ArchiveOperationDocument: Codable, Hashable, Sendable {
     /// The backup that is written or read.
     public var backup_id: String
-    /// The cluster that has written it. Missing for a backup.
+    /// The cluster whose archive is being read. Omitted for a backup.
     public var source_cluster_id: String?
-    /// The moment that is restored or replayed.
+    /// The point in time that is being restored or verified.
     public var at: String?
-    /// The reason for a backup. One of a `request` stays until it is removed, one of a `schedule`
-    /// as that says, and one of the `archive` while the restorable window needs it.
+    /// Why the backup was made, which determines how long it is kept. A `request` backup is kept
+    /// until you delete it. A `schedule` backup follows the schedule's retention. An `archive`
+    /// backup is kept while point-in-time recovery needs it.
     public var origin: String?
-    /// For a restore that has one, as in its `request`.
+    /// The restore's key pattern, if the request had a pattern.
     public var pattern: String?
-    /// The treatment of a key that the cluster has already. `refuse`, the default: the cluster must
-    /// be empty at the start, and keys that clients write meanwhile are kept. No restore removes
-    /// keys that the archive does not have.
+    /// How to handle keys that already exist. `keep` leaves them unchanged, and `replace`
+    /// overwrites them. `refuse` (the default) requires the cluster to be empty at the start, and
+    /// keeps keys that clients write during the restore. A restore never deletes keys that are not
+    /// in the archive.
     public var on_conflict: String?
-    /// Slots that the present phase has not finished. It can rise after a failover.
+    /// The number of slots remaining in the current phase. It can increase after a failover.
     public var slots_left: Int
-    /// For a restore of only some slots: their number.
+    /// The number of slots to restore, if the request was limited to certain slots.
     public var slot_count: Int?
-    /// Keys that were saved or verified. For a restore, those that match its pattern. After a
-    /// failover or a move, a restore may count keys twice.
+    /// The number of keys backed up or verified. For a restore, it is the number of keys that match
+    /// the pattern, and keys may be counted twice after a failover or migration.
     public var key_count: Int
-    /// For a backup, as the location stores it. Otherwise of the names and values of the keys.
+    /// For a backup, the storage used in the archive. Otherwise, the total size of the keys' names
+    /// and values.
     public var byte_count: Int
-    /// Restored keys that the cluster did not have. A restore that has failed or was cancelled may
-    /// have written more keys than it has counted.
+    /// The number of keys that the restore created. A failed or cancelled restore may have written
+    /// more keys than it counted.
     public var keys_created: Int
-    /// Restored keys that have overwritten a key of the cluster.
+    /// The number of existing keys that the restore overwrote.
     public var keys_replaced: Int
-    /// Keys for which the cluster has kept its own.
+    /// The number of existing keys that were kept instead of restored.
     public var keys_kept: Int
-    /// Keys that were not restored, because their time had passed.
+    /// The number of keys skipped because they had expired.
     public var keys_expired: Int
 
     package init(
@@ -87,18 +90,20 @@ public struct ArchiveOperationDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The archive, as the log knows it. It is missing while the archive is off.
+/// The last recorded state of the archive. Omitted while archiving is off.
 public struct ArchiveSummaryDocument: Codable, Hashable, Sendable {
-    /// `off`: the cluster has no location. `degraded`: an object is damaged, the window does not
-    /// reach the present, or objects cannot be checked, merged or deleted. `unavailable`: a node
-    /// cannot use it now. `diverged`: it has other manifests than the cluster knows, and nothing is
-    /// archived until `POST /v1/archive/reset`.
+    /// The health of the archive. `off`: no archive location is configured. `degraded`: an object
+    /// is damaged, recent writes cannot be restored, or objects cannot be checked, merged or
+    /// deleted. `unavailable`: a node cannot access the archive. `diverged`: the archive's contents
+    /// differ from the cluster's records, and archiving has stopped until you call `POST
+    /// /v1/archive/reset`.
     public var state: String
-    /// The start of the newest backup. Missing without one.
+    /// When the newest backup started. Omitted if there are no backups.
     public var last_backup_at: String?
-    /// Of the latest window. Missing without one.
+    /// The start of the latest restorable time range. Omitted if there is none.
     public var window_start_at: String?
-    /// Of the latest window. Missing without one. It moves every few seconds, which ends no `wait`.
+    /// The end of the latest restorable time range. Omitted if there is none. It advances every few
+    /// seconds, which does not count as a change for `wait`.
     public var window_end_at: String?
 
     package init(
@@ -114,32 +119,31 @@ public struct ArchiveSummaryDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A change that a client has made, or an access that was refused. `node_id` is the node that took
-/// the request.
+/// A record of a change made by a client, or of a denied access.
 public struct AuditRecordDocument: Codable, Hashable, Sendable {
-    /// Counts the records of the cluster; the same on every node.
+    /// The record's sequence number, which is the same on every node.
     public var id: UInt64
     /// One of `change`, `refusal`.
     public var kind: String
-    /// By the clock of the node that took the request.
+    /// The time of the request, by the clock of the node that received it.
     public var occurred_at: String
-    /// Index of the entry of the log that has the record.
+    /// The index of the Raft log entry that contains the record.
     public var revision: UInt64
-    /// The node that took the request.
+    /// The node that received the request.
     public var node_id: String
-    /// In a refusal it may be a name that the client has only claimed, or empty.
+    /// The user who sent the request. For a denied access, the name may be unverified or empty.
     public var user: String
     /// The client's `host:port`.
     public var client_address: String
     /// The request without its arguments, such as `POST /v1/nodes` or `CLUSTER MEET`.
     public var action: String
-    /// The client's `X-Reason`; empty without one.
+    /// The client's `X-Reason` header, or an empty string if it sent none.
     public var reason: String
-    /// The changed object: its kind, a colon and its id. Empty in a refusal.
+    /// The changed object, as `KIND:ID`. Empty for a denied access.
     public var subject: String
-    /// For people: what was done, or why access was refused.
+    /// A readable description of the change, or of why access was denied.
     public var detail: String
-    /// The number of like refusals that the record stands for; 1 for a change.
+    /// The number of similar denials combined in this record. Always 1 for a change.
     public var count: UInt64
 
     package init(
@@ -171,11 +175,11 @@ public struct AuditRecordDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A page of the audit, the newest first.
+/// A page of audit records, newest first.
 public struct AuditRecordListDocument: Codable, Hashable, Sendable {
-    /// The newest first.
+    /// The items on this page, newest first.
     public var records: [AuditRecordDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(records: [AuditRecordDocument], next_page_token: String? = nil) {
@@ -184,17 +188,18 @@ public struct AuditRecordListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// One thing that stands in the way.
+/// A reason why a request or operation cannot proceed.
 public struct BlockerDocument: Codable, Hashable, Sendable {
-    /// What prevents a request or a step. An error with a single blocker has the same code.
+    /// A stable code for the reason why a request or step is blocked. An error with a single
+    /// blocker has the same code.
     public var code: String
-    /// The object, as `node:`, `shard:`, `slot:`, `address:`, `operation:`, `backup:`, `point:`,
-    /// `object:` or `cluster:` and its id.
+    /// The affected object: `node:`, `shard:`, `slot:`, `address:`, `operation:`, `backup:`,
+    /// `point:`, `object:` or `cluster:`, followed by its ID.
     public var subject: String
-    /// One clause for people. Its text may change.
+    /// A readable explanation. Do not parse it, because the wording may change.
     public var message: String
-    /// What would lift it; null if nothing does. Its own `code` is a value for the query parameter
-    /// `override`. Any other text is a field of the request.
+    /// How to proceed despite the blocker, or null if you cannot. If the value equals `code`, pass
+    /// it in the query parameter `override`. Any other value names a request field to set.
     @Nullable public var override: String?
 
     package init(code: String, subject: String, message: String, override: String? = nil) {
@@ -207,24 +212,25 @@ public struct BlockerDocument: Codable, Hashable, Sendable {
 
 /// The nodes of the new cluster.
 public struct BootstrapRequestDocument: Codable, Hashable, Sendable {
-    /// At least one, and none twice. The slots are split evenly over their shards.
-    public var nodes: [NodeTargetDocument]
-    /// How many replicas each primary gets; none if this is left out. The number of nodes must be a
-    /// multiple of one more than this. In the keyspace `databases` there is one shard: all other
-    /// nodes are its replicas if this is left out, and otherwise those that are left over become
+    /// The addresses of the nodes, without duplicates. The slots are divided evenly among the
+    /// resulting shards.
+    public var nodes: [String]
+    /// The number of replicas for each primary. Defaults to 0. The number of nodes must be
+    /// divisible by `replicas_per_shard + 1`. In the keyspace `databases`, which has one shard, all
+    /// other nodes become replicas by default; if you give a number, the remaining nodes become
     /// spares.
     public var replicas_per_shard: Int?
-    /// Whether the cluster gets its first spec; true if this is left out. With false, the cluster
-    /// changes its shape only by your orders.
+    /// Whether to create an initial spec. Defaults to true. Without a spec, shards and replicas are
+    /// added or removed only at your request.
     public var write_spec: Bool?
-    /// `slots`, if this is left out: shards for clients of Redis Cluster. `databases`: one shard
-    /// with numbered databases, for all other clients. It needs nodes that have never had slots. It
-    /// cannot change later.
+    /// `slots` (the default) creates shards for Redis Cluster clients. `databases` creates one
+    /// shard with numbered databases for all other clients, and requires nodes that have never
+    /// owned slots. You cannot change the keyspace later.
     public var keyspace: String?
 
     /// Creates the document. The server validates the values.
     public init(
-        nodes: [NodeTargetDocument],
+        nodes: [String],
         replicas_per_shard: Int? = nil,
         write_spec: Bool? = nil,
         keyspace: String? = nil
@@ -236,61 +242,62 @@ public struct BootstrapRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The state of the cluster, as the answering node sees it.
+/// The state of the cluster, as the responding node sees it.
 public struct ClusterDocument: Codable, Hashable, Sendable {
-    /// 40 hexadecimal digits, drawn when the cluster was founded.
+    /// The cluster ID: 40 hexadecimal digits, chosen at random when the cluster was created.
     public var id: String
-    /// `failing`: the answering node knows no leader or two (`single_leader`), or some slots have
-    /// no owner (`slots_assigned`), are not served (`slots_dead`) or take no writes
-    /// (`writes_accepted`). `degraded`: not failing, but one of the checks `slots_served`,
-    /// `nodes_alive`, `nodes_unimpaired`, `links_intact`, `replicas_in_sync`, `replicas_complete`,
-    /// `not_joining` and `formed` fails. `healthy`: otherwise. The checks `tolerates_failure` and
-    /// `automation_enabled` do not count.
+    /// The overall health. It is `failing` if the responding node sees no leader or two leaders
+    /// (`single_leader`), or if some slots are unassigned (`slots_assigned`), unavailable
+    /// (`slots_dead`) or refusing writes (`writes_accepted`). Otherwise it is `degraded` if any of
+    /// these checks fails: `slots_served`, `nodes_alive`, `nodes_unimpaired`, `links_intact`,
+    /// `replicas_in_sync`, `replicas_complete`, `not_joining` or `formed`. Otherwise it is
+    /// `healthy`. The checks `tolerates_failure` and `automation_enabled` do not affect it.
     public var health: String
-    /// All of them, also those that hold.
+    /// All health checks, including those that pass.
     public var checks: [ClusterCheckDocument]
-    /// The node that answers.
+    /// The ID of the responding node.
     public var node_id: String
-    /// Null while no leader is known here.
+    /// The ID of the Raft leader, or null if the responding node knows no leader.
     @Nullable public var leader_id: String?
     /// The Raft term. It rises with each election.
     public var term: UInt64
-    /// Log index of the last change of nodes, shards or slots.
+    /// The Raft log index of the last change to nodes, shards or slots.
     public var revision: UInt64
-    /// The node has restarted and waits for a leader: it shows the last state on its disk.
+    /// True if the node has restarted and is still waiting for a leader, so the reply shows the
+    /// last state saved on its disk.
     public var is_stale: Bool
     /// The feature level of the cluster; see `/v1/cluster/feature_level`.
     public var feature_level: Int
-    /// What decides where a key lives; see `/v1/cluster/config`. Releases before 0.7.0 leave it
-    /// out, and have `slots`.
+    /// Whether keys are sharded by hash slot or kept in numbered databases. See
+    /// `/v1/cluster/config`.
     public var keyspace: String?
-    /// When a write is acknowledged; see `/v1/cluster/config`.
+    /// Whether replication is asynchronous or synchronous. See `/v1/cluster/config`.
     public var durability: String
-    /// All members, whatever their health.
+    /// The number of nodes, including unhealthy nodes.
     public var node_count: Int
-    /// The members by health, as the answering node sees them.
+    /// The number of nodes in each health state, as the responding node sees them.
     public var nodes: NodeCountsDocument
-    /// Spares do not count. Other shards without slots do.
+    /// The number of shards, including shards without slots but excluding spare nodes.
     public var shard_count: Int
-    /// Shards that own at least one slot and whose primary is there.
+    /// The number of shards that own at least one slot and have an available primary.
     public var serving_shard_count: Int
-    /// Slots that a shard owns, of 16,384.
+    /// The number of assigned slots, out of 16,384.
     public var slots_assigned: Int
-    /// Slots that no shard owns. Commands for their keys fail.
+    /// The number of slots without an owner. Commands for their keys fail.
     public var slots_unassigned: Int
-    /// Slots whose primary is alive and serves them.
+    /// The number of slots served by a live primary.
     public var slots_served: Int
-    /// Slots whose primary is suspected by gossip.
+    /// The number of slots whose primary is suspected to be down.
     public var slots_suspect: Int
-    /// Slots that nobody serves.
+    /// The number of slots that no node is serving.
     public var slots_dead: Int
     /// How many voters can fail while the others still have a quorum.
     public var failure_tolerance: Int
-    /// The operations that have not ended.
+    /// The running operations.
     public var active_operations: [ActiveOperationDocument]
-    /// Automations of the leader that are paused now.
+    /// The active pauses of automatic failover and the autopilot.
     public var pauses: [PauseDocument]
-    /// Missing while the cluster has no archive.
+    /// The state of the backup archive. Omitted if the cluster has no archive.
     public var archive: ArchiveSummaryDocument?
 
     package init(
@@ -350,9 +357,9 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
 public struct ClusterCheckDocument: Codable, Hashable, Sendable {
     /// A stable name, such as `leader_known` or `slots_served`.
     public var name: String
-    /// False means trouble.
+    /// Whether the check passes.
     public var is_ok: Bool
-    /// The finding, often with the remedy. Its text may change.
+    /// The result in words, often with a suggested fix. The wording may change.
     public var message: String
 
     package init(name: String, is_ok: Bool, message: String) {
@@ -362,50 +369,52 @@ public struct ClusterCheckDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A failover, or a failover that was needed and skipped.
+/// The details of a failover that was completed, or that was needed but skipped.
 public struct FailoverDocument: Codable, Hashable, Sendable {
-    /// A shard id: 40 hexadecimal digits.
+    /// A shard ID: 40 hexadecimal digits.
     public var shard_id: String
     /// Why the failover was skipped; null if it succeeded.
     @Nullable public var skip_reason: String?
-    /// The node that was to be replaced.
+    /// The primary before the failover.
     public var former_primary_id: String
     /// The new primary; null if the failover was skipped.
     @Nullable public var primary_id: String?
     /// One of `graceful`, `forced`, `unsafe`.
     public var mode: String
-    /// `lease_expired`: the primary has not renewed its lease, and may be alive. `process_ended`:
-    /// it has said goodbye, or its death was reported. `restarted`: it has come back as another
-    /// process.
+    /// The reason for the failover. `lease_expired`: the primary stopped reporting to the leader,
+    /// but may still be running. `process_ended`: the primary shut down, or its process was
+    /// reported to have exited. `restarted`: the primary restarted.
     public var cause: String
     /// How the leader knew that the former primary had stopped serving; null if the failover was
     /// skipped.
     @Nullable public var fence: String?
-    /// The replicas, best first. If the failover succeeded, the first one became the primary. A
-    /// former primary that did not answer comes last, with the end of its data when the leader last
-    /// heard it.
+    /// The replicas, best first. If the failover succeeded, the first was promoted. An unresponsive
+    /// former primary is listed last, with the last offset that it reported.
     public var candidates: [FailoverCandidateDocument]
-    /// When the leader's first attempt began. The times below cover all its attempts since the
-    /// former primary last had a lease.
+    /// When the leader first attempted the failover. The durations in this object cover all
+    /// attempts since the former primary last held its lease.
     public var started_at: String
-    /// Time until `started_at` from when the leader learned that the process of the former primary
-    /// had ended; otherwise from its last report, which comes with each renewal of its lease. Null
-    /// if it has handed over, or the leader had no report: the former leader may have failed with
-    /// it.
+    /// The time taken to detect the failure, up to `started_at`. It counts from when the leader
+    /// learned that the former primary had exited, or otherwise from that primary's last report.
+    /// Null after a graceful handover, or if the leader had no report, for example because the
+    /// previous leader failed at the same time.
     @Nullable public var detection_ms: UInt64?
-    /// Time until the former primary had certainly stopped serving.
+    /// The time spent making sure that the former primary had stopped serving.
     public var fencing_ms: UInt64
-    /// Time from then until the successor was chosen, with all waiting for candidates.
+    /// The time from the end of fencing until the new primary was chosen, including waiting for
+    /// candidates.
     public var collecting_ms: UInt64
-    /// Bytes of writes that the new primary lacks; see `lost_bytes_accuracy`.
+    /// The size of the writes that the new primary is missing. See `lost_bytes_accuracy`.
     public var lost_bytes: UInt64
-    /// The new primary has all writes that the former one had reported by this time of the leader's
-    /// clock. Only later ones may be lost. Null if nothing is lost, or nobody knows.
+    /// The new primary has every write that the former primary had reported by this time (on the
+    /// leader's clock). Only later writes may be lost. Null if nothing was lost or the time is
+    /// unknown.
     @Nullable public var writes_kept_until: String?
-    /// Whether an operator has acknowledged it; see `acknowledgeFailover`.
+    /// Whether an operator has acknowledged the failover with `acknowledgeFailover`.
     public var is_acknowledged: Bool
-    /// `exact`: the former primary or its witness has reported the end of its data. `estimate`: if
-    /// clients wrote at their last rate until the fence. `lower_bound`: more may be lost.
+    /// How accurate `lost_bytes` is. `exact`: the former primary, or the witness process that
+    /// watches it, reported its final offset. `estimate`: assumes that clients kept writing at
+    /// their last rate until the primary stopped serving. `lower_bound`: more may have been lost.
     public var lost_bytes_accuracy: String
 
     package init(
@@ -445,18 +454,19 @@ public struct FailoverDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A member of the shard, as the leader judged it.
+/// A node that the leader considered for promotion.
 public struct FailoverCandidateDocument: Codable, Hashable, Sendable {
-    /// A node id: 40 hexadecimal digits.
+    /// A node ID: 40 hexadecimal digits.
     public var node_id: String
-    /// Why the node could not become the primary; `fit` if nothing spoke against it. `incomplete`:
-    /// it has no complete copy, or its key files are damaged; `history` and `offset` then say what
-    /// is left. `restarted`: it has restarted and may lack data that others have. `lagging`: its
-    /// data was older than `max_lag_ms` when the primary was last heard.
+    /// `fit` if the node could be promoted, or else the reason why not. `incomplete`: its copy of
+    /// the data is partial or its data files are damaged; `history` and `offset` then describe what
+    /// remains. `restarted`: it has restarted and may be missing data that other nodes have.
+    /// `lagging`: it was more than `max_lag_ms` behind when the primary was last heard from.
     public var verdict: String
-    /// The history that the data belongs to: the revision at which its primary was set.
+    /// The replication history of the node's data, identified by the revision at which that data's
+    /// primary took over.
     @Nullable public var history: UInt64?
-    /// How much of the replication stream the node has, in bytes.
+    /// The node's replication offset, in bytes.
     @Nullable public var offset: UInt64?
 
     package init(node_id: String, verdict: String, history: UInt64? = nil, offset: UInt64? = nil) {
@@ -467,17 +477,20 @@ public struct FailoverCandidateDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The feature level of the cluster, and the members that keep it from rising.
+/// The cluster's feature level, and the nodes that prevent raising it.
 public struct FeatureLevelDocument: Codable, Hashable, Sendable {
-    /// From 1 on. It never falls.
+    /// The type of this document. Always `feature_level`.
+    public private(set) var object: String? = "feature_level"
+    /// The current feature level. It never decreases.
     public var level: Int
-    /// The first release that knows the level.
+    /// The first release that supports this level.
     public var release: String
-    /// The highest level that the answering node knows; null when the cluster has it.
+    /// The highest level that the responding node supports, or null if the cluster is already at
+    /// that level.
     @Nullable public var next_level: Int?
-    /// The first release that knows `next_level`.
+    /// The first release that supports `next_level`.
     @Nullable public var next_release: String?
-    /// Members that do not know `next_level`, or did not answer.
+    /// The nodes that do not support `next_level` or did not respond.
     public var held_back_by: [MemberLevelDocument]
 
     package init(
@@ -497,7 +510,8 @@ public struct FeatureLevelDocument: Codable, Hashable, Sendable {
 
 /// The feature level that the cluster should have.
 public struct FeatureLevelRequestDocument: Codable, Hashable, Sendable {
-    /// Not below the present one. Afterwards no member can return to an older binary.
+    /// The new level, which must not be lower than the current level. Afterwards, you cannot roll
+    /// back to a binary that does not support it.
     public var level: Int
 
     /// Creates the document. The server validates the values.
@@ -506,13 +520,13 @@ public struct FeatureLevelRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A field that a planned change gives another value.
+/// A field whose value the request would change.
 public struct FieldChangeDocument: Codable, Hashable, Sendable {
-    /// With a dot for a nested field, such as `modes.shape`.
+    /// The field's name. Nested fields use a dot, as in `modes.shape`.
     public var name: String
-    /// Missing if the cluster has no spec yet.
+    /// The current value as text. Omitted if the cluster has no spec yet.
     public var old_value: String?
-    /// The value as text. The items of a list are separated by commas.
+    /// The new value as text. List items are separated by commas.
     public var new_value: String
 
     package init(name: String, old_value: String? = nil, new_value: String) {
@@ -522,15 +536,15 @@ public struct FieldChangeDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// An error in one field or parameter; exactly one of `pointer` and `parameter` says where.
+/// An error in one field or parameter. Either `pointer` or `parameter` gives its location.
 public struct FieldErrorDocument: Codable, Hashable, Sendable {
-    /// JSON pointer (RFC 6901) into the body; empty for the whole of it.
+    /// A JSON pointer (RFC 6901) to the field. Empty if the error concerns the whole body.
     public var pointer: String?
     /// Name of a path or query parameter, or of a header field.
     public var parameter: String?
-    /// What is wrong with one field or parameter.
+    /// The kind of error in a field or parameter.
     public var code: String
-    /// One clause for people. Its text may change.
+    /// A readable explanation. Do not parse it, because the wording may change.
     public var message: String
 
     package init(pointer: String? = nil, parameter: String? = nil, code: String, message: String) {
@@ -543,27 +557,29 @@ public struct FieldErrorDocument: Codable, Hashable, Sendable {
 
 /// Something in the cluster that an operator should know or fix.
 public struct FindingDocument: Codable, Hashable, Sendable {
-    /// The same for as long as the finding lasts, and on every node.
+    /// An ID that is the same on every node for as long as the finding lasts.
     public var id: String
-    /// What is wrong. `deploy/docs/reference/findings.md` explains each. Later releases add codes.
+    /// The kind of finding. `deploy/docs/reference/findings.md` explains each code. Later releases
+    /// may add codes.
     public var code: String
-    /// `critical`: clients are affected, or will be without further warning. `warning`: the next
-    /// failure, or some more time, may affect them. `info`: it may be intended, or pass by itself.
+    /// `critical`: clients are affected, or will be without further warning. `warning`: clients may
+    /// be affected after another failure or as time passes. `info`: the situation may be
+    /// intentional or temporary.
     public var severity: String
-    /// `cluster:`, `node:`, `shard:`, `slot:`, `schedule:`, `flush:`, `flushes:`, `loss:` or
-    /// `operation:`, and the id.
+    /// The affected object: `cluster:`, `node:`, `shard:`, `slot:`, `schedule:`, `flush:`,
+    /// `flushes:`, `loss:` or `operation:`, followed by its ID.
     public var subject: String
-    /// When it began, if that is recorded. Otherwise when the answering node first saw it.
+    /// When the situation began, or if that is unknown, when the responding node first noticed it.
     public var started_at: String
-    /// What was observed, for people.
+    /// A readable description of what was observed.
     public var evidence: String
-    /// What to do, for people.
+    /// Readable advice on how to fix the cause.
     public var remedy: String
-    /// Command lines that carry out the remedy, in order. Where none can, they show more of the
-    /// cause. Words in capitals must be filled in, and credentials added. Read `remedy` before you
-    /// run them.
+    /// Shell commands that apply the remedy, in order, or that help to diagnose the cause if no
+    /// command can fix it. Read `remedy` first. Then replace the uppercase placeholders and add
+    /// your credentials.
     public var commands: [String]
-    /// Those of the commands that are requests to this API, for programs.
+    /// The API requests among `commands`, in machine-readable form.
     public var requests: [RemedyRequestDocument]?
 
     package init(
@@ -589,11 +605,11 @@ public struct FindingDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// What is wrong with the cluster.
+/// A page of findings.
 public struct FindingListDocument: Codable, Hashable, Sendable {
-    /// The worst first.
+    /// The findings, most severe first.
     public var findings: [FindingDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(findings: [FindingDocument], next_page_token: String? = nil) {
@@ -602,33 +618,36 @@ public struct FindingListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A read of the one operation, at any node, has the progress that the importing node reports. It
-/// is null in lists, and if that node does not answer.
+/// The progress of an import. `GET /v1/operations/{id}` on any node fetches live figures from the
+/// importing node. Those figures are null in lists, and when the importing node does not respond.
 public struct ImportDocument: Codable, Hashable, Sendable {
     /// The node that runs the import.
     public var node_id: String
-    /// Its API.
+    /// The API URL of the node that runs the import.
     @Nullable public var node_url: String?
-    /// While the import runs, each key counts as often as it was written.
+    /// The number of keys copied. While the import runs, a key is counted each time it is written.
     public var keys_copied: Int
-    /// Null on other nodes than the one that runs the import, as are the fields below.
+    /// The total number of keys to copy. This and the following fields are null unless the
+    /// importing node has reported them.
     @Nullable public var keys_total: Int?
-    /// Of the copy.
+    /// The percentage of the copy that is complete.
     @Nullable public var percent: Double?
-    /// From the source.
+    /// The number of bytes copied from the source.
     @Nullable public var bytes_copied: Int?
-    /// On average while keys are copied.
+    /// The average rate during the copy.
     @Nullable public var keys_per_second: Int?
-    /// Until all keys are copied.
+    /// The estimated time until all keys are copied.
     @Nullable public var eta_ms: Int64?
-    /// Keys that were read, or have changed, and that the cluster does not have yet.
+    /// The number of keys that were read or changed at the source but are not yet written to this
+    /// cluster.
     @Nullable public var keys_behind: Int?
-    /// What this cluster does not store. Only the plan of an import names keys.
+    /// The data that was skipped because this cluster does not support it. Key names appear only in
+    /// a dry run.
     @Nullable public var left_out: [String]?
-    /// Only of an upload: the keys that had expired, and were not written.
+    /// For an upload: the number of keys skipped because they had expired.
     public var keys_expired: Int?
-    /// Only of a running upload: the byte that the node wants next. It goes back to 0 if the
-    /// cluster may have lost keys.
+    /// For a running upload: the offset of the next byte to send. It returns to 0 if the cluster
+    /// may have lost keys.
     public var next_offset: Int?
 
     package init(
@@ -660,37 +679,35 @@ public struct ImportDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The keys of a server, of an RDB file, or of an upload. One of `source`, `sentinel`, `file` and
-/// `upload` is needed. `settings` is only for a dry run, which is then planned as if that change
-/// had been made.
+/// A request to import keys from a server, an RDB file or an upload. Set one of `source`,
+/// `sentinel`, `file` and `upload`.
 public struct ImportRequestDocument: Codable, Hashable, Sendable {
     /// `host:port` of a primary, or of any node of a cluster.
     public var source: String?
-    /// The sentinels that name the primary.
+    /// The Sentinels to ask for the source primary's address.
     public var sentinel: ImportSentinelDocument?
-    /// Name of an RDB file in the data directory of the node that gets the request.
+    /// Name of an RDB file in the data directory of the node that receives the request.
     public var file: String?
     /// RDB files that the client sends afterwards.
     public var upload: UploadDocument?
-    /// An ACL user of the source. It needs `password`.
+    /// The ACL user on the source. Requires `password`.
     public var username: String?
-    /// Of the source. Only in memory, until the import ends: of the node that gets the request, and
-    /// of up to four members, which get it over the bus so that the import can go on. Without a
-    /// cluster secret the bus is not encrypted.
+    /// The password for the source. It is kept only in memory, until the import ends. The node that
+    /// receives the request shares it with up to four other nodes, so that they can take over the
+    /// import. It is sent over the cluster bus, which is not encrypted without a cluster secret.
     public var password: String?
-    /// Whether the cluster may have keys already. Such an import fails if the copy would have to
-    /// begin anew, unless it is an upload. Left out, it is `false`.
+    /// Allows importing into a cluster that already has keys. Unless it is an upload, such an
+    /// import fails if it would have to start over. Defaults to false.
     public var merge: Bool?
-    /// Whether to leave out what this cluster does not store. Otherwise the import fails when it
-    /// finds something like that. Left out, it is `false`.
+    /// Skips data that this cluster does not support, instead of failing. Defaults to false.
     public var partial: Bool?
-    /// Whether the source speaks TLS. The certificate of each of its nodes must be for the host in
-    /// `source`, for that of a sentinel, or for that node's own.
+    /// Whether to connect to the source with TLS. Each source node's certificate must be valid for
+    /// the host in `source`, a Sentinel's host, or the node's own host.
     public var tls: Bool?
-    /// Whether a cache that has no other keys may evict some of those that come. Otherwise keys
-    /// that do not fit are a blocker. Left out, it is `false`.
+    /// Allows an otherwise empty cache to evict imported keys that do not fit. By default, a lack
+    /// of memory blocks the import.
     public var allow_eviction: Bool?
-    /// For a dry run: it is planned as if this change had been made.
+    /// For a dry run only: plans the import as if these cluster settings had been applied.
     public var settings: ClusterConfigChangeDocument?
 
     /// Creates the document. The server validates the values.
@@ -721,18 +738,18 @@ public struct ImportRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The sentinels that watch the source. The import follows the primary that they name, also through
-/// their failovers.
+/// The Sentinels that monitor the source. The import reads from the primary that they report, and
+/// follows failovers.
 public struct ImportSentinelDocument: Codable, Hashable, Sendable {
-    /// `host:port` of each sentinel. No others are asked.
+    /// The `host:port` of each Sentinel. Other Sentinels are not discovered.
     public var addresses: [String]
-    /// Under which they watch the primary.
+    /// The master name under which the Sentinels monitor the primary.
     public var name: String
-    /// An ACL user of the sentinels.
+    /// The ACL user on the Sentinels.
     public var username: String?
-    /// Of the sentinels. It is kept like that of the source.
+    /// The password for the Sentinels. Like the source's password, it is kept only in memory.
     public var password: String?
-    /// Whether the sentinels speak TLS. The certificate of each must be for its host in
+    /// Whether to connect to the Sentinels with TLS. Each certificate must be valid for the host in
     /// `addresses`.
     public var tls: Bool?
 
@@ -752,25 +769,26 @@ public struct ImportSentinelDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The progress of a key operation. It names no key. The primaries report about once a second.
+/// The progress of a key operation, updated about once a second. It contains no key names.
 public struct KeyOperationDocument: Codable, Hashable, Sendable {
-    /// Whether an operator has paused it.
+    /// Whether the operation is paused.
     public var is_paused: Bool
-    /// The present rate limit of each primary; 0 for none.
+    /// The current rate limit of each primary; 0 for none.
     public var keys_per_second: UInt64
-    /// Slots whose keys have all been visited. It can fall after a failover.
+    /// The number of slots scanned completely. It can decrease after a failover.
     public var slots_done: Int
-    /// Without the slots that have no owner.
+    /// The number of slots to scan, excluding unassigned slots.
     public var slots_total: Int
-    /// Of the slots, or of the database.
+    /// The percentage of the slots, or of the database, that has been scanned.
     public var percent: Double
-    /// Keys that were compared with the pattern.
+    /// The number of keys scanned.
     public var keys_visited: UInt64
-    /// Keys that have matched.
+    /// The number of matching keys.
     public var keys_matched: UInt64
-    /// Keys that were deleted, or got an expiry. The last second of a primary that dies is missing.
+    /// The number of keys deleted or given an expiry time. If a primary fails, its last second of
+    /// work is not counted.
     public var keys_changed: UInt64
-    /// Of the keys that have matched.
+    /// The memory used by the matching keys.
     public var memory_bytes: UInt64
 
     package init(
@@ -796,11 +814,11 @@ public struct KeyOperationDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The highest feature level that a member's binary knows.
+/// The highest feature level that a node's binary supports.
 public struct MemberLevelDocument: Codable, Hashable, Sendable {
-    /// A node id: 40 hexadecimal digits.
+    /// A node ID: 40 hexadecimal digits.
     public var node_id: String
-    /// Null when the member did not answer.
+    /// The level, or null if the node did not respond.
     @Nullable public var level: Int?
 
     package init(node_id: String, level: Int? = nil) {
@@ -811,11 +829,11 @@ public struct MemberLevelDocument: Codable, Hashable, Sendable {
 
 /// A step of the autopilot that changes the members of a shard.
 public struct MembershipDocument: Codable, Hashable, Sendable {
-    /// What happens to the node.
+    /// The change made to the node.
     public var action: String
     /// The node that joins or leaves the shard.
     public var node_id: String
-    /// Its shard.
+    /// The shard that the node joins or leaves.
     public var shard_id: String
 
     package init(action: String, node_id: String, shard_id: String) {
@@ -825,27 +843,27 @@ public struct MembershipDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// How far an operation that moves slots is.
+/// The progress of an operation that moves slots.
 public struct MigrationDocument: Codable, Hashable, Sendable {
-    /// An operator has paused it. `state` stays `running`.
+    /// Whether the operation is paused. Its `state` stays `running` during a pause.
     public var is_paused: Bool
-    /// Those in force now.
+    /// The current options.
     public var options: MigrationOptionsDocument
-    /// Number of migrations that go first. Null when it is paused or has ended.
+    /// The number of migrations ahead in the queue. Null if the operation is paused or finished.
     @Nullable public var queue_position: Int?
-    /// Of all its moves.
+    /// The total number of slots to move.
     public var slots_total: Int
-    /// Slots that have left their source.
+    /// The number of slots that have left their source shard.
     public var slots_moved: Int
-    /// Keys of the slots that have changed hands.
+    /// The number of keys in the slots that have moved.
     public var keys_moved: Int
-    /// Of the slots.
+    /// The percentage of slots that have moved.
     public var percent: Double
-    /// On average since the start. Null before the first slots have moved.
+    /// The average rate since the start. Null until the first slots have moved.
     @Nullable public var keys_per_second: Int?
-    /// Estimated time until the end. Null without an estimate.
+    /// The estimated time remaining, or null if there is no estimate.
     @Nullable public var eta_ms: Int64?
-    /// One for each pair of source and target.
+    /// One entry for each pair of source and target shards.
     public var moves: [SlotMoveDocument]
 
     package init(
@@ -875,24 +893,24 @@ public struct MigrationDocument: Codable, Hashable, Sendable {
 
 /// Progress of a move at `observed_at`.
 public struct MoveProgressDocument: Codable, Hashable, Sendable {
-    /// `securing`: the replicas and the disk of the target get the keys. `ready`: only the cut-over
-    /// is missing.
+    /// The state of the move. During `securing`, the keys are being written to the target's
+    /// replicas and disk. `ready` means that only the cutover remains.
     public var state: String
-    /// What was copied again counts again.
+    /// The number of bytes copied, including any that were copied again.
     public var bytes_copied: Int64
-    /// Over the last second. Null if nothing is copied, or has been for a shorter time.
+    /// The copy rate over the last second. Null unless the copy has been running for that long.
     @Nullable public var bytes_per_second: Int64?
     /// Memory of the slots that are still to be copied.
     public var bytes_left: Int64
-    /// Writes of clients that the target has not been sent.
+    /// The size of the client writes that have not been forwarded to the target yet.
     public var backlog_bytes: Int64
-    /// How often clients had to wait for slots that changed hands.
+    /// How many times clients had to wait while slots changed owner.
     public var pauses: Int64
-    /// The sum of these waits.
+    /// The total duration of those pauses.
     public var paused_ms: Int64
-    /// Connections to the target that have ended too early.
+    /// How many times the connection to the target was interrupted.
     public var retries: Int64
-    /// RFC 3339, by the clock of the answering node.
+    /// When the progress was read, by the responding node's clock.
     public var observed_at: String
 
     package init(
@@ -918,15 +936,15 @@ public struct MoveProgressDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Members by health.
+/// The number of nodes in each health state.
 public struct NodeCountsDocument: Codable, Hashable, Sendable {
     /// Nodes that answer probes.
     public var alive: Int
-    /// Nodes that have missed a probe, and may still refute that.
+    /// Nodes that have missed a probe but have not been declared dead.
     public var suspect: Int
-    /// Nodes that have not refuted a suspicion in time, or whose end was reported.
+    /// Nodes that stayed suspect until the timeout, or whose process was reported to have exited.
     public var dead: Int
-    /// Nodes that have announced their stop.
+    /// Nodes that announced that they were shutting down.
     public var left: Int
 
     package init(alive: Int, suspect: Int, dead: Int, left: Int) {
@@ -937,31 +955,19 @@ public struct NodeCountsDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// How to reach a node.
-public struct NodeTargetDocument: Codable, Hashable, Sendable {
-    /// `host:port` for Redis clients; an IPv6 address in brackets.
-    public var address: String
-    /// Needed only if it is not the port in `address` plus 10,000.
-    public var bus_port: Int?
-
-    /// Creates the document. The server validates the values.
-    public init(address: String, bus_port: Int? = nil) {
-        self.address = address
-        self.bus_port = bus_port
-    }
-}
-
-/// A slot that `CLUSTER SETSLOT` has opened. Each of its keys is at one of two shards.
+/// A slot that is being migrated with `CLUSTER SETSLOT`. Each of its keys is on either the source
+/// or the target shard.
 public struct OpenSlotDocument: Codable, Hashable, Sendable {
-    /// From 0 to 16383.
+    /// The slot number, from 0 to 16383.
     public var slot: Int
-    /// The migration that runs until the slot closes.
+    /// The operation that tracks this slot's migration.
     public var operation_id: String
-    /// It owns the slot until then.
+    /// The shard that owns the slot until the migration ends.
     public var source_shard_id: String
-    /// It has the keys that have moved.
+    /// The shard that holds the keys moved so far.
     public var target_shard_id: String
-    /// Keys move only to the target while this number stays the same. Null while they return.
+    /// As long as this number stays the same, keys move only from the source to the target. Null
+    /// while keys are moving back.
     @Nullable public var open_revision: UInt64?
 
     package init(
@@ -979,54 +985,60 @@ public struct OpenSlotDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A long action. The log keeps it, so it survives restarts.
+/// A long-running task. It is stored in the Raft log, so it survives restarts.
 public struct OperationDocument: Codable, Hashable, Sendable {
-    /// A UUID. Ids sort by the time of creation.
+    /// The type of this document. Always `operation`.
+    public private(set) var object: String? = "operation"
+    /// A UUID. IDs sort by the time of creation.
     public var id: String
     /// One of `bootstrap`, `join`, `failover`, `migration`, `rebalance`, `drain`, `import`,
     /// `key_operation`, `membership`, `plan`, `maintenance`, `backup`, `verification`, `restore`.
     public var kind: String
-    /// An operation that has ended keeps its state.
+    /// The state of an operation. Every state except `running` is final.
     public var state: String
-    /// The present step, or the last one.
+    /// The current phase, or the last phase if the operation has finished.
     public var phase: String
-    /// The object of the operation: `cluster:`, `shard:`, `node:`, `address:`, `sentinel:` or
-    /// `file:`, and its name.
+    /// The affected object: `cluster:`, `shard:`, `node:`, `address:`, `sentinel:` or `file:`,
+    /// followed by its name.
     public var subject: String
-    /// What was asked for. Null if the cluster began it by itself, or the log does not have it.
+    /// The request that started the operation. Null if the cluster started it automatically or the
+    /// request was not recorded.
     @Nullable public var request: OperationRequestDocument?
-    /// `rest:` or `resp:` and the client's address, with `USER@` before it unless the user is
-    /// `default`. `cluster` for an automatic failover, `autopilot` for a step toward the spec, and
-    /// `schedule:NAME` or `archive` for a backup that no client has asked for.
+    /// Who requested the operation. A client appears as `rest:` or `resp:` and its address, with
+    /// `USER@` before the address unless the user is `default`. `cluster` means an automatic
+    /// failover, and `autopilot` a step toward the spec. A planned failover can also come from
+    /// `maintenance:WINDOW_ID`, `shutdown:NODE_ID` or `disk-full:NODE_ID`. An automatic backup
+    /// comes from `schedule:NAME` or `archive`.
     public var created_by: String
-    /// An aim of the autopilot, the most important first. None undoes an earlier one.
+    /// A goal of the autopilot. The values are listed by priority, and work on a goal never undoes
+    /// a more important goal.
     public var goal: String?
-    /// Why the autopilot takes this step, as a clause. Like `goal`, it is missing in other
-    /// operations.
+    /// Why the autopilot took this step. Like `goal`, this field is present only for autopilot
+    /// steps.
     public var reason: String?
-    /// Time on the clock of the node that received the request.
+    /// The creation time, by the clock of the node that received the request.
     public var created_at: String
-    /// Null while it runs.
+    /// When the operation finished, or null while it is running.
     @Nullable public var ended_at: String?
     /// Revision of the last change to this operation.
     public var revision: UInt64
-    /// Why it failed; null unless it did.
+    /// Why the operation failed, or null if it has not failed.
     @Nullable public var error: OperationErrorDocument?
-    /// What it waits for while it runs, or what it has failed on.
+    /// The reasons why a running operation is waiting, or why a failed operation could not proceed.
     public var blockers: [BlockerDocument]
-    /// True until it has ended.
+    /// Whether you can cancel the operation. True until it finishes.
     public var is_cancellable: Bool
-    /// Null unless it moves slots.
+    /// The migration's progress. Null unless the operation moves slots.
     @Nullable public var migration: MigrationDocument?
-    /// Null unless it is an import.
+    /// The import's progress. Null for other kinds of operation.
     @Nullable public var `import`: ImportDocument?
-    /// Missing unless it is a key operation.
+    /// The key operation's progress. Omitted for other kinds of operation.
     public var key_operation: KeyOperationDocument?
-    /// Missing unless it is a maintenance.
+    /// The maintenance window. Omitted for other kinds of operation.
     public var maintenance: MaintenanceWindowDocument?
-    /// Missing unless it is a backup, a verification or a restore of keys.
+    /// The progress of a backup, verification or restore. Omitted for other kinds of operation.
     public var archive: ArchiveOperationDocument?
-    /// Null until a failover is decided or skipped.
+    /// The failover's details. Null until a failover has been decided or skipped.
     @Nullable public var failover: FailoverDocument?
 
     package init(
@@ -1076,18 +1088,18 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// An error that belongs to no request.
+/// The error that caused an operation to fail.
 public struct OperationErrorDocument: Codable, Hashable, Sendable {
-    /// `urn:ember-cluster:problem:` and the code.
+    /// `urn:ember-cluster:problem:` followed by the error code.
     public var type: String
-    /// The same for every problem of that code.
+    /// A short summary that is the same for all errors with this code.
     public var title: String
-    /// The HTTP status that a request would get for it.
+    /// The HTTP status that corresponds to this error.
     public var status: Int
-    /// This case, in one or two sentences.
+    /// A readable explanation of this particular error.
     public var detail: String
-    /// Stable codes for scripts. `x-ember-problems` lists for each code the status, the title, and
-    /// whether repeating the request usually helps.
+    /// A stable error code for scripts. `x-ember-problems` lists each code's HTTP status and title,
+    /// and whether a retry usually helps.
     public var code: String
     /// Whether the same request may succeed later.
     public var retryable: Bool
@@ -1109,11 +1121,11 @@ public struct OperationErrorDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A page of operations, the newest first.
+/// A page of operations, newest first.
 public struct OperationListDocument: Codable, Hashable, Sendable {
-    /// At most `page_size`.
+    /// The items on this page, up to `page_size`.
     public var operations: [OperationDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(operations: [OperationDocument], next_page_token: String? = nil) {
@@ -1122,8 +1134,8 @@ public struct OperationListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The body of the request that made an operation, under the name of its kind. Nodes and shards
-/// have their whole ids. Credentials are left out.
+/// The request body that started an operation, in the field named after the operation's kind. Nodes
+/// and shards appear with their full IDs, and credentials are removed.
 public struct OperationRequestDocument: Codable, Hashable, Sendable {
     /// The body of `POST /v1/cluster/bootstrap`.
     public var bootstrap: BootstrapRequestDocument?
@@ -1141,15 +1153,15 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
     public var drain: DrainRequestDocument?
     /// The body of `POST /v1/key_operations`.
     public var key_operation: KeyOperationRequestDocument?
-    /// The autopilot's requests.
+    /// The membership change that the autopilot requested.
     public var membership: MembershipDocument?
-    /// The spec that `POST /v1/cluster/plan` was about.
+    /// The revision of the spec that `POST /v1/cluster/plan` applies.
     public var plan: PlanRequestDocument?
     /// The body of `POST /v1/maintenance_windows`.
     public var maintenance: MaintenanceWindowRequestDocument?
     /// The body of `POST /v1/backups`.
     public var backup: BackupRequestDocument?
-    /// The body of `POST /v1/restores`. A restore point and `latest` stand as their time.
+    /// The body of `POST /v1/restores`. A restore point or `latest` is replaced by its timestamp.
     public var restore: RestoreRequestDocument?
 
     package init(
@@ -1183,17 +1195,19 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// An automation of the leader that is paused.
+/// A pause of automatic failover or of the autopilot.
 public struct PauseDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `pause`.
+    public private(set) var object: String? = "pause"
     /// One of `failover`, `autopilot`.
     public var scope: String
-    /// As the operator has written it.
+    /// The reason that the operator gave.
     public var reason: String
-    /// `rest:` and the client's address.
+    /// Who requested the pause, as `rest:` followed by the client's address.
     public var created_by: String
-    /// RFC 3339, by the clock of the node that took the request.
+    /// When the pause was requested, by the clock of the node that received the request.
     public var created_at: String
-    /// RFC 3339. The automation resumes by itself then.
+    /// When the pause ends automatically.
     public var expires_at: String
 
     package init(
@@ -1211,11 +1225,11 @@ public struct PauseDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The pauses that are in force, by scope.
+/// A page of active pauses.
 public struct PauseListDocument: Codable, Hashable, Sendable {
-    /// By scope.
+    /// The pauses, sorted by scope.
     public var pauses: [PauseDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(pauses: [PauseDocument], next_page_token: String? = nil) {
@@ -1224,11 +1238,11 @@ public struct PauseListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Pause an automation of the leader.
+/// A request to pause automatic failover or the autopilot.
 public struct PauseRequestDocument: Codable, Hashable, Sendable {
     /// The reason for the pause, shown to other operators.
     public var reason: String
-    /// Within a week.
+    /// When the pause ends, at most one week from now.
     public var expires_at: String
 
     /// Creates the document. The server validates the values.
@@ -1238,25 +1252,25 @@ public struct PauseRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The effect of the change at this revision. The change would be accepted as long as there is no
-/// blocker.
+/// The result of a dry run, which shows what the request would do. The request would be accepted if
+/// there are no blockers.
 public struct PlanDocument: Codable, Hashable, Sendable {
-    /// Always `plan`. It tells a plan from the other replies of the same request.
+    /// The type of this document. Always `plan`.
     public private(set) var object: String? = "plan"
-    /// Empty if nothing would change.
+    /// The steps that the request would take. Empty if nothing would change.
     public var plan: [PlanStepDocument]
-    /// The change would be refused, or fail, with these.
+    /// The reasons why the request would be rejected or would fail.
     public var blockers: [BlockerDocument]
-    /// Clauses for people. They do not stop the change.
+    /// Readable warnings, which do not prevent the change.
     public var warnings: [String]
     /// Revision of the state that the plan is based on. Send it in `If-Match` to make the change
     /// only if that state is still current.
     public var based_on_revision: UInt64
     /// For a key operation: the keys that match now.
     public var matches: KeyOperationResultDocument?
-    /// For a restore of keys: the keys that it would write.
+    /// For a restore: the keys that would be written.
     public var restore: RestorePreviewDocument?
-    /// For a change of the spec: the fields that get another value.
+    /// For a change to the spec: the fields whose values would change.
     public var changed_fields: [FieldChangeDocument]?
 
     package init(
@@ -1288,31 +1302,32 @@ public struct PlanRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// One step.
+/// One step of a plan.
 public struct PlanStepDocument: Codable, Hashable, Sendable {
     /// One of `add_node`, `remove_node`, `assign_slots`, `unassign_slots`, `set_voting`,
-    /// `raise_feature_level`, `replicate`, `fail_over`, `configure`, `update_node`, `automate`,
+    /// `set_feature_level`, `replicate`, `fail_over`, `configure`, `update_node`, `automate`,
     /// `move_slots`, `import_keys`, `visit_keys`, `update_operation`, `cancel_operation`,
-    /// `cut_over`, `close_slot`, `acknowledge_failover`, `dismiss_problem`, `transfer_leadership`,
-    /// `cancel_join`, `delete_set_aside`, `load_library`, `delete_library`, `put_spec`,
-    /// `remove_spec`, `add_replica`, `release_replica`, `hand_over`, `end_maintenance`, `put_user`,
-    /// `remove_user`, `add_token`, `remove_token`, `restore_users`, `back_up`, `verify_backup`,
-    /// `remove_backup`, `put_backup_schedule`, `remove_backup_schedule`, `add_restore_point`,
-    /// `remove_restore_point`, `reset_archive`.
+    /// `cut_over`, `close_slot`, `acknowledge_failover`, `dismiss_finding`, `transfer_leadership`,
+    /// `cancel_join`, `delete_set_aside`, `set_library`, `delete_library`, `set_spec`,
+    /// `delete_spec`, `add_replica`, `release_replica`, `hand_over`, `end_maintenance_window`,
+    /// `set_user`, `delete_user`, `create_token`, `delete_token`, `restore_users`, `back_up`,
+    /// `verify_backup`, `delete_backup`, `set_backup_schedule`, `delete_backup_schedule`,
+    /// `create_restore_point`, `delete_restore_point`, `reset_archive`.
     public var action: String
-    /// The changed object: its kind, a colon and its id, such as `node:` and a node id.
+    /// The object that the step changes, as `KIND:ID`, for example `node:` followed by a node ID.
     public var subject: String
-    /// Empty unless the action is about slots.
+    /// The slots that the step affects, if any.
     public var slots: [SlotRangeDocument]
     /// In a bootstrap: the primary of a new replica, as `host:port`.
     public var primary_address: String?
     /// In a bootstrap with replicas: the zone of the subject, if it is known. Empty if it has none.
     public var zone: String?
-    /// In a step toward the spec whose subject is a node: the shard that it is about.
+    /// For an autopilot step that changes a node: the affected shard.
     public var shard_id: String?
-    /// An aim of the autopilot, the most important first. None undoes an earlier one.
+    /// A goal of the autopilot. The values are listed by priority, and work on a goal never undoes
+    /// a more important goal.
     public var goal: String?
-    /// In a step toward the spec: why it is taken, as a clause.
+    /// For an autopilot step: why the step is needed.
     public var reason: String?
 
     /// Creates the document. The server validates the values.
@@ -1337,34 +1352,34 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// An error (RFC 9457). Empty members are left out.
+/// An error (RFC 9457). Empty fields are omitted.
 public struct ProblemDocument: Codable, Hashable, Sendable {
-    /// `urn:ember-cluster:problem:` and the code.
+    /// `urn:ember-cluster:problem:` followed by the error code.
     public var type: String
-    /// The same for every error of a code.
+    /// A short summary that is the same for all errors with this code.
     public var title: String
     /// The HTTP status.
     public var status: Int
-    /// The details of this case.
+    /// A readable explanation of this particular error.
     public var detail: String
-    /// `urn:ember-cluster:request:` and the id of the request, as in `X-Request-Id`.
+    /// `urn:ember-cluster:request:` followed by the request's `X-Request-Id`.
     public var instance: String
-    /// Stable codes for scripts. `x-ember-problems` lists for each code the status, the title, and
-    /// whether repeating the request usually helps.
+    /// A stable error code for scripts. `x-ember-problems` lists each code's HTTP status and title,
+    /// and whether a retry usually helps.
     public var code: String
     /// Whether the same request may succeed later, unchanged.
     public var retryable: Bool
-    /// When to try again; also sent as `Retry-After`.
+    /// How long to wait before retrying. Also sent in the `Retry-After` header.
     public var retry_after_ms: Int64?
-    /// Topology revision that the refusal is based on.
+    /// The topology revision at which the request was rejected.
     public var revision: UInt64?
     /// Base URL of the leader's API.
     public var leader_url: String?
     /// The errors in the fields and parameters of the request.
     public var errors: [FieldErrorDocument]?
-    /// What prevents the request.
+    /// The reasons why the request is blocked.
     public var blockers: [BlockerDocument]?
-    /// The operation that has failed or was cancelled, with status 424.
+    /// For status 424: the operation that failed or was cancelled.
     public var operation: OperationDocument?
 
     package init(
@@ -1398,16 +1413,16 @@ public struct ProblemDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A request that carries out a step of a remedy, or shows more of the cause. `HOST:PORT` in it
-/// stands for the address of a new node.
+/// An API request that applies part of a remedy or helps to diagnose the cause. Replace `HOST:PORT`
+/// with the address of a new node.
 public struct RemedyRequestDocument: Codable, Hashable, Sendable {
     /// The HTTP method.
     public var method: String
     /// The path with its query.
     public var path: String
-    /// JSON text. Missing if the request has no body.
+    /// JSON text. Omitted if the request has no body.
     public var body: String?
-    /// The node that must get the request. Missing if any will do.
+    /// The node to send the request to. Omitted if any node will do.
     public var node_id: String?
 
     package init(method: String, path: String, body: String? = nil, node_id: String? = nil) {
@@ -1420,30 +1435,31 @@ public struct RemedyRequestDocument: Codable, Hashable, Sendable {
 
 /// The keys that a restore would write.
 public struct RestorePreviewDocument: Codable, Hashable, Sendable {
-    /// The moment that is restored. For a backup alone, its start.
+    /// The point in time to restore. When you restore a backup by ID, this is the backup's start
+    /// time.
     public var at: String
     /// The backup that is read.
     public var backup_id: String
-    /// Whether all slots were counted. Otherwise there are more keys.
+    /// Whether all slots were counted. If not, the real counts are higher.
     public var is_complete: Bool
-    /// Slots whose keys are all counted.
+    /// The number of slots that were counted completely.
     public var slots_counted: Int
-    /// Keys that match the pattern.
+    /// The number of archived keys that match the pattern.
     public var key_count: Int
-    /// Those that the cluster does not have.
+    /// The number of keys that would be created.
     public var keys_created: Int
-    /// Those that would overwrite a key of the cluster.
+    /// The number of existing keys that would be overwritten.
     public var keys_replaced: Int
-    /// Those for which the cluster keeps its own key.
+    /// The number of existing keys that would be kept instead of restored.
     public var keys_kept: Int
-    /// Those whose time has passed since.
+    /// The number of archived keys that have since expired.
     public var keys_expired: Int
-    /// Of the names and values of `key_count`.
+    /// The total size of the matching keys' names and values.
     public var byte_count: Int
-    /// The things that it brings beside the keys. Missing if there is none.
+    /// The parts of the configuration that would also be restored. Omitted if there are none.
     public var with: [String]?
-    /// For `latest-per-shard`: the time of each shard, the oldest first. `at` is then that of the
-    /// newest.
+    /// For `latest-per-shard`: each shard's restore time, oldest first. `at` is then the newest of
+    /// those times.
     public var shards: [RestoredShardDocument]?
 
     package init(
@@ -1475,13 +1491,13 @@ public struct RestorePreviewDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The time of the keys that one shard of the archive brings to a restore.
+/// The point in time to which one archived shard would be restored.
 public struct RestoredShardDocument: Codable, Hashable, Sendable {
-    /// In the cluster that has written the archive.
+    /// The shard's ID in the cluster that wrote the archive.
     public var shard_id: String
-    /// The slots that it had then.
+    /// The slots that the shard owned at that time.
     public var slots: [SlotRangeDocument]
-    /// Its keys are restored as they were at this time.
+    /// The shard's keys are restored as they were at this time.
     public var at: String
 
     package init(shard_id: String, slots: [SlotRangeDocument], at: String) {
@@ -1491,16 +1507,16 @@ public struct RestoredShardDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The slots that one shard gives to another.
+/// The slots that move from one shard to another.
 public struct SlotMoveDocument: Codable, Hashable, Sendable {
-    /// The shard that gives the slots.
+    /// The shard that the slots move from.
     public var source_shard_id: String
-    /// The shard that gets the slots.
+    /// The shard that the slots move to.
     public var target_shard_id: String
     /// The slots that the source still owns.
     public var remaining_slots: [SlotRangeDocument]
-    /// Live progress of the source. Only `GET /v1/operations/{id}` asks for it. Null after its end,
-    /// and if the source does not answer.
+    /// Live progress from the source shard, returned only by `GET /v1/operations/{id}`. Null if the
+    /// move has finished or the source does not respond.
     @Nullable public var progress: MoveProgressDocument?
 
     package init(
@@ -1530,30 +1546,33 @@ public struct SlotRangeDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The shape that the cluster should have. It has counts and rules, and never says who is a
-/// primary. A reply has all fields. In a request, one that is left out gets its default.
+/// The desired layout of the cluster, expressed as counts and placement rules. It never names
+/// individual primaries. Replies include every field.
 public struct SpecDocument: Codable, Hashable, Sendable {
-    /// The number of shards with slots. Null, the default: as many as there are.
+    /// The type of this document. Always `spec`.
+    public private(set) var object: String? = "spec"
+    /// The desired number of shards with slots. Null (the default) keeps the current number.
     @Nullable public var shards: Int?
-    /// The replicas of each shard with slots. If writes need a replica (`sync`), each shard keeps
-    /// at least one.
+    /// The desired number of replicas for each shard with slots. If `sync` durability requires a
+    /// replica for writes, each shard keeps at least one.
     public var replicas_per_shard: Int
-    /// What the members of a shard should not share. Default `zone`.
+    /// Whether to place the nodes of a shard in different zones or on different hosts. Defaults to
+    /// `zone`.
     public var failure_domain: String?
-    /// A shard has its primary in one of these zones if it can. No name stands twice. Empty, the
-    /// default: in any.
+    /// The zones in which to place primaries where possible, without duplicates. An empty list (the
+    /// default) allows any zone.
     public var preferred_zones: [String]?
-    /// How long a node may be down before it is replaced. Default 60 s.
+    /// How long a node can be down before the autopilot replaces it. Defaults to 60 seconds.
     public var repair_wait_ms: Int64?
-    /// How long primaries and slots stay where an operator has moved them. Default 1 h.
+    /// How long the autopilot leaves primaries and slots in place after an operator has moved them.
+    /// Defaults to one hour.
     public var hold_ms: Int64?
-    /// When slots move because of their load.
+    /// The rules for moving slots to balance load.
     public var balance: SpecBalanceDocument?
-    /// The cluster's response to a difference.
+    /// Whether the autopilot fixes, only reports, or ignores each kind of difference from the spec.
     public var modes: SpecModesDocument?
 
-    /// Creates the document. The server validates the values.
-    public init(
+    package init(
         shards: Int? = nil,
         replicas_per_shard: Int,
         failure_domain: String? = nil,
@@ -1574,13 +1593,13 @@ public struct SpecDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// When slots move because of their load.
+/// The rules for moving slots to balance load.
 public struct SpecBalanceDocument: Codable, Hashable, Sendable {
-    /// The processor time of their commands, or the memory of their keys. Default `cpu`.
+    /// The load to balance: the CPU time of commands, or the memory of keys. Defaults to `cpu`.
     public var measure: String?
-    /// Slots move when a shard's load is so many percent above the mean. Default 10.
+    /// Slots move when a shard's load exceeds the average by this percentage. Defaults to 10.
     public var threshold_percent: Int?
-    /// How long the load is watched before a slot moves. Default 5 min.
+    /// How long the load is observed before slots move. Defaults to five minutes.
     public var window_ms: Int64?
 
     /// Creates the document. The server validates the values.
@@ -1591,15 +1610,16 @@ public struct SpecBalanceDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Why a difference has no step, or why steps do not start.
+/// Explains why a difference cannot be resolved, or why steps are not starting.
 public struct SpecBlockerDocument: Codable, Hashable, Sendable {
-    /// `waiting` passes by itself. The others need an operator.
+    /// The kind of blocker. `waiting` clears by itself, and all others need an operator's help.
     public var code: String
-    /// An aim of the autopilot, the most important first. None undoes an earlier one.
+    /// A goal of the autopilot. The values are listed by priority, and work on a goal never undoes
+    /// a more important goal.
     public var goal: String
-    /// `cluster:`, `shard:`, `node:` or `slot:`, and its id.
+    /// The affected object: `cluster:`, `shard:`, `node:` or `slot:`, followed by its ID.
     public var subject: String
-    /// A clause that says what is missing.
+    /// A readable explanation of what is needed to continue.
     public var message: String
 
     package init(code: String, goal: String, subject: String, message: String) {
@@ -1610,13 +1630,14 @@ public struct SpecBlockerDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// One way in which the cluster is not as its spec says.
+/// One difference between the cluster and its spec.
 public struct SpecDifferenceDocument: Codable, Hashable, Sendable {
-    /// An aim of the autopilot, the most important first. None undoes an earlier one.
+    /// A goal of the autopilot. The values are listed by priority, and work on a goal never undoes
+    /// a more important goal.
     public var goal: String
-    /// `cluster:`, `shard:`, `node:` or `slot:`, and its id.
+    /// The affected object: `cluster:`, `shard:`, `node:` or `slot:`, followed by its ID.
     public var subject: String
-    /// A clause for people.
+    /// A readable explanation.
     public var message: String
 
     package init(goal: String, subject: String, message: String) {
@@ -1626,13 +1647,13 @@ public struct SpecDifferenceDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A primary or slots that the autopilot leaves for `hold_ms` where an operator has put them.
+/// A manual placement of a primary or of slots, which the autopilot respects for `hold_ms`.
 public struct SpecHoldDocument: Codable, Hashable, Sendable {
-    /// The failover or the migration of the operator.
+    /// The manual failover or migration that caused the hold.
     public var operation_id: String
-    /// The shard whose primary stays. Missing if slots stay.
+    /// The shard whose primary is held in place. Omitted if the hold applies to slots.
     public var shard_id: String?
-    /// Missing unless slots stay.
+    /// The number of slots held in place. Omitted if the hold applies to a primary.
     public var slot_count: Int?
     /// The end of the hold.
     public var expires_at: String
@@ -1650,17 +1671,18 @@ public struct SpecHoldDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The mode of each part of the spec. `shape` is for copies, failure domains and the number of
-/// shards. By default `shape` and `primaries` are `auto`, and `load` is `advise`.
+/// The autopilot's mode for each part of the spec. `shape` covers replicas, failure domains and the
+/// number of shards. `primaries` covers the placement of primaries, and `load` covers load
+/// balancing. By default, `shape` and `primaries` are `auto`, and `load` is `advise`.
 public struct SpecModesDocument: Codable, Hashable, Sendable {
-    /// What the cluster does about a difference: nothing; show the steps, and take them when the
-    /// plan is applied; or take them by itself.
+    /// How the autopilot handles a difference from the spec. `off` ignores it. `advise` shows the
+    /// steps, and runs them only when you apply the plan. `auto` runs them automatically.
     public var shape: String?
-    /// What the cluster does about a difference: nothing; show the steps, and take them when the
-    /// plan is applied; or take them by itself.
+    /// How the autopilot handles a difference from the spec. `off` ignores it. `advise` shows the
+    /// steps, and runs them only when you apply the plan. `auto` runs them automatically.
     public var primaries: String?
-    /// What the cluster does about a difference: nothing; show the steps, and take them when the
-    /// plan is applied; or take them by itself.
+    /// How the autopilot handles a difference from the spec. `off` ignores it. `advise` shows the
+    /// steps, and runs them only when you apply the plan. `auto` runs them automatically.
     public var load: String?
 
     /// Creates the document. The server validates the values.
@@ -1671,18 +1693,19 @@ public struct SpecModesDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// How the cluster differs from its spec, the steps that follow, and what blocks the rest.
+/// The differences between the cluster and its spec, the steps to resolve them, and any blockers.
 public struct SpecPlanDocument: Codable, Hashable, Sendable {
-    /// Whether no difference is left that somebody has to act on. Advice about primaries and load
-    /// does not count, nor does a hot slot.
+    /// Whether the cluster matches its spec. Hot slots and mere advice about primaries or load do
+    /// not prevent convergence.
     public var is_converged: Bool
-    /// By goal, the most important first.
+    /// The differences from the spec, most important goal first.
     public var differences: [SpecDifferenceDocument]
-    /// In the order in which they are taken.
+    /// The steps, in the order in which they will run.
     public var steps: [SpecStepDocument]
-    /// Why a difference has no step, or why steps do not start.
+    /// Explains why a difference cannot be resolved, or why steps are not starting.
     public var blockers: [SpecBlockerDocument]
-    /// The primaries and slots that stay where an operator has put them. They make no difference.
+    /// The primaries and slots that the autopilot leaves in place because an operator moved them.
+    /// They do not count as differences.
     public var operator_holds: [SpecHoldDocument]
 
     package init(
@@ -1700,23 +1723,25 @@ public struct SpecPlanDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// One step toward the spec. It becomes an operation.
+/// One autopilot step toward the spec. Each step runs as an operation.
 public struct SpecStepDocument: Codable, Hashable, Sendable {
-    /// An aim of the autopilot, the most important first. None undoes an earlier one.
+    /// A goal of the autopilot. The values are listed by priority, and work on a goal never undoes
+    /// a more important goal.
     public var goal: String
-    /// A spare becomes a replica; a replica becomes a spare; a lost member leaves the cluster; a
-    /// replica becomes the primary; or slots move.
+    /// The kind of step: turning a spare into a replica, turning a replica into a spare, removing a
+    /// lost node, promoting a replica, or moving slots.
     public var action: String
-    /// The node that joins or leaves the shard, or becomes its primary. Missing if slots move.
+    /// The node that joins or leaves the shard, or becomes its primary. Omitted if slots move.
     public var node_id: String?
-    /// If slots move: their target, and missing if they have several. A step that is not ready may
-    /// name a shard that will get another id.
+    /// The affected shard. If slots move, this is their target, and is omitted if there are several
+    /// targets. The ID may still change while the step is not ready.
     public var shard_id: String?
-    /// Missing unless slots move.
+    /// The number of slots to move. Omitted for other steps.
     public var slot_count: Int?
-    /// A clause for people.
+    /// A readable explanation.
     public var reason: String
-    /// Whether it can start now. Others wait for earlier steps, for operations or for a blocker.
+    /// Whether the step can start now. If not, it is waiting for earlier steps, other operations or
+    /// a blocker.
     public var is_ready: Bool
 
     package init(
@@ -1738,13 +1763,14 @@ public struct SpecStepDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// One member as a target of Prometheus.
+/// One node as a Prometheus scrape target.
 public struct TargetGroupDocument: Codable, Hashable, Sendable {
-    /// `host:port` of its API.
+    /// The `host:port` of the node's HTTP API.
     public var targets: [String]
-    /// `__scheme__` is `https` if the node has a port with TLS, and otherwise `http`. The other
-    /// names are `__meta_ember_` with `cluster_id`, `node_id`, `address` (for Redis clients),
-    /// `shard_id`, `role` and `zone`. Prometheus drops them unless `relabel_configs` copies them.
+    /// The target's labels. `__scheme__` is `https` if the node has a TLS port, and `http`
+    /// otherwise. The other labels are `cluster_id`, `node_id`, `address` (for Redis clients),
+    /// `shard_id`, `role` and `zone`, each prefixed with `__meta_ember_`. Prometheus drops them
+    /// unless you copy them in `relabel_configs`.
     public var labels: [String: String]
 
     package init(targets: [String], labels: [String: String]) {
@@ -1755,21 +1781,22 @@ public struct TargetGroupDocument: Codable, Hashable, Sendable {
 
 /// Nodes, shards and slots at one revision.
 public struct TopologyDocument: Codable, Hashable, Sendable {
-    /// 40 hexadecimal digits, drawn when the cluster was founded.
+    /// The cluster ID: 40 hexadecimal digits, chosen at random when the cluster was created.
     public var cluster_id: String
-    /// Log index of the last change of nodes, shards or slots.
+    /// The Raft log index of the last change to nodes, shards or slots.
     public var revision: UInt64
-    /// The Raft leader; null while none is known here.
+    /// The ID of the Raft leader, or null if the responding node knows no leader.
     @Nullable public var leader_id: String?
-    /// Whatever their health.
+    /// The nodes, including unhealthy nodes.
     public var nodes: [TopologyNodeDocument]
-    /// Shards without slots too.
+    /// The shards, including shards without slots.
     public var shards: [ShardDocument]
-    /// Slots that a shard owns, of 16,384.
+    /// The number of assigned slots, out of 16,384.
     public var slots_assigned: Int
-    /// Ascending; empty when every slot has an owner.
+    /// The slot ranges without an owner, in ascending order.
     public var unassigned_slots: [SlotRangeDocument]
-    /// Slots whose keys move one by one. Absent when there are none.
+    /// The slots that are being migrated key by key with `CLUSTER SETSLOT`. Omitted if there are
+    /// none.
     public var open_slots: [OpenSlotDocument]?
 
     package init(
@@ -1793,31 +1820,32 @@ public struct TopologyDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A member, with its health as the answering node sees it.
+/// A node, with its health as the responding node sees it.
 public struct TopologyNodeDocument: Codable, Hashable, Sendable {
-    /// 40 hexadecimal digits, as in `CLUSTER MYID`.
+    /// The node ID: 40 hexadecimal digits, as in `CLUSTER MYID`.
     public var id: String
     /// The name or IP address that the node announces.
     public var host: String
-    /// Redis clients.
+    /// The port for Redis clients.
     public var resp_port: UInt16
-    /// This API.
+    /// The port of the HTTP API.
     public var http_port: UInt16
-    /// Redis clients with TLS; the same as `resp_port` if there is no plain one. Absent without
-    /// TLS.
+    /// The TLS port for Redis clients. Equals `resp_port` if there is no plaintext port. Omitted
+    /// without TLS.
     public var resp_tls_port: UInt16?
-    /// This API with TLS; the same as `http_port` if there is no plain one. Absent without TLS.
+    /// The TLS port of the HTTP API. Equals `http_port` if there is no plaintext port. Omitted
+    /// without TLS.
     public var http_tls_port: UInt16?
-    /// Gossip and Raft.
+    /// The cluster bus port, which nodes use for gossip and Raft.
     public var bus_port: UInt16
-    /// A shard id: 40 hexadecimal digits.
+    /// A shard ID: 40 hexadecimal digits.
     public var shard_id: String
-    /// A spare has no slots and no replicas, and no migration is bringing it slots. Its `shard_id`
-    /// names an empty shard of its own.
+    /// The node's role. A spare is an unused node: it has no slots or replicas, and is not the
+    /// target of a migration. A spare's `shard_id` refers to its own empty shard.
     public var role: String
-    /// As gossip sees it from the node that answers.
+    /// The node's health, according to the responding node's failure detector.
     public var health: String
-    /// Log index of the last change to this record.
+    /// The Raft log index of the last change to this record.
     public var revision: UInt64
 
     package init(
@@ -1849,27 +1877,26 @@ public struct TopologyNodeDocument: Codable, Hashable, Sendable {
 
 /// RDB files that the client sends one after the other, with `PUT /v1/imports/{id}/data`.
 public struct UploadDocument: Codable, Hashable, Sendable {
-    /// Equal uploads must have the same bytes.
+    /// A name that identifies the upload when you retry it. A retry must send the same bytes.
     public var name: String
-    /// Of all files together.
+    /// The total size of all files.
     public var byte_count: Int
-    /// Of all files together, with the keys that have expired and those of other slots. The import
-    /// fails if the files have another number.
+    /// The total number of keys in all files, including expired keys and keys outside `slots`. The
+    /// import fails if the actual number differs.
     public var key_count: Int
-    /// Only the keys of these slots are taken, and only these slots must be empty. Left out: all
-    /// slots.
+    /// Imports only keys in these slots, and only these slots must be empty. Defaults to all slots.
     public var slots: [SlotRangeInput]?
-    /// For each slot, the memory that its keys need. It is compared with the `maxmemory` of the
-    /// primaries. Left out: equal shares of `byte_count`.
+    /// The memory needed by each slot's keys, which is checked against the primaries' `maxmemory`.
+    /// By default, `byte_count` is divided evenly.
     public var slot_byte_counts: [UInt64]?
-    /// The part of `slot_byte_counts` that keys without an expiry time need. A `volatile` policy
-    /// does not evict these keys, so they must fit even with `allow_eviction`. Left out: no key has
-    /// an expiry time.
+    /// The part of `slot_byte_counts` needed by keys without an expiry time. A `volatile` eviction
+    /// policy cannot evict those keys, so they must fit even with `allow_eviction`. By default, no
+    /// key is assumed to expire.
     public var slot_persistent_byte_counts: [UInt64]?
-    /// The backup that the files belong to. Left out: the upload ends no finding `slots_emptied`.
+    /// The backup that the files come from. Without this field, the upload does not clear the
+    /// finding `slots_emptied`.
     public var origin: UploadOriginDocument?
-    /// A key that the cluster has already stays as it is, and counts as copied. Left out: it is
-    /// overwritten.
+    /// Keeps existing keys and counts them as copied. By default, existing keys are overwritten.
     public var keep_existing: Bool?
 
     /// Creates the document. The server validates the values.
@@ -1894,14 +1921,15 @@ public struct UploadDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The backup that the files of an upload belong to. An upload ends the finding `slots_emptied`
-/// only if it is a backup of this cluster that was finished before the loss.
+/// The backup that uploaded files come from. An upload clears the finding `slots_emptied` only if
+/// the backup is of this cluster and finished before the keys were lost.
 public struct UploadOriginDocument: Codable, Hashable, Sendable {
-    /// The cluster whose keys the backup has.
+    /// The cluster that was backed up.
     public var cluster_id: String
     /// When the backup was finished.
     public var ended_at: String
-    /// The slots of which the files have all keys. It is empty if the client has filtered the keys.
+    /// The slots for which the files contain every key. Leave it empty if you have filtered the
+    /// keys.
     public var complete_slots: [SlotRangeInput]
 
     /// Creates the document. The server validates the values.

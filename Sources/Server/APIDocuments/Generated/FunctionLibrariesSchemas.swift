@@ -2,11 +2,11 @@
 
 /// A function that `FCALL` can call.
 public struct FunctionDocument: Codable, Hashable, Sendable {
-    /// Unique in the cluster, whatever its case.
+    /// The function's name, which is unique in the cluster, ignoring case.
     public var name: String
-    /// Null if the library gives none.
+    /// The function's description, or null if the library provides none.
     @Nullable public var description: String?
-    /// The flags of Redis, such as `no-writes`.
+    /// The Redis function flags, such as `no-writes`.
     public var flags: [String]
 
     /// Creates the document. The server validates the values.
@@ -17,9 +17,9 @@ public struct FunctionDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The function libraries of a backup.
+/// A request to restore function libraries from a snapshot.
 public struct FunctionRestoreRequestDocument: Codable, Hashable, Sendable {
-    /// As `GET /v1/raft/snapshot` has returned it.
+    /// The unmodified reply of `GET /v1/raft/snapshot`.
     public var snapshot: SnapshotDocument
 
     /// Creates the document. The server validates the values.
@@ -28,17 +28,18 @@ public struct FunctionRestoreRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A function library. Every node has it.
+/// A function library, which is replicated to every node.
 public struct LibraryDocument: Codable, Hashable, Sendable {
-    /// From the first line of its code.
+    /// The library's name, taken from the first line of its code.
     public var name: String
-    /// In the order in which the code registers them.
+    /// The functions, in the order in which the code registers them.
     public var functions: [FunctionDocument]
     /// The size of the code.
     public var byte_count: Int
-    /// Index of the entry that loaded this code.
+    /// The revision at which this code was loaded.
     public var revision: UInt64
-    /// Only `GET /v1/function_libraries/{name}` has it. Bytes that are not UTF-8 are replaced.
+    /// The source code, returned only by `GET /v1/function_libraries/{name}`. Invalid UTF-8 bytes
+    /// are replaced.
     public var code: String?
 
     package init(
@@ -56,11 +57,11 @@ public struct LibraryDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Function libraries, by name.
+/// A page of function libraries.
 public struct LibraryListDocument: Codable, Hashable, Sendable {
-    /// By name.
+    /// The items on this page, sorted by name.
     public var libraries: [LibraryDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(libraries: [LibraryDocument], next_page_token: String? = nil) {
@@ -71,16 +72,17 @@ public struct LibraryListDocument: Codable, Hashable, Sendable {
 
 /// The code of a function library. The reply of `GET` is a valid body.
 public struct LibraryRequestDocument: Codable, Hashable, Sendable {
-    /// As for `FUNCTION LOAD`, and at most 1 MiB. Its first line is `#!lua name=NAME`, with the
-    /// name of the path.
+    /// The source code as for `FUNCTION LOAD`, up to 1 MiB. The first line must be `#!lua
+    /// name=NAME`, with the same name as in the path.
     public var code: String
-    /// As `GET` returns it. It must be the name in the path.
+    /// If present, this must match the name in the path.
     public var name: String?
-    /// As `GET` returns them. They are ignored.
+    /// Ignored. It is accepted so that you can send back the reply of a `GET`.
     public var functions: [FunctionDocument]?
-    /// As `GET` returns it. It is ignored.
+    /// Ignored. It is accepted so that you can send back the reply of a `GET`.
     public var byte_count: Int?
-    /// As `GET` returns it. It is ignored; use `If-Match`.
+    /// Ignored. It is accepted so that you can send back the reply of a `GET`. For a conditional
+    /// update, use `If-Match`.
     public var revision: UInt64?
 
     /// Creates the document. The server validates the values.
@@ -101,10 +103,12 @@ public struct LibraryRequestDocument: Codable, Hashable, Sendable {
 
 /// A function library that has been loaded.
 public struct LibraryResultDocument: Codable, Hashable, Sendable {
-    /// Without its code.
+    /// The type of this document. Always `library_result`.
+    public private(set) var object: String? = "library_result"
+    /// The library, without its code.
     public var library: LibraryDocument
-    /// The members that have not confirmed the change within two seconds. They go by what they knew
-    /// before, until they hear of it.
+    /// The nodes that did not confirm the change within two seconds. They keep using the previous
+    /// state until the change reaches them.
     public var pending_node_ids: [String]
 
     package init(library: LibraryDocument, pending_node_ids: [String]) {

@@ -1,30 +1,32 @@
 // Generated from openapi/openapi.json by openapi/generate-documents. Do not edit.
 
-/// What the answering node knows about another one by gossip.
+/// The responding node's gossip information about another node.
 public struct GossipMemberDocument: Codable, Hashable, Sendable {
-    /// A node id: 40 hexadecimal digits.
+    /// A node ID: 40 hexadecimal digits.
     public var node_id: String
-    /// As gossip sees it from the node that answers.
+    /// The node's health, according to the responding node's failure detector.
     public var health: String
     /// Time since `health` last changed.
     public var health_age_ms: Int64
-    /// Null if the answering node has not heard from it yet.
+    /// How many times the node has started. Null if the responding node has not heard from it yet.
     @Nullable public var boot_epoch: UInt64?
-    /// The member raises it to refute a suspicion (SWIM, section 4.2).
+    /// A counter that the node increases to prove that it is alive when it is suspected (SWIM,
+    /// section 4.2).
     public var incarnation: UInt64
-    /// Time since its last message; null if none has come.
+    /// The time since the node's last message, or null if none has arrived.
     @Nullable public var last_heard_age_ms: Int64?
     /// Round-trip time in microseconds, smoothed over the probes that were answered directly.
     @Nullable public var round_trip_us: Int64?
-    /// How the last answered probe was answered. `direct`: by the member itself. `helper`: only
-    /// through another node, so packets between the two are lost in one direction at least.
-    /// `stream`: only over TCP, so UDP packets are lost.
+    /// How the last successful probe reached the node. `direct`: normally, over UDP. `helper`: only
+    /// through another node, so direct packets are being lost in at least one direction. `stream`:
+    /// only over TCP, so UDP packets are being lost.
     @Nullable public var reached_by: String?
-    /// The nodes that suspect it independently. More of them shorten the suspicion (Lifeguard).
+    /// The nodes that independently suspect this node to be down. The more there are, the sooner it
+    /// is declared dead.
     public var accuser_ids: [String]
-    /// Time until a suspect member is declared dead; null for others.
+    /// The time until a suspect node is declared dead. Null if the node is not suspect.
     @Nullable public var suspicion_remaining_ms: Int64?
-    /// The `host:port` that the member announces.
+    /// The cluster bus address that the node announces, as `host:port`.
     @Nullable public var heard_bus_address: String?
 
     package init(
@@ -54,17 +56,18 @@ public struct GossipMemberDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The gossip table of the answering node. The node itself is not listed.
+/// The gossip table of the responding node. The node itself is not listed.
 public struct GossipMemberListDocument: Codable, Hashable, Sendable {
-    /// The node whose table this is; it is not in the table.
+    /// The node that reported the table.
     public var node_id: String
-    /// Rises with each start of the answering node's process.
+    /// A counter that increases each time the responding node starts.
     public var boot_epoch: UInt64
-    /// Lifeguard's local health: 0 is well.
+    /// The node's estimate of its own responsiveness (local health in the Lifeguard protocol). 0 is
+    /// healthy, and higher is worse.
     public var local_health_score: Int
-    /// All other nodes that gossip knows.
+    /// All other nodes known through gossip.
     public var members: [GossipMemberDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(

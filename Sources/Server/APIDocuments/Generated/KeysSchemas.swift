@@ -1,12 +1,12 @@
 // Generated from openapi/openapi.json by openapi/generate-documents. Do not edit.
 
-/// The choices of the action `analyze`.
+/// Options for the action `analyze`.
 public struct AnalysisOptionsDocument: Codable, Hashable, Sendable {
-    /// The length of each list of largest keys; 10 without it.
+    /// How many of the largest keys to report in each list. Defaults to 10.
     public var top_count: Int?
-    /// The text between the parts of a key's name; `:` without it.
+    /// The separator between the parts of a key name. Defaults to `:`.
     public var delimiter: String?
-    /// The number of parts that make a prefix; 1 without it.
+    /// How many parts of a key name form its prefix. Defaults to 1.
     public var depth: Int?
 
     /// Creates the document. The server validates the values.
@@ -19,19 +19,20 @@ public struct AnalysisOptionsDocument: Codable, Hashable, Sendable {
 
 /// Keys, memory and traffic of one database on the primary.
 public struct DatabaseDocument: Codable, Hashable, Sendable {
-    /// Its number, as `SELECT` takes it.
+    /// The database number, as used with `SELECT`.
     public var database: Int
-    /// With expired keys that are not removed yet.
+    /// The number of keys, including expired keys that have not been removed yet.
     public var key_count: Int
-    /// Those of them that have an expiry time.
+    /// The number of keys with an expiry time.
     public var expiring_key_count: Int
-    /// Of keys, values and tables.
+    /// The memory used by keys, values and hash tables.
     public var memory_bytes: Int
-    /// Of requests for its keys, since the start of the node or the last flush.
+    /// The bytes received in commands for this database since the node started or since the last
+    /// flush.
     public var received_bytes: UInt64
-    /// Of the replies to them.
+    /// The bytes sent in replies, over the same period as `received_bytes`.
     public var sent_bytes: UInt64
-    /// In both directions, on average over about a minute.
+    /// Client traffic in both directions, averaged over about a minute.
     public var bytes_per_second: UInt64
 
     package init(
@@ -55,11 +56,11 @@ public struct DatabaseDocument: Codable, Hashable, Sendable {
 
 /// The databases of a cluster with the keyspace `databases`.
 public struct DatabaseListDocument: Codable, Hashable, Sendable {
-    /// The node that has counted: the primary.
+    /// The primary that reported these figures.
     public var node_id: String
-    /// By number.
+    /// The databases, sorted by number.
     public var databases: [DatabaseDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(node_id: String, databases: [DatabaseDocument], next_page_token: String? = nil) {
@@ -69,15 +70,15 @@ public struct DatabaseListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A key that commands have named. It need not exist. The name is cut after 1,024 bytes.
+/// A key that appeared in sampled commands. The key does not necessarily exist.
 public struct HotKeyDocument: Codable, Hashable, Sendable {
-    /// It is cut after 1,024 bytes.
+    /// The key's name, truncated to 1,024 bytes.
     public var name: KeyNameDocument
-    /// From 0 to 16383.
+    /// The slot number, from 0 to 16383.
     public var slot: Int
-    /// An estimate, on the primary and its replicas together.
+    /// The estimated read rate on the primary and its replicas combined.
     public var reads_per_second: Double
-    /// An estimate.
+    /// The estimated write rate.
     public var writes_per_second: Double
 
     package init(
@@ -93,17 +94,18 @@ public struct HotKeyDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The keys that clients have used most during a window.
+/// The most frequently used keys during a sampling period.
 public struct HotKeysDocument: Codable, Hashable, Sendable {
-    /// How long the nodes have measured.
+    /// The length of the sampling period.
     public var window_ms: Int
-    /// All commands on keys, on the nodes that have answered.
+    /// The total rate of commands that access keys, across the nodes that responded.
     public var commands_per_second: Double
-    /// The hottest first.
+    /// The keys, most frequently used first.
     public var keys: [HotKeyDocument]
-    /// Nodes that are down or silent, or that run too many measurements.
+    /// Nodes that are not included because they are down, did not respond, or are running too many
+    /// measurements.
     public var unreported_node_ids: [String]
-    /// The only database whose commands count. Absent in the keyspace `slots`.
+    /// The database that was sampled. Omitted in the keyspace `slots`.
     public var database: Int?
 
     package init(
@@ -121,17 +123,17 @@ public struct HotKeysDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A key, and the type and size of its value. The name is cut after 4,096 bytes.
+/// A key, with the type and size of its value.
 public struct KeyDocument: Codable, Hashable, Sendable {
-    /// It is cut after 4,096 bytes.
+    /// The key's name, truncated to 4,096 bytes.
     public var name: KeyNameDocument
-    /// From 0 to 16383.
+    /// The slot number, from 0 to 16383.
     public var slot: Int
-    /// As `TYPE` names it: `string`, `hash`, `list`, `set`, `zset` or `stream`.
+    /// The data type as returned by `TYPE`: `string`, `hash`, `list`, `set`, `zset` or `stream`.
     public var type: String
-    /// The bytes of a string, and the elements of any other value.
+    /// The length in bytes for a string, or the number of elements for other types.
     public var length: Int
-    /// Memory of the key with its value.
+    /// The memory used by the key and its value.
     public var memory_bytes: Int
     /// The time until the key expires; null if it does not.
     @Nullable public var ttl_ms: Int64?
@@ -153,16 +155,16 @@ public struct KeyDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The largest keys, and memory by type and by prefix. `unlisted` has the keys that no item of
-/// `prefixes` counts.
+/// The largest keys, and memory usage by data type and key prefix.
 public struct KeyAnalysisDocument: Codable, Hashable, Sendable {
-    /// All keys that were analysed.
+    /// The totals for all analyzed keys.
     public var total: KeyUsageDocument
-    /// The types that have keys, in the order of their names.
+    /// The usage of each data type that has keys, sorted by type name.
     public var types: [TypeAnalysisDocument]
-    /// Up to 128 prefixes, by their memory. The empty one stands for names without a delimiter.
+    /// Up to 128 prefixes, sorted by memory usage. The empty prefix covers keys without a
+    /// delimiter.
     public var prefixes: [PrefixUsageDocument]
-    /// The keys that no item of `prefixes` counts.
+    /// The totals for keys that are not counted under any item of `prefixes`.
     public var unlisted: KeyUsageDocument
 
     package init(
@@ -180,11 +182,12 @@ public struct KeyAnalysisDocument: Codable, Hashable, Sendable {
 
 /// One page of a scan of the whole cluster.
 public struct KeyListDocument: Codable, Hashable, Sendable {
-    /// By slot. A page may be short or empty although more keys follow.
+    /// The keys, sorted by slot. A page can be short or empty even though more keys follow.
     public var keys: [KeyDocument]
-    /// The slot at which the next page begins, which shows the progress; null on the last page.
+    /// The slot where the next page starts, which you can use to show progress. Null on the last
+    /// page.
     @Nullable public var next_slot: Int?
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(keys: [KeyDocument], next_slot: Int? = nil, next_page_token: String? = nil) {
@@ -210,42 +213,32 @@ public struct KeyNameDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The new rate of a key operation.
-public struct KeyOperationChangeDocument: Codable, Hashable, Sendable {
-    /// Keys that each primary visits per second; 0 for no limit.
-    public var keys_per_second: UInt64
-
-    /// Creates the document. The server validates the values.
-    public init(keys_per_second: UInt64) {
-        self.keys_per_second = keys_per_second
-    }
-}
-
-/// An action on the keys that match.
+/// A request to apply an action to all keys that match a pattern.
 public struct KeyOperationRequestDocument: Codable, Hashable, Sendable {
-    /// `count` and `analyze` change nothing.
+    /// The action to apply. `count` and `analyze` are read-only.
     public var action: String
-    /// A glob, as in `SCAN MATCH`, of at most 1,024 bytes. `delete` and `expire` need one; the
-    /// others take `*`. In an operation only an admin sees it, and others get `(redacted)`.
+    /// A glob pattern as in `SCAN MATCH`, up to 1,024 bytes. It is required for `delete` and
+    /// `expire`, and defaults to `*` otherwise. When reading the operation, users other than admins
+    /// see `(redacted)`.
     public var pattern: String?
-    /// `base64` for a pattern that is no text.
+    /// The encoding of `pattern`. Use `base64` for a binary pattern.
     public var pattern_encoding: String?
-    /// Only keys of this type.
+    /// Matches only keys of this type.
     public var type: String?
-    /// The only database that the operation visits; 0 without it. A cluster with the keyspace
-    /// `slots` has only 0.
+    /// The database to scan. Defaults to 0, which is the only database in the keyspace `slots`.
     public var database: Int?
-    /// Must be true to delete or expire by a pattern that has nothing but `*`, `?` and negated
-    /// classes such as `[^a]`.
+    /// A safety confirmation. It must be true to delete or expire keys by a pattern that consists
+    /// only of `*`, `?` and negated classes such as `[^a]`.
     public var all_keys: Bool?
-    /// `expire` needs it. It counts from the moment at which the key is visited.
+    /// The time to live, required for `expire`. It counts from the moment when each key is
+    /// processed.
     public var ttl_ms: Int64?
-    /// For `expire`. Without one it is `if_sooner`, which makes no key live longer. `if_none`
-    /// changes only keys without an expiry.
+    /// When `expire` changes a key. `if_sooner` (the default) never extends a key's life. `if_none`
+    /// changes only keys without an expiry time.
     public var condition: String?
-    /// For `analyze`.
+    /// Options for the action `analyze`.
     public var analysis: AnalysisOptionsDocument?
-    /// Keys that each primary visits per second; 0 for no limit. Without it, 100,000.
+    /// The most keys that each primary scans per second, or 0 for no limit. Defaults to 100,000.
     public var keys_per_second: UInt64?
 
     /// Creates the document. The server validates the values.
@@ -276,23 +269,23 @@ public struct KeyOperationRequestDocument: Codable, Hashable, Sendable {
 
 /// The keys that a key operation or its dry run has found.
 public struct KeyOperationResultDocument: Codable, Hashable, Sendable {
-    /// Whether all slots were visited. Otherwise more keys may match.
+    /// Whether all slots were scanned. If not, more keys may match.
     public var is_complete: Bool
-    /// Slots whose keys have all been visited. It can fall after a failover.
+    /// The number of slots scanned completely. It can decrease after a failover.
     public var slots_done: Int
-    /// Without the slots that have no owner.
+    /// The number of slots to scan, excluding unassigned slots.
     public var slots_total: Int
-    /// Keys that have matched.
+    /// The number of matching keys.
     public var keys_matched: UInt64
-    /// Of the keys that have matched.
+    /// The memory used by the matching keys.
     public var memory_bytes: UInt64
-    /// Some of them. Names are cut after 256 bytes.
+    /// A sample of the matching keys, with names truncated to 256 bytes.
     public var samples: [KeyNameDocument]
-    /// Null unless the action is `analyze`.
+    /// The result of the action `analyze`. Null for other actions.
     @Nullable public var analysis: KeyAnalysisDocument?
-    /// The visited database, which counts as one slot. Absent in the keyspace `slots`.
+    /// The scanned database, which counts as one slot. Omitted in the keyspace `slots`.
     public var database: Int?
-    /// The visited part of the database. Absent in the keyspace `slots`.
+    /// The percentage of the database that was scanned. Omitted in the keyspace `slots`.
     public var percent: Double?
 
     package init(
@@ -318,15 +311,15 @@ public struct KeyOperationResultDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The number and the memory of some keys.
+/// The count and memory usage of a group of keys.
 public struct KeyUsageDocument: Codable, Hashable, Sendable {
     /// The number of keys.
     public var key_count: Int
-    /// Memory of the keys with their values.
+    /// The memory used by the keys and their values.
     public var memory_bytes: Int
-    /// The number of those that have an expiry time.
+    /// The number of keys with an expiry time.
     public var expiring_key_count: Int
-    /// The memory of those that have an expiry time.
+    /// The memory used by keys with an expiry time.
     public var expiring_memory_bytes: Int
 
     package init(
@@ -342,15 +335,15 @@ public struct KeyUsageDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// One of the largest keys. The name is cut after 128 bytes.
+/// One of the largest keys.
 public struct LargeKeyDocument: Codable, Hashable, Sendable {
-    /// It is cut after 128 bytes.
+    /// The key's name, truncated to 128 bytes.
     public var name: KeyNameDocument
-    /// From 0 to 16383.
+    /// The slot number, from 0 to 16383.
     public var slot: Int
-    /// The bytes of a string, and the elements of any other value.
+    /// The length in bytes for a string, or the number of elements for other types.
     public var length: Int
-    /// Memory of the key with its value.
+    /// The memory used by the key and its value.
     public var memory_bytes: Int
 
     package init(name: KeyNameDocument, slot: Int, length: Int, memory_bytes: Int) {
@@ -361,13 +354,14 @@ public struct LargeKeyDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The keys whose names have one prefix. The prefix ends with its delimiter.
+/// The usage of the keys that share a prefix.
 public struct PrefixUsageDocument: Codable, Hashable, Sendable {
-    /// With its last delimiter.
+    /// The prefix, including its trailing delimiter.
     public var prefix: KeyNameDocument
-    /// The keys that were counted for it.
+    /// The totals for the keys counted under this prefix.
     public var usage: KeyUsageDocument
-    /// So much more memory may be its own, and is counted as `unlisted`. 0 if `usage` is exact.
+    /// Additional memory that may belong to this prefix but is counted under `unlisted`. It is 0 if
+    /// `usage` is exact.
     public var uncertain_bytes: Int
 
     package init(prefix: KeyNameDocument, usage: KeyUsageDocument, uncertain_bytes: Int) {
@@ -377,11 +371,11 @@ public struct PrefixUsageDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The keys of one type of value.
+/// The analysis of one data type.
 public struct TypeAnalysisDocument: Codable, Hashable, Sendable {
-    /// As `TYPE` names it: `string`, `hash`, `list`, `set`, `zset` or `stream`.
+    /// The data type as returned by `TYPE`: `string`, `hash`, `list`, `set`, `zset` or `stream`.
     public var type: String
-    /// All keys of the type.
+    /// The totals for all keys of this type.
     public var usage: KeyUsageDocument
     /// The keys with the most memory, the largest first.
     public var largest: [LargeKeyDocument]

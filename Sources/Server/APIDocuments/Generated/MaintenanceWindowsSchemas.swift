@@ -1,10 +1,10 @@
 // Generated from openapi/openapi.json by openapi/generate-documents. Do not edit.
 
-/// One reason why a maintenance waits.
+/// A reason why a maintenance window has not been granted yet.
 public struct MaintenanceBlockerDocument: Codable, Hashable, Sendable {
     /// The node that is still needed, as `host:port`.
     public var address: String
-    /// For people.
+    /// A readable explanation.
     public var message: String
 
     package init(address: String, message: String) {
@@ -13,9 +13,9 @@ public struct MaintenanceBlockerDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The nodes that were asked for. It has exactly one member.
+/// The nodes that the request selected. Exactly one field is present.
 public struct MaintenanceScopeDocument: Codable, Hashable, Sendable {
-    /// Node ids.
+    /// Node IDs.
     public var nodes: [String]?
     /// A `host_label`.
     public var host: String?
@@ -29,35 +29,42 @@ public struct MaintenanceScopeDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The permission to stop some nodes, or the wait for it. It is also an operation, with the same
-/// id.
+/// A requested or granted permission to stop nodes. Each window is also an operation with the same
+/// ID.
 public struct MaintenanceWindowDocument: Codable, Hashable, Sendable {
-    /// Also the id of its operation.
+    /// The type of this document. Always `maintenance_window`.
+    public private(set) var object: String? = "maintenance_window"
+    /// The window's ID, which is also its operation ID.
     public var id: String
-    /// The nodes may stop only while it is `granted`. `ended`, `expired` and `cancelled` are final.
+    /// The state of a maintenance window. Stop the nodes only while it is `granted`. The states
+    /// `ended`, `expired` and `cancelled` are final.
     public var state: String
-    /// The person or program that holds it.
+    /// The person or script that holds the window.
     public var owner: String
-    /// As in the request, with nodes by id.
+    /// The nodes, host or zone from the request. Nodes appear as IDs.
     public var scope: MaintenanceScopeDocument
-    /// The members that it covers. The grant fixes those of a host or a zone.
+    /// The nodes that the window covers. For a host or zone, the list is fixed when the window is
+    /// granted.
     public var nodes: [String]
-    /// It expires so long after its request, its grant or its last renewal.
+    /// How long until the window expires, counted from when it was requested, granted or last
+    /// renewed.
     public var ttl_ms: Int64
-    /// Whether it ends by itself when all its nodes run as new processes and are in sync.
+    /// Whether the window ends automatically once all its nodes have restarted and are back in
+    /// sync.
     public var end_on_restart: Bool
-    /// The risks that its request has accepted. `stops_serving` includes `stops_writes`.
+    /// The risks that the request accepted. `stops_serving` includes `stops_writes`.
     public var overrides: [String]
-    /// Time on the clock of the node that received the request.
+    /// The creation time, by the clock of the node that received the request.
     public var created_at: String
-    /// Missing unless it was granted.
+    /// When the window was granted. Omitted if it has not been granted.
     public var granted_at: String?
-    /// Missing once it is over. The leader measures `ttl_ms` on its own clock, so it never expires
-    /// early.
+    /// When the window expires. Omitted once it is over. The leader measures `ttl_ms` on its own
+    /// clock, so a window never expires early.
     public var expires_at: String?
-    /// Missing while it waits or is granted.
+    /// When the window ended. Omitted while it is waiting or granted.
     public var ended_at: String?
-    /// Why it waits. Empty in any other state, and while only handovers are left.
+    /// The reasons why the window is still waiting. Empty in other states, and when it is only
+    /// waiting for handovers to finish.
     public var blockers: [MaintenanceBlockerDocument]
 
     package init(
@@ -91,11 +98,11 @@ public struct MaintenanceWindowDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A page of maintenance windows, the newest first.
+/// A page of maintenance windows, newest first.
 public struct MaintenanceWindowListDocument: Codable, Hashable, Sendable {
-    /// At most `page_size`.
+    /// The items on this page, up to `page_size`.
     public var maintenance_windows: [MaintenanceWindowDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(maintenance_windows: [MaintenanceWindowDocument], next_page_token: String? = nil) {
@@ -104,22 +111,22 @@ public struct MaintenanceWindowListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The nodes that are to stop. Give exactly one of `nodes`, `host` and `zone`.
+/// A request for permission to stop nodes. Set exactly one of `nodes`, `host` and `zone`.
 public struct MaintenanceWindowRequestDocument: Codable, Hashable, Sendable {
-    /// The nodes that are to stop, by id or by address.
+    /// The nodes that you want to stop, by ID or address.
     public var nodes: [String]?
-    /// All nodes with this `host_label`.
+    /// Selects all nodes with this `host_label`.
     public var host: String?
-    /// All nodes of this zone.
+    /// Selects all nodes in this zone.
     public var zone: String?
-    /// A name for the person or program that holds it. Two clients must not share it. Without it
-    /// each request is another maintenance, which shows the caller as its owner.
+    /// A name for the person or script that holds the window. Each client must use its own name. If
+    /// you omit it, every request creates a new window, with the caller shown as the owner.
     public var owner: String?
-    /// It expires so long after its request, its grant or its last renewal. Left out, it is 15
-    /// minutes.
+    /// How long until the window expires, counted from when it was requested, granted or last
+    /// renewed. Defaults to 15 minutes.
     public var ttl_ms: Int64?
-    /// Whether it ends by itself when all its nodes run as new processes and are in sync. Left out,
-    /// it is `true`.
+    /// Whether the window ends automatically once all its nodes have restarted and are back in
+    /// sync. Defaults to true.
     public var end_on_restart: Bool?
 
     /// Creates the document. The server validates the values.

@@ -1,8 +1,8 @@
 // Generated from openapi/openapi.json by openapi/generate-documents. Do not edit.
 
-/// The node that is to serve nothing.
+/// A request to move all work off a node.
 public struct DrainRequestDocument: Codable, Hashable, Sendable {
-    /// Its id, a unique prefix of that, its address, or `self`.
+    /// The node to drain: its ID, a unique ID prefix, its address, or `self`.
     public var node_id: String
 
     /// Creates the document. The server validates the values.
@@ -11,15 +11,16 @@ public struct DrainRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// One check.
+/// One health check of a node.
 public struct HealthCheckDocument: Codable, Hashable, Sendable {
-    /// A stable name, such as `caught_up` or `lease`. `?exclude=` accepts it.
+    /// A stable name, such as `caught_up` or `lease`, which you can pass to `exclude`.
     public var name: String
-    /// False makes `/readyz` answer 503, unless the check is advisory.
+    /// Whether the check passes. A failed check makes `/readyz` return 503, unless the check is
+    /// advisory.
     public var is_ok: Bool
     /// True when the node is ready even if the check fails.
     public var is_advisory: Bool
-    /// One clause for people. Its text may change.
+    /// A readable explanation. Do not parse it, because the wording may change.
     public var message: String
 
     package init(name: String, is_ok: Bool, is_advisory: Bool, message: String) {
@@ -34,7 +35,7 @@ public struct HealthCheckDocument: Codable, Hashable, Sendable {
 public struct HealthReportDocument: Codable, Hashable, Sendable {
     /// One of `ok`, `failing`.
     public var status: String
-    /// The failed checks; with `verbose` all checks.
+    /// The failed checks, or all checks if you pass `verbose`.
     public var checks: [HealthCheckDocument]
 
     package init(status: String, checks: [HealthCheckDocument]) {
@@ -43,20 +44,21 @@ public struct HealthReportDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Why a member that is alive cannot do its job. A node that is healthy or down has none. The
-/// values are those at the time when the leader noticed the cause.
+/// The reason why a live node is not working properly, such as a slow disk or packet loss. The
+/// values were measured when the leader noticed the cause.
 public struct ImpairmentDocument: Codable, Hashable, Sendable {
-    /// If there are several, the first of this list.
+    /// The cause. If several causes apply, this is the first in the list of possible values.
     public var cause: String
     /// The cause and the measured value, in words.
     public var message: String
-    /// The share of the time, or of the pings, that was lost. Missing for `fsync_overdue`.
+    /// The percentage of time or of pings that was lost. Omitted for `fsync_overdue`.
     public var lost_percent: Int?
-    /// For how long the fsync had not returned. Only for `fsync_overdue`.
+    /// How long the fsync call had been blocked. Present only for `fsync_overdue`.
     public var fsync_ms: Int?
-    /// The other ends of the links that lose packets, or the primary that it cannot follow.
+    /// The nodes to which this node is losing packets, or the primary that it cannot replicate
+    /// from.
     public var peer_ids: [String]
-    /// Whether other nodes are impaired as well, so that moving its work would not help.
+    /// Whether other nodes are impaired too, so that moving this node's work would not help.
     public var is_widespread: Bool
 
     package init(
@@ -78,9 +80,9 @@ public struct ImpairmentDocument: Codable, Hashable, Sendable {
 
 /// One line that a node has logged.
 public struct LogLineDocument: Codable, Hashable, Sendable {
-    /// Counts the lines of the node's process.
+    /// The line's sequence number since the node started.
     public var number: UInt64
-    /// As on standard error, in the node's `--log-format`. It is cut after 4 KiB.
+    /// The line as written to standard error in the node's `--log-format`, truncated to 4 KiB.
     public var text: String
 
     package init(number: UInt64, text: String) {
@@ -89,11 +91,11 @@ public struct LogLineDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A page of the recent log of a node, the newest line first.
+/// A page of the recent log of a node, newest line first.
 public struct LogLineListDocument: Codable, Hashable, Sendable {
-    /// The newest first.
+    /// The items on this page, newest first.
     public var lines: [LogLineDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(lines: [LogLineDocument], next_page_token: String? = nil) {
@@ -102,59 +104,64 @@ public struct LogLineListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A member, as the answering node sees it.
+/// A node, as the responding node sees it.
 public struct NodeDocument: Codable, Hashable, Sendable {
-    /// 40 hexadecimal digits, as in `CLUSTER MYID`.
+    /// The type of this document. Always `node`.
+    public private(set) var object: String? = "node"
+    /// The node ID: 40 hexadecimal digits, as in `CLUSTER MYID`.
     public var id: String
     /// `host:port` for Redis clients.
     public var address: String
     /// The name or IP address that the node announces.
     public var host: String
-    /// Redis clients.
+    /// The port for Redis clients.
     public var resp_port: UInt16
-    /// This API.
+    /// The port of the HTTP API.
     public var http_port: UInt16
-    /// Redis clients with TLS; the same as `resp_port` if there is no plain one. Absent without
-    /// TLS.
+    /// The TLS port for Redis clients. Equals `resp_port` if there is no plaintext port. Omitted
+    /// without TLS.
     public var resp_tls_port: UInt16?
-    /// This API with TLS; the same as `http_port` if there is no plain one. Absent without TLS.
+    /// The TLS port of the HTTP API. Equals `http_port` if there is no plaintext port. Omitted
+    /// without TLS.
     public var http_tls_port: UInt16?
-    /// Gossip and Raft.
+    /// The cluster bus port, which nodes use for gossip and Raft.
     public var bus_port: UInt16
-    /// A shard id: 40 hexadecimal digits.
+    /// A shard ID: 40 hexadecimal digits.
     public var shard_id: String
-    /// A spare has no slots and no replicas, and no migration is bringing it slots. Its `shard_id`
-    /// names an empty shard of its own.
+    /// The node's role. A spare is an unused node: it has no slots or replicas, and is not the
+    /// target of a migration. A spare's `shard_id` refers to its own empty shard.
     public var role: String
-    /// As gossip sees it from the node that answers.
+    /// The node's health, according to the responding node's failure detector.
     public var health: String
-    /// Slots served as primary.
+    /// The number of slots that the node serves as a primary.
     public var slot_count: Int
-    /// `none`: the node is not in the Raft group, and learns the topology from other nodes.
+    /// The node's role in Raft. With `none`, it is outside the Raft group and learns the topology
+    /// from other nodes.
     public var raft_role: String
     /// Whether the node leads the Raft group.
     public var is_leader: Bool
-    /// Whether this node answers.
+    /// Whether this is the responding node.
     public var is_self: Bool
     /// The zone of the node; empty if it has none.
     public var zone: String
-    /// Whether the node should become the primary of its shard. The replica with the most data
-    /// always wins; the rule decides between replicas with the same data. `must_not`: only an
-    /// `unsafe` failover promotes the node.
+    /// The node's preference for promotion in a failover. The replica with the most data always
+    /// wins, so the rule only breaks ties. The exception is `must_not`, which allows promotion only
+    /// in an `unsafe` failover.
     public var promotion_rule: String
-    /// How often the node was started. Null if the answering node has not heard from it yet.
+    /// How many times the node has started. Null if the responding node has not heard from it yet.
     @Nullable public var boot_epoch: UInt64?
-    /// Revision of the last change to this node. `If-Match` compares it.
+    /// The revision of the last change to this node, for use with `If-Match`.
     public var revision: UInt64
     /// One of `auto`, `prefer`, `never`.
     public var voting: String
-    /// The machine that it runs on: its `--host-label`, or else `host`.
+    /// The machine that the node runs on. This is its `--host-label` if set, and `host` otherwise.
     public var host_label: String?
-    /// Whether the autopilot empties the node, and gives it nothing.
+    /// Whether the node is marked for removal, so that the autopilot moves its work away and
+    /// assigns it no more.
     public var is_leaving: Bool?
-    /// The granted maintenance that covers it. Missing if there is none.
+    /// The granted maintenance window that covers the node. Omitted if there is none.
     public var maintenance_window_id: String?
-    /// Why it cannot do its job although it is alive. Missing if it can, or if it is down.
+    /// Why the node is alive but not working properly. Omitted if the node is healthy or down.
     public var impairment: ImpairmentDocument?
 
     package init(
@@ -212,43 +219,37 @@ public struct NodeDocument: Codable, Hashable, Sendable {
 
 /// A node to add.
 public struct NodeAdditionRequestDocument: Codable, Hashable, Sendable {
-    /// `host:port` for Redis clients; an IPv6 address in brackets.
+    /// The address at which a node serves Redis clients, as `host:port`. Put an IPv6 address in
+    /// brackets. If the node's cluster bus port is not that port plus 10,000, write
+    /// `host:port@bus_port`.
     public var address: String
-    /// Needed only if it is not the port in `address` plus 10,000.
-    public var bus_port: Int?
-    /// Whether the node may take the address of another member. That member stays in the cluster
-    /// without an address, and keeps its slots, until it is removed or returns at another address.
-    /// Left out, it is `false`.
+    /// Allows the node to use the address of an existing node. The existing node keeps its slots
+    /// and stays in the cluster without an address, until you remove it or it returns at another
+    /// address. Defaults to false.
     public var take_over_address: Bool?
-    /// The shard whose replica the node becomes. The operation then succeeds when the replica is in
-    /// sync. The node may be a member already, but no replica of another shard.
+    /// Makes the node a replica of this shard. The operation then succeeds once the replica is in
+    /// sync. The node may already be in the cluster, but must not be a replica of another shard.
     public var replica_of: String?
 
     /// Creates the document. The server validates the values.
-    public init(
-        address: String,
-        bus_port: Int? = nil,
-        take_over_address: Bool? = nil,
-        replica_of: String? = nil
-    ) {
+    public init(address: String, take_over_address: Bool? = nil, replica_of: String? = nil) {
         self.address = address
-        self.bus_port = bus_port
         self.take_over_address = take_over_address
         self.replica_of = replica_of
     }
 }
 
-/// Properties of a node. Properties that are left out keep their values.
+/// The node properties to change. Omitted properties keep their values.
 public struct NodeChangeDocument: Codable, Hashable, Sendable {
-    /// The zone of the node, for example a rack or an availability zone. It overrides the node's
-    /// `--zone`. An empty text ends that.
+    /// The node's zone, such as a rack or availability zone. It overrides the node's `--zone`
+    /// option. An empty string removes the override.
     public var zone: String?
-    /// Whether the node should become the primary of its shard. The replica with the most data
-    /// always wins; the rule decides between replicas with the same data. `must_not`: only an
-    /// `unsafe` failover promotes the node.
+    /// The node's preference for promotion in a failover. The replica with the most data always
+    /// wins, so the rule only breaks ties. The exception is `must_not`, which allows promotion only
+    /// in an `unsafe` failover.
     public var promotion_rule: String?
-    /// Whether the autopilot empties the node, and gives it nothing. It has no effect without a
-    /// spec.
+    /// Marks the node for removal, so that the autopilot moves its work away and assigns it no
+    /// more. It has no effect without a spec.
     public var is_leaving: Bool?
 
     /// Creates the document. The server validates the values.
@@ -259,13 +260,13 @@ public struct NodeChangeDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// All members, by id.
+/// A page of nodes, sorted by ID.
 public struct NodeListDocument: Codable, Hashable, Sendable {
-    /// Log index of the last change of nodes, shards or slots.
+    /// The Raft log index of the last change to nodes, shards or slots.
     public var revision: UInt64
-    /// Whatever their health.
+    /// The nodes, including unhealthy nodes.
     public var nodes: [NodeDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(revision: UInt64, nodes: [NodeDocument], next_page_token: String? = nil) {
@@ -275,24 +276,34 @@ public struct NodeListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// One member, and what it has reported.
+/// The statistics reported by one node.
 public struct NodeStatisticsDocument: Codable, Hashable, Sendable {
-    /// A node id: 40 hexadecimal digits.
+    /// A node ID: 40 hexadecimal digits.
     public var node_id: String
-    /// Null if the node is down, has not answered within a second, or runs a slow script.
+    /// The node's current usage. Null if the node is down, did not respond within a second, or is
+    /// busy with a slow script.
     @Nullable public var usage: NodeUsageDocument?
+    /// The node's samples, oldest first. A node takes a sample every 10 seconds and keeps the last
+    /// 31 in memory, so a restart clears them. Present only with `include_history`, and only if the
+    /// node answered.
+    public var history: [NodeUsageSampleDocument]?
 
-    package init(node_id: String, usage: NodeUsageDocument? = nil) {
+    package init(
+        node_id: String,
+        usage: NodeUsageDocument? = nil,
+        history: [NodeUsageSampleDocument]? = nil
+    ) {
         self.node_id = node_id
         self.usage = usage
+        self.history = history
     }
 }
 
-/// What the members of the cluster hold and do.
+/// A page of usage statistics for the cluster's nodes.
 public struct NodeStatisticsListDocument: Codable, Hashable, Sendable {
-    /// In the order of their ids.
+    /// The nodes, sorted by ID.
     public var nodes: [NodeStatisticsDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(nodes: [NodeStatisticsDocument], next_page_token: String? = nil) {
@@ -303,9 +314,9 @@ public struct NodeStatisticsListDocument: Codable, Hashable, Sendable {
 
 /// The keys, the memory and the clients of one node.
 public struct NodeUsageDocument: Codable, Hashable, Sendable {
-    /// Keys in the node's store. A replica counts its copies.
+    /// The number of keys stored on the node, whether it is a primary or a replica.
     public var key_count: Int
-    /// Of keys, values and tables.
+    /// The memory used by keys, values and hash tables.
     public var memory_bytes: Int
     /// The setting `--max-memory`; null without a limit.
     @Nullable public var memory_limit_bytes: Int?
@@ -313,13 +324,13 @@ public struct NodeUsageDocument: Codable, Hashable, Sendable {
     public var commands_total: UInt64
     /// Error replies since the process started, without the redirects `MOVED` and `ASK`.
     public var errors_total: UInt64?
-    /// Executions of commands since the process started, by their time. Item `i` counts those below
-    /// 2^(10 + `i`) ns that no earlier item counts. The network and the waits for replicas or disks
-    /// are not included.
+    /// A histogram of command execution times since the process started. Item `i` counts the
+    /// commands that took less than 2^(10 + `i`) ns and are not in an earlier item. The times
+    /// exclude the network and waiting for replicas or disks.
     public var duration_counts: [UInt64]?
     /// Open connections of Redis clients.
     public var connected_clients: Int
-    /// The replicas of a primary, as it sees them. Empty for a replica.
+    /// For a primary, the status of its replicas. Empty for a replica.
     public var replicas: [LinkedReplicaDocument]
 
     package init(
@@ -343,7 +354,20 @@ public struct NodeUsageDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Whom a node replicates.
+/// The usage of one node at an earlier time.
+public struct NodeUsageSampleDocument: Codable, Hashable, Sendable {
+    /// How long ago the node took the sample, in milliseconds.
+    public var age_ms: Int
+    /// The values at that time. `replicas` is always empty in a sample.
+    public var usage: NodeUsageDocument
+
+    package init(age_ms: Int, usage: NodeUsageDocument) {
+        self.age_ms = age_ms
+        self.usage = usage
+    }
+}
+
+/// A request to make a node a replica.
 public struct ReplicationRequestDocument: Codable, Hashable, Sendable {
     /// The primary whose shard the node joins.
     public var primary_id: String
@@ -354,18 +378,18 @@ public struct ReplicationRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Keys or writes that a node does not use any more, and that no other node is known to hold.
+/// Keys or writes that a node no longer serves, but has saved because they may be the only copy.
 public struct SetAsideDocument: Codable, Hashable, Sendable {
-    /// For `DELETE /v1/set_aside/{id}`.
+    /// The entry's ID, for `DELETE /v1/set_aside/{id}`.
     public var id: String
-    /// `damaged`: the part of the key log from a damaged record on. `diverged`: what the shard's
-    /// primary lacked, or may have lacked, when this node got a new copy or left the shard.
-    /// `orphaned`: keys of slots that went to another shard without them, by an assignment or an
-    /// unsafe cancellation, or of a shard that was down when this node left it.
+    /// Why the data was set aside. `damaged`: it is the rest of the append-only log, starting at a
+    /// corrupt record. `diverged`: the shard's primary may not have had this data when the node did
+    /// a full sync or left the shard. `orphaned`: the slots went to another shard without their
+    /// keys (by an assignment or an unsafe cancellation), or the node left a shard that was down.
     public var reason: String
     /// Paths relative to the node's data directory.
     public var files: [String]
-    /// Of all its files.
+    /// The total size of the files.
     public var byte_count: Int
 
     package init(id: String, reason: String, files: [String], byte_count: Int) {
@@ -376,13 +400,13 @@ public struct SetAsideDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The data that the answering node has set aside.
+/// The data that the responding node has set aside.
 public struct SetAsideListDocument: Codable, Hashable, Sendable {
-    /// The node that answers.
+    /// The ID of the responding node.
     public var node_id: String
-    /// By id.
+    /// The entries, sorted by ID.
     public var set_aside: [SetAsideDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(node_id: String, set_aside: [SetAsideDocument], next_page_token: String? = nil) {
@@ -392,7 +416,7 @@ public struct SetAsideListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The running program.
+/// The version of the running binary.
 public struct VersionDocument: Codable, Hashable, Sendable {
     /// Always `ember-cluster`.
     public var name: String

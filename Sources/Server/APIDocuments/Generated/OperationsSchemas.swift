@@ -1,36 +1,10 @@
 // Generated from openapi/openapi.json by openapi/generate-documents. Do not edit.
 
-/// Options of a migration. A request leaves those as they are that it does not name.
-public struct MigrationOptionsDocument: Codable, Hashable, Sendable {
-    /// Bytes of keys that each source copies at most; 0: no limit. 100,000,000 unless it is set.
-    public var bytes_per_second: UInt64?
-    /// A shard makes the migration with the highest priority first. 5 unless it is set.
-    public var priority: Int?
-    /// When slots whose keys are at the target change hands: at once, after `POST
-    /// /v1/operations/{id}/cutover`, or at `cutover_at`.
-    public var cutover: String?
-    /// RFC 3339. It implies the cut-over `scheduled`, and goes with no other.
-    public var cutover_at: String?
-
-    /// Creates the document. The server validates the values.
-    public init(
-        bytes_per_second: UInt64? = nil,
-        priority: Int? = nil,
-        cutover: String? = nil,
-        cutover_at: String? = nil
-    ) {
-        self.bytes_per_second = bytes_per_second
-        self.priority = priority
-        self.cutover = cutover
-        self.cutover_at = cutover_at
-    }
-}
-
 /// The slots of a migration, ascending.
 public struct MigrationSlotListDocument: Codable, Hashable, Sendable {
-    /// They do not overlap.
+    /// The slot ranges, which do not overlap.
     public var ranges: [MigrationSlotsDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(ranges: [MigrationSlotsDocument], next_page_token: String? = nil) {
@@ -39,18 +13,18 @@ public struct MigrationSlotListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Consecutive slots of one move that are equally far.
+/// Consecutive slots that have the same source, target and migration state.
 public struct MigrationSlotsDocument: Codable, Hashable, Sendable {
     /// The first slot, from 0 to 16383.
     public var start: Int
     /// The last slot, included.
     public var end: Int
-    /// `handing_over`: their clients wait for a moment. `elsewhere`: a third shard has them, or
-    /// none.
+    /// The migration state. During `handing_over`, commands for the slots wait briefly. `elsewhere`
+    /// means that the slots belong to a third shard or are unassigned.
     public var state: String
-    /// The shard that gives the slots.
+    /// The shard that the slots move from.
     public var source_shard_id: String
-    /// The shard that gets the slots.
+    /// The shard that the slots move to.
     public var target_shard_id: String
 
     package init(
@@ -65,5 +39,38 @@ public struct MigrationSlotsDocument: Codable, Hashable, Sendable {
         self.state = state
         self.source_shard_id = source_shard_id
         self.target_shard_id = target_shard_id
+    }
+}
+
+/// New options for a running operation. Omitted fields keep their values.
+public struct OperationChangeDocument: Codable, Hashable, Sendable {
+    /// The most bytes per second that each source shard copies, or 0 for no limit. A new migration
+    /// defaults to 100,000,000.
+    public var bytes_per_second: UInt64?
+    /// Each shard runs its highest-priority migration first. A new migration defaults to 5.
+    public var priority: Int?
+    /// When slots change owner after their keys are copied: immediately (`automatic`), after `POST
+    /// /v1/operations/{id}/cutover` (`manual`), or at `cutover_at` (`scheduled`).
+    public var cutover: String?
+    /// The time of the cutover. It implies the mode `scheduled`, and cannot be combined with
+    /// another mode.
+    public var cutover_at: String?
+    /// For a key operation: the most keys that each primary scans per second, or 0 for no limit.
+    /// Requires the role `admin`, and cannot be combined with the other fields.
+    public var keys_per_second: UInt64?
+
+    /// Creates the document. The server validates the values.
+    public init(
+        bytes_per_second: UInt64? = nil,
+        priority: Int? = nil,
+        cutover: String? = nil,
+        cutover_at: String? = nil,
+        keys_per_second: UInt64? = nil
+    ) {
+        self.bytes_per_second = bytes_per_second
+        self.priority = priority
+        self.cutover = cutover
+        self.cutover_at = cutover_at
+        self.keys_per_second = keys_per_second
     }
 }

@@ -1,50 +1,12 @@
 // Generated from openapi/openapi.json by openapi/generate-documents. Do not edit.
 
-/// The number of voters and standbys that the group has and should have.
-public struct AutopilotDocument: Codable, Hashable, Sendable {
-    /// The number of voters that the autopilot aims at.
-    public var voter_target: Int
-    /// Voters now, alive or not.
-    public var voter_count: Int
-    /// Learners that are kept caught up.
-    public var standby_count: Int
-    /// Why the group does not have them yet. Only the leader knows this.
-    public var waits: [AutopilotWaitDocument]
-
-    package init(
-        voter_target: Int,
-        voter_count: Int,
-        standby_count: Int,
-        waits: [AutopilotWaitDocument]
-    ) {
-        self.voter_target = voter_target
-        self.voter_count = voter_count
-        self.standby_count = standby_count
-        self.waits = waits
-    }
-}
-
-/// One thing that the next change of the group waits for.
-public struct AutopilotWaitDocument: Codable, Hashable, Sendable {
-    /// One of `catch_up`, `stability`, `replacement`, `quorum`, `change`.
-    public var reason: String
-    /// The member it is about; null when it is about the group.
-    @Nullable public var raft_id: UInt64?
-    /// How long at least; null when that is not known.
-    @Nullable public var remaining_ms: Int64?
-
-    package init(reason: String, raft_id: UInt64? = nil, remaining_ms: Int64? = nil) {
-        self.reason = reason
-        self.raft_id = raft_id
-        self.remaining_ms = remaining_ms
-    }
-}
-
-/// The present leader.
+/// The current leader.
 public struct LeaderDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `leader`.
+    public private(set) var object: String? = "leader"
     /// The node that leads after the transfer.
     public var leader_id: String
-    /// The Raft term in which it leads.
+    /// The new leader's Raft term.
     public var term: UInt64
 
     package init(leader_id: String, term: UInt64) {
@@ -53,9 +15,10 @@ public struct LeaderDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Who should lead. Without a target the leader chooses.
+/// A request to transfer Raft leadership. Without a target, the current leader chooses its
+/// successor.
 public struct LeaderTransferRequestDocument: Codable, Hashable, Sendable {
-    /// A voter: its id, a unique prefix of that, its address, or `self`.
+    /// The voter that should become the leader: its ID, a unique ID prefix, its address, or `self`.
     public var target_node_id: String?
 
     /// Creates the document. The server validates the values.
@@ -64,17 +27,18 @@ public struct LeaderTransferRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The Raft group as the answering node sees it.
+/// The Raft group as the responding node sees it.
 public struct RaftDocument: Codable, Hashable, Sendable {
-    /// The node that answers.
+    /// The ID of the responding node.
     public var node_id: String
-    /// The number of the member in the Raft group. It is never used again.
+    /// The node's number in the Raft group. Numbers are never reused.
     public var raft_id: UInt64
-    /// `observer`: the node is not in the group, and learns the topology from other nodes.
+    /// The node's role in Raft. An `observer` is outside the group and learns the topology from
+    /// other nodes.
     public var role: String
     /// The Raft term. It rises with each election.
     public var term: UInt64
-    /// The Raft leader; null while none is known here.
+    /// The ID of the Raft leader, or null if the responding node knows no leader.
     @Nullable public var leader_id: String?
     /// The last entry that this node knows to be committed.
     public var commit_index: UInt64
@@ -84,12 +48,12 @@ public struct RaftDocument: Codable, Hashable, Sendable {
     public var last_log_index: UInt64
     /// The last entry that this node's snapshot covers.
     public var snapshot_index: UInt64
-    /// Whether the group is between two configurations.
+    /// Whether a change of voters is in progress (joint consensus).
     public var is_joint: Bool
-    /// How many voters may be lost.
+    /// How many voters can fail without losing the quorum.
     public var failure_tolerance: Int
-    /// The state of the automatic choice of voters.
-    public var autopilot: AutopilotDocument
+    /// The status of the leader's automatic selection of voters.
+    public var voter_status: VoterStatusDocument
     /// Voters and learners. Other nodes are not in the group.
     public var members: [RaftMemberDocument]
 
@@ -105,7 +69,7 @@ public struct RaftDocument: Codable, Hashable, Sendable {
         snapshot_index: UInt64,
         is_joint: Bool,
         failure_tolerance: Int,
-        autopilot: AutopilotDocument,
+        voter_status: VoterStatusDocument,
         members: [RaftMemberDocument]
     ) {
         self.node_id = node_id
@@ -119,27 +83,28 @@ public struct RaftDocument: Codable, Hashable, Sendable {
         self.snapshot_index = snapshot_index
         self.is_joint = is_joint
         self.failure_tolerance = failure_tolerance
-        self.autopilot = autopilot
+        self.voter_status = voter_status
         self.members = members
     }
 }
 
-/// A member of the group.
+/// A member of the Raft group.
 public struct RaftMemberDocument: Codable, Hashable, Sendable {
-    /// The number of the member in the Raft group. It is never used again.
+    /// The node's number in the Raft group. Numbers are never reused.
     public var raft_id: UInt64
-    /// Null while the member's node is not known here yet.
+    /// The member's node ID, or null if the responding node does not know it yet.
     @Nullable public var node_id: String?
     /// One of `voter`, `learner`.
     public var role: String
-    /// The preference that `setVoting` has set last; null while its node is not known here.
+    /// The preference set with `setVoting`, or null if the responding node does not know the node
+    /// yet.
     @Nullable public var voting: String?
     /// The zone of the node; empty if it has none.
     @Nullable public var zone: String?
-    /// As far as the answering node knows.
+    /// Whether this member is the leader, as far as the responding node knows.
     public var is_leader: Bool
-    /// Last log index that is durable on the member. Only the leader knows this and the two fields
-    /// below.
+    /// The last Raft log index saved on the member's disk. Only the leader knows this field,
+    /// `lag_entries` and `last_contact_age_ms`.
     @Nullable public var match_index: UInt64?
     /// Entries of the leader's log that the member has not confirmed.
     @Nullable public var lag_entries: UInt64?
@@ -169,11 +134,11 @@ public struct RaftMemberDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Voters and learners, by `raft_id`.
+/// Raft voters and learners, sorted by `raft_id`.
 public struct RaftMemberListDocument: Codable, Hashable, Sendable {
-    /// Voters and learners, by `raft_id`.
+    /// Raft voters and learners, sorted by `raft_id`.
     public var members: [RaftMemberDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(members: [RaftMemberDocument], next_page_token: String? = nil) {
@@ -182,18 +147,18 @@ public struct RaftMemberListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The committed state of a cluster at one revision. Do not change it: the checksum would not
+/// A cluster's committed configuration at one revision. Do not edit it, or the checksum will not
 /// match.
 public struct SnapshotDocument: Codable, Hashable, Sendable {
-    /// The cluster that it was taken of.
+    /// The cluster that the snapshot came from.
     public var cluster_id: String
-    /// Log index of the last change of nodes, shards or slots.
+    /// The Raft log index of the last change to nodes, shards or slots.
     public var revision: UInt64
-    /// Size of the state before base64.
+    /// The size of `state` before base64 encoding.
     public var byte_count: Int
-    /// CRC32C of the state, before base64.
+    /// The CRC32C checksum of `state` before base64 encoding.
     public var crc32c: String
-    /// The state in a format of this version, as base64 with padding.
+    /// The configuration in this version's internal format, encoded as padded base64.
     public var state: String
 
     /// Creates the document. The server validates the values.
@@ -209,6 +174,47 @@ public struct SnapshotDocument: Codable, Hashable, Sendable {
         self.byte_count = byte_count
         self.crc32c = crc32c
         self.state = state
+    }
+}
+
+/// The actual and desired membership of the Raft group.
+public struct VoterStatusDocument: Codable, Hashable, Sendable {
+    /// The desired number of voters.
+    public var voter_target: Int
+    /// The current number of voters, including voters that are down.
+    public var voter_count: Int
+    /// The number of non-voting members that are kept up to date so that they can replace a voter.
+    public var standby_count: Int
+    /// The reasons why the group does not have its desired membership yet. Only the leader reports
+    /// them.
+    public var waits: [VoterWaitDocument]
+
+    package init(
+        voter_target: Int,
+        voter_count: Int,
+        standby_count: Int,
+        waits: [VoterWaitDocument]
+    ) {
+        self.voter_target = voter_target
+        self.voter_count = voter_count
+        self.standby_count = standby_count
+        self.waits = waits
+    }
+}
+
+/// A reason why the next change to the Raft group is delayed.
+public struct VoterWaitDocument: Codable, Hashable, Sendable {
+    /// One of `catch_up`, `stability`, `replacement`, `quorum`, `change`.
+    public var reason: String
+    /// The affected member, or null if the reason concerns the whole group.
+    @Nullable public var raft_id: UInt64?
+    /// The minimum remaining delay, or null if it is unknown.
+    @Nullable public var remaining_ms: Int64?
+
+    package init(reason: String, raft_id: UInt64? = nil, remaining_ms: Int64? = nil) {
+        self.reason = reason
+        self.raft_id = raft_id
+        self.remaining_ms = remaining_ms
     }
 }
 

@@ -2,9 +2,9 @@
 
 /// The result for one replica.
 public struct ComparedReplicaDocument: Codable, Hashable, Sendable {
-    /// A node id: 40 hexadecimal digits.
+    /// A node ID: 40 hexadecimal digits.
     public var node_id: String
-    /// Keys of the replica in the slots that were compared.
+    /// The number of keys on the replica in the compared slots.
     public var key_count: Int
     /// Slots in which a key, a value or an expiry time differs.
     public var different_slots: [SlotRangeDocument]
@@ -26,9 +26,9 @@ public struct ComparedReplicaDocument: Codable, Hashable, Sendable {
 
 /// The expected result of a failover of the shard now.
 public struct FailoverPreviewDocument: Codable, Hashable, Sendable {
-    /// A shard id: 40 hexadecimal digits.
+    /// A shard ID: 40 hexadecimal digits.
     public var shard_id: String
-    /// The node that takes the shard's writes.
+    /// The ID of the shard's primary.
     public var primary_id: String
     /// The replica that would become the primary; null if none could.
     @Nullable public var target_node_id: String?
@@ -52,16 +52,16 @@ public struct FailoverPreviewDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Another primary for a shard.
+/// A request to promote a replica to primary.
 public struct FailoverRequestDocument: Codable, Hashable, Sendable {
-    /// A shard id, or a unique prefix of one.
+    /// The shard's ID, or a unique prefix of the ID.
     public var shard_id: String
     /// One of `graceful`, `forced`, `unsafe`.
     public var mode: String?
-    /// The next primary. Without it the best replica is taken.
+    /// The replica to promote. By default, the best replica is chosen.
     public var target_node_id: String?
-    /// Fail over only while this node is the primary of the shard. Otherwise the reply is 412, and
-    /// an operation that has not begun fails.
+    /// Fails over only if this node is still the shard's primary. Otherwise the request returns
+    /// 412, or the operation fails if it was accepted but has not started.
     public var expected_primary_id: String?
 
     /// Creates the document. The server validates the values.
@@ -80,19 +80,20 @@ public struct FailoverRequestDocument: Codable, Hashable, Sendable {
 
 /// A replica, as its primary sees it.
 public struct LinkedReplicaDocument: Codable, Hashable, Sendable {
-    /// A node id: 40 hexadecimal digits.
+    /// A node ID: 40 hexadecimal digits.
     public var node_id: String
-    /// A replica that is `synchronizing` receives a full copy and answers no reads.
+    /// The state of the replication link. A `synchronizing` replica is receiving a full sync and
+    /// serves no reads.
     public var link: String
-    /// The offset of the last effect that it has executed. Null without a link.
+    /// The replication offset that the replica has applied. Null if it is disconnected.
     @Nullable public var offset: UInt64?
-    /// Effects that the replica lacks; null without a link.
+    /// How many bytes the replica is behind. Null if it is disconnected.
     @Nullable public var lag_bytes: UInt64?
     /// How long ago the replica last had all writes. 0 if it has them now.
     @Nullable public var lag_ms: Int64?
-    /// Time since its last message; null without a link.
+    /// The time since the replica's last message. Null if it is disconnected.
     @Nullable public var last_heard_age_ms: Int64?
-    /// Why the last link ended. Null if no link has ended.
+    /// The reason for the last disconnection, or null if there has been none.
     @Nullable public var last_end: String?
 
     package init(
@@ -114,18 +115,18 @@ public struct LinkedReplicaDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A replica, as the answering node judges it.
+/// A replica, with the responding node's assessment of whether it can be promoted.
 public struct PreviewedCandidateDocument: Codable, Hashable, Sendable {
-    /// A node id: 40 hexadecimal digits.
+    /// A node ID: 40 hexadecimal digits.
     public var node_id: String
-    /// Why the node cannot become the primary now; `fit` if nothing speaks against it. `restarted`:
-    /// it has restarted and is not in sync again yet.
+    /// `fit` if the node can be promoted now, or else the reason why not. `restarted` means that it
+    /// has restarted and is not back in sync yet.
     public var verdict: String
-    /// Whether the node should become the primary of its shard. The replica with the most data
-    /// always wins; the rule decides between replicas with the same data. `must_not`: only an
-    /// `unsafe` failover promotes the node.
+    /// The node's preference for promotion in a failover. The replica with the most data always
+    /// wins, so the rule only breaks ties. The exception is `must_not`, which allows promotion only
+    /// in an `unsafe` failover.
     public var promotion_rule: String
-    /// Empty when it has none.
+    /// The node's zone, or an empty string if it has none.
     public var zone: String
 
     package init(node_id: String, verdict: String, promotion_rule: String, zone: String) {
@@ -138,27 +139,28 @@ public struct PreviewedCandidateDocument: Codable, Hashable, Sendable {
 
 /// A primary, its replicas, and the slots they serve.
 public struct ShardDocument: Codable, Hashable, Sendable {
-    /// 40 hexadecimal digits. It stays the same in a failover.
+    /// The shard ID: 40 hexadecimal digits. A failover does not change it.
     public var id: String
-    /// Counts changes of the primary and of the members. Slot changes do not raise it.
+    /// A counter that increases when the shard's primary or membership changes, but not when its
+    /// slots change.
     public var epoch: UInt64
-    /// Revision at which the primary was set.
+    /// The revision at which the current primary took over.
     public var config_epoch: UInt64
-    /// The node that takes the shard's writes.
+    /// The ID of the shard's primary.
     public var primary_id: String
-    /// As gossip sees it from the node that answers.
+    /// The node's health, according to the responding node's failure detector.
     public var health: String
-    /// In sync or not.
+    /// The IDs of all replicas, whether or not they are in sync.
     public var replica_ids: [String]
-    /// The replicas that the log lists as in sync. In `sync` every reply waits for them, and only
-    /// they take over by themselves. In `async` a replica that has caught up may take over before
-    /// it is listed.
+    /// The replicas that the cluster has recorded as in sync. With `sync` durability, every reply
+    /// waits for these replicas, and only they can be promoted automatically. With `async`, a
+    /// replica that has caught up can be promoted before it appears here.
     public var in_sync_replica_ids: [String]
-    /// From 0 to 16,384.
+    /// The number of slots that the shard owns.
     public var slot_count: Int
-    /// Ascending.
+    /// The slot ranges, in ascending order.
     public var slots: [SlotRangeDocument]
-    /// Log index of the last change to this record.
+    /// The Raft log index of the last change to this record.
     public var revision: UInt64
 
     package init(
@@ -188,15 +190,17 @@ public struct ShardDocument: Codable, Hashable, Sendable {
 
 /// Whether the replicas of a shard have the keys, values and expiry times of their primary.
 public struct ShardComparisonDocument: Codable, Hashable, Sendable {
-    /// A shard id: 40 hexadecimal digits.
+    /// The type of this document. Always `shard_comparison`.
+    public private(set) var object: String? = "shard_comparison"
+    /// A shard ID: 40 hexadecimal digits.
     public var shard_id: String
     /// Whether every replica was compared completely and none differs.
     public var is_equal: Bool
     /// Offset of the replication stream when the last slot was compared.
     public var offset: UInt64
-    /// Keys of the primary.
+    /// The number of keys on the primary.
     public var key_count: Int
-    /// All replicas of the shard, also those that could not be compared.
+    /// The results for all replicas, including those that could not be compared.
     public var replicas: [ComparedReplicaDocument]
 
     package init(
@@ -214,13 +218,13 @@ public struct ShardComparisonDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// All shards, by id.
+/// A page of shards, sorted by ID.
 public struct ShardListDocument: Codable, Hashable, Sendable {
-    /// Log index of the last change of nodes, shards or slots.
+    /// The Raft log index of the last change to nodes, shards or slots.
     public var revision: UInt64
-    /// Shards without slots too.
+    /// The shards, including shards without slots.
     public var shards: [ShardDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(revision: UInt64, shards: [ShardDocument], next_page_token: String? = nil) {
@@ -230,31 +234,31 @@ public struct ShardListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The progress of the replicas of a shard, as their primary sees it.
+/// A shard's replication status, as reported by its primary.
 public struct ShardReplicationDocument: Codable, Hashable, Sendable {
-    /// A shard id: 40 hexadecimal digits.
+    /// A shard ID: 40 hexadecimal digits.
     public var shard_id: String
-    /// The node that takes the shard's writes.
+    /// The ID of the shard's primary.
     public var primary_id: String
-    /// Id of the replication history that the primary has started. Offsets can be compared only
-    /// within one history. Null while the shard has no replicas.
+    /// The ID of the primary's replication history, similar to a Redis replication ID. Offsets are
+    /// comparable only within one history. Null if the shard has no replicas.
     @Nullable public var history_id: String?
     /// Length of the replication stream in bytes, since the shard's first write.
     public var offset: UInt64
-    /// Offset where the backlog begins. A replica that has all writes up to here needs no full
-    /// copy.
+    /// The oldest offset in the replication backlog. A replica that has reached this offset does
+    /// not need a full sync.
     public var backlog_start: UInt64
-    /// Memory that the backlog takes now.
+    /// The memory that the replication backlog currently uses.
     public var backlog_bytes: Int
-    /// The size at which the backlog drops its oldest effects.
+    /// The size at which the backlog starts dropping its oldest writes.
     public var backlog_limit_bytes: Int
-    /// All replicas of the shard, also those without a link.
+    /// All replicas of the shard, including disconnected replicas.
     public var replicas: [LinkedReplicaDocument]
-    /// Full copies that were started since the primary's process started.
+    /// The number of full syncs begun since the primary started.
     public var full_syncs: Int
-    /// Full copies that did not finish.
+    /// The number of full syncs that did not finish.
     public var failed_syncs: Int
-    /// Synchronisations that needed only the missing writes.
+    /// The number of partial resyncs, which send only the missing writes.
     public var partial_syncs: Int
 
     package init(

@@ -2,11 +2,11 @@
 
 /// All slots of one shard.
 public struct AssignedShardDocument: Codable, Hashable, Sendable {
-    /// A shard id: 40 hexadecimal digits.
+    /// A shard ID: 40 hexadecimal digits.
     public var shard_id: String
-    /// For `expected_shard_epoch` of a later assignment.
+    /// The shard's epoch, which you can pass as `expected_shard_epoch` in a later assignment.
     public var shard_epoch: UInt64
-    /// Ascending.
+    /// The slot ranges, in ascending order.
     public var slots: [SlotRangeDocument]
 
     package init(shard_id: String, shard_epoch: UInt64, slots: [SlotRangeDocument]) {
@@ -18,15 +18,17 @@ public struct AssignedShardDocument: Codable, Hashable, Sendable {
 
 /// The shards that got or lost slots, after the change.
 public struct AssignedSlotsDocument: Codable, Hashable, Sendable {
-    /// Log index of the last change of nodes, shards or slots.
+    /// The type of this document. Always `assigned_slots`.
+    public private(set) var object: String? = "assigned_slots"
+    /// The Raft log index of the last change to nodes, shards or slots.
     public var revision: UInt64
-    /// Slots that a shard owns, of 16,384.
+    /// The number of assigned slots, out of 16,384.
     public var slots_assigned: Int
-    /// Slots that no shard owns. Commands for their keys fail.
+    /// The number of slots without an owner. Commands for their keys fail.
     public var slots_unassigned: Int
-    /// Each with all its slots, not only the changed ones.
+    /// The affected shards, each with all the slots that it now owns.
     public var assignments: [AssignedShardDocument]
-    /// An assignment moves no keys. These are out of reach now.
+    /// The keys that are no longer reachable, because assigning a slot does not move its keys.
     public var left_behind: [LeftBehindDocument]
 
     package init(
@@ -46,13 +48,14 @@ public struct AssignedSlotsDocument: Codable, Hashable, Sendable {
 
 /// The slot and the owner of a key.
 public struct KeySlotDocument: Codable, Hashable, Sendable {
-    /// Null if it is not UTF-8.
+    /// The key, or null if it is not valid UTF-8.
     @Nullable public var key: String?
-    /// CRC16 of the key or of its hash tag, modulo 16,384; or the number of its database.
+    /// The CRC16 of the key or its hash tag, modulo 16,384. In the keyspace `databases`, this is
+    /// the database number.
     public var slot: Int
-    /// The database, which is also the `slot`. Absent in the keyspace `slots`.
+    /// The database, which is also the `slot`. Omitted in the keyspace `slots`.
     public var database: Int?
-    /// Null for an unassigned slot.
+    /// The shard that owns the slot, or null if it is unassigned.
     @Nullable public var shard_id: String?
     /// The node that serves the slot; null for an unassigned slot.
     @Nullable public var primary_id: String?
@@ -76,16 +79,16 @@ public struct KeySlotDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Keys do not move with their slots: they stay on the node that served them.
+/// Keys that stayed on a slot's previous owner when the slot was reassigned.
 public struct LeftBehindDocument: Codable, Hashable, Sendable {
     /// The shard that served the slots last.
     public var shard_id: String
     /// The node that has the keys.
     public var node_id: String
-    /// Ascending.
+    /// The slot ranges, in ascending order.
     public var slots: [SlotRangeDocument]
-    /// Number of keys. Null if the answering node does not know it; the log of the node with the
-    /// keys tells.
+    /// The number of keys. If it is null, the responding node does not know the number; look in the
+    /// log of the node that has the keys.
     @Nullable public var key_count: Int?
 
     package init(
@@ -101,15 +104,43 @@ public struct LeftBehindDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Slots that go to another shard, with their keys.
+/// The options of an operation that moves slots.
+public struct MigrationOptionsDocument: Codable, Hashable, Sendable {
+    /// The most bytes per second that each source shard copies, or 0 for no limit. A new migration
+    /// defaults to 100,000,000.
+    public var bytes_per_second: UInt64?
+    /// Each shard runs its highest-priority migration first. A new migration defaults to 5.
+    public var priority: Int?
+    /// When slots change owner after their keys are copied: immediately (`automatic`), after `POST
+    /// /v1/operations/{id}/cutover` (`manual`), or at `cutover_at` (`scheduled`).
+    public var cutover: String?
+    /// The time of the cutover. It implies the mode `scheduled`, and cannot be combined with
+    /// another mode.
+    public var cutover_at: String?
+
+    /// Creates the document. The server validates the values.
+    public init(
+        bytes_per_second: UInt64? = nil,
+        priority: Int? = nil,
+        cutover: String? = nil,
+        cutover_at: String? = nil
+    ) {
+        self.bytes_per_second = bytes_per_second
+        self.priority = priority
+        self.cutover = cutover
+        self.cutover_at = cutover_at
+    }
+}
+
+/// A request to move slots and their keys to another shard.
 public struct MigrationRequestDocument: Codable, Hashable, Sendable {
-    /// At least one range. Slots that the target has already are skipped.
+    /// The slot ranges to move. Slots that the target already owns are skipped.
     public var slots: [SlotRangeInput]
-    /// The shard that gets the slots.
+    /// The shard that the slots move to.
     public var target_shard_id: String
-    /// If given, the slots must be of this shard, or at the target already.
+    /// If set, every slot must belong to this shard or already to the target.
     public var source_shard_id: String?
-    /// Rate, priority and cut-over; the defaults when left out.
+    /// The rate limit, priority and cutover mode. Omit this field to use the defaults.
     public var options: MigrationOptionsDocument?
 
     /// Creates the document. The server validates the values.
@@ -126,28 +157,27 @@ public struct MigrationRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Spread the slots over the shards.
+/// A request to balance slots across the shards.
 public struct RebalanceRequestDocument: Codable, Hashable, Sendable {
-    /// What is spread evenly: the number of slots, their keys, the memory of these, or the bytes
-    /// that clients send and receive for them, as an average over about a minute. One slot can be
-    /// heavier than the share of a shard: then all others leave that shard, so look at `dry_run`
-    /// first. Its warnings name such slots, and each shard that stays above its share. Left out, it
-    /// is `slots`.
+    /// The quantity to balance: the number of slots (the default), the number of keys, memory, or
+    /// client traffic averaged over about a minute. If a single slot exceeds a shard's fair share,
+    /// all other slots are moved off that shard, so check a dry run first. The dry run warns of
+    /// such slots, and of shards that would stay above their share.
     public var strategy: String?
-    /// These shards give all their slots away.
+    /// Shards to empty. All their slots move to the other shards.
     public var excluded_shard_ids: [String]?
-    /// A shard with weight 2 gets twice as much as one with 1, which is that of all that are not
-    /// named. With 0 it gives all its slots away.
+    /// The relative share of each shard. Unlisted shards have weight 1. A shard with weight 2 gets
+    /// twice as much, and a shard with weight 0 is emptied.
     public var weights: [ShardWeightDocument]?
-    /// Nothing moves while no shard is further from its share than this. 0 unless given, and 5 for
-    /// strategies other than `slots`.
+    /// Slots move only if some shard deviates from its share by more than this percentage. Defaults
+    /// to 0 for the strategy `slots`, and to 5 otherwise.
     public var threshold_percent: Int?
-    /// Exactly these moves, as a dry run has shown them. Goes with `based_on_revision` and
-    /// `options` only.
+    /// The exact moves to run, as returned by a dry run. It can be combined only with
+    /// `based_on_revision` and `options`.
     public var plan: [PlanStepDocument]?
-    /// Of the dry run that has made `plan`.
+    /// The `based_on_revision` of the dry run that produced `plan`.
     public var based_on_revision: UInt64?
-    /// Rate, priority and cut-over; the defaults when left out.
+    /// The rate limit, priority and cutover mode. Omit this field to use the defaults.
     public var options: MigrationOptionsDocument?
 
     /// Creates the document. The server validates the values.
@@ -170,11 +200,11 @@ public struct RebalanceRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A shard with weight 2 gets twice as much as one with weight 1.
+/// A shard's relative share in a rebalance. Weight 2 gets twice as much as weight 1.
 public struct ShardWeightDocument: Codable, Hashable, Sendable {
-    /// A shard id, or a unique prefix of one.
+    /// The shard's ID, or a unique prefix of the ID.
     public var shard_id: String
-    /// From 0 to 1,000. With 0 the shard gives all its slots away.
+    /// The weight, from 0 to 1,000. A shard with weight 0 is emptied.
     public var weight: Int
 
     /// Creates the document. The server validates the values.
@@ -186,23 +216,24 @@ public struct ShardWeightDocument: Codable, Hashable, Sendable {
 
 /// One slot.
 public struct SlotDocument: Codable, Hashable, Sendable {
-    /// From 0 to 16383.
+    /// The slot number, from 0 to 16383.
     public var slot: Int
     /// One of `assigned`, `unassigned`.
     public var state: String
-    /// Null for an unassigned slot.
+    /// The shard that owns the slot, or null if it is unassigned.
     @Nullable public var shard_id: String?
-    /// The node that serves it; null for an unassigned slot.
+    /// The primary that serves the slot, or null if it is unassigned.
     @Nullable public var primary_id: String?
     /// `host:port` for Redis clients.
     @Nullable public var primary_address: String?
-    /// The former owner of an unassigned slot, while it may still serve it.
+    /// The previous owner of an unassigned slot, for as long as it might still be serving the slot.
     @Nullable public var quarantine_shard_id: String?
-    /// Whether the answering node is its primary.
+    /// Whether the responding node is the slot's primary.
     public var is_owned_here: Bool
-    /// Keys of the slot in the answering node's store, whoever owns the slot.
+    /// The number of the slot's keys stored on the responding node, whether or not it owns the
+    /// slot.
     public var key_count_here: Int
-    /// Log index of the last change of nodes, shards or slots.
+    /// The Raft log index of the last change to nodes, shards or slots.
     public var revision: UInt64
 
     package init(
@@ -230,11 +261,11 @@ public struct SlotDocument: Codable, Hashable, Sendable {
 
 /// Slots for one shard.
 public struct SlotAssignmentDocument: Codable, Hashable, Sendable {
-    /// The new owner: its id, or a unique prefix of that.
+    /// The shard that will own the slots.
     public var shard_id: String
-    /// At least one range. No other shard may own them.
+    /// The slot ranges to assign. They must not belong to another shard.
     public var slots: [SlotRangeInput]
-    /// The shard must still have this epoch.
+    /// If set, the request is rejected unless the shard still has this `epoch`.
     public var expected_shard_epoch: UInt64?
 
     /// Creates the document. The server validates the values.
@@ -245,22 +276,9 @@ public struct SlotAssignmentDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The shards that own slots, by id.
-public struct SlotAssignmentListDocument: Codable, Hashable, Sendable {
-    /// By shard id.
-    public var assignments: [AssignedShardDocument]
-    /// The `page_token` of the next page; null on the last one.
-    @Nullable public var next_page_token: String?
-
-    package init(assignments: [AssignedShardDocument], next_page_token: String? = nil) {
-        self.assignments = assignments
-        self.next_page_token = next_page_token
-    }
-}
-
-/// Slots for shards: all are assigned, or none.
+/// A request to assign slots to shards.
 public struct SlotAssignmentsDocument: Codable, Hashable, Sendable {
-    /// At least one. All of them are made, or none.
+    /// The assignments, which are applied atomically.
     public var assignments: [SlotAssignmentDocument]
 
     /// Creates the document. The server validates the values.
@@ -275,11 +293,11 @@ public struct SlotKeyDocument: Codable, Hashable, Sendable {
     public var key: String
     /// `base64` if the key is not UTF-8 or contains a NUL.
     public var encoding: String
-    /// As `TYPE` names it: `string`, `hash`, `list`, `set`, `zset` or `stream`.
+    /// The data type as returned by `TYPE`: `string`, `hash`, `list`, `set`, `zset` or `stream`.
     public var type: String
-    /// The bytes of a string, and the elements of any other value.
+    /// The length in bytes for a string, or the number of elements for other types.
     public var length: Int
-    /// Memory of the key with its value.
+    /// The memory used by the key and its value.
     public var memory_bytes: Int
 
     package init(key: String, encoding: String, type: String, length: Int, memory_bytes: Int) {
@@ -291,17 +309,17 @@ public struct SlotKeyDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Keys of one slot, as its primary has them.
+/// A page of the keys in one slot, read from its primary.
 public struct SlotKeyListDocument: Codable, Hashable, Sendable {
-    /// From 0 to 16383.
+    /// The slot number, from 0 to 16383.
     public var slot: Int
-    /// The node that answers, which serves the slot.
+    /// The primary that listed the keys.
     public var node_id: String
-    /// All keys of the slot, also those of other pages.
+    /// The total number of keys in the slot, across all pages.
     public var key_count: Int
     /// The keys, in no particular order.
     public var keys: [SlotKeyDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(
@@ -321,15 +339,15 @@ public struct SlotKeyListDocument: Codable, Hashable, Sendable {
 
 /// The slot map as ascending ranges.
 public struct SlotListDocument: Codable, Hashable, Sendable {
-    /// Log index of the last change of nodes, shards or slots.
+    /// The Raft log index of the last change to nodes, shards or slots.
     public var revision: UInt64
-    /// Slots that a shard owns, of 16,384.
+    /// The number of assigned slots, out of 16,384.
     public var slots_assigned: Int
-    /// Slots that no shard owns. Commands for their keys fail.
+    /// The number of slots without an owner. Commands for their keys fail.
     public var slots_unassigned: Int
-    /// Ascending. `?state=` leaves the others out.
+    /// The ranges that match the filters, in ascending order.
     public var ranges: [SlotOwnerRangeDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(
@@ -347,7 +365,7 @@ public struct SlotListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A run of slots with one owner.
+/// A range of consecutive slots with the same owner.
 public struct SlotOwnerRangeDocument: Codable, Hashable, Sendable {
     /// The first slot, from 0 to 16383.
     public var start: Int
@@ -355,11 +373,11 @@ public struct SlotOwnerRangeDocument: Codable, Hashable, Sendable {
     public var end: Int
     /// One of `assigned`, `unassigned`.
     public var state: String
-    /// Null for unassigned slots.
+    /// The shard that owns the slots, or null if they are unassigned.
     @Nullable public var shard_id: String?
-    /// The node that serves them; null for unassigned slots.
+    /// The primary that serves the slots, or null if they are unassigned.
     @Nullable public var primary_id: String?
-    /// Former owner of unassigned slots, while it may still serve them.
+    /// The previous owner of unassigned slots, for as long as it might still be serving them.
     @Nullable public var quarantine_shard_id: String?
 
     package init(
@@ -381,17 +399,18 @@ public struct SlotOwnerRangeDocument: Codable, Hashable, Sendable {
 
 /// Keys, memory and traffic of one slot on the node.
 public struct SlotStatisticsDocument: Codable, Hashable, Sendable {
-    /// From 0 to 16383.
+    /// The slot number, from 0 to 16383.
     public var slot: Int
-    /// In the store of the answering node.
+    /// The number of keys in the slot on the reporting node.
     public var key_count: Int
-    /// Of keys, values and tables.
+    /// The memory used by keys, values and hash tables.
     public var memory_bytes: Int
-    /// Of requests for the slot's keys since this node got the slot, or since its last `FLUSHALL`.
+    /// The bytes received in commands for this slot since the node got the slot or last ran
+    /// `FLUSHALL`.
     public var received_bytes: UInt64
-    /// Of the replies to them.
+    /// The bytes sent in replies, over the same period as `received_bytes`.
     public var sent_bytes: UInt64
-    /// In both directions, on average over about a minute.
+    /// Client traffic in both directions, averaged over about a minute.
     public var bytes_per_second: UInt64
 
     package init(
@@ -411,13 +430,13 @@ public struct SlotStatisticsDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Keys, memory and traffic of the slots that a node's shard has.
+/// A page of per-slot key counts, memory and traffic.
 public struct SlotStatisticsListDocument: Codable, Hashable, Sendable {
-    /// The node that `node_id` has named; null for the whole cluster.
+    /// The node selected by the `node_id` parameter, or null for the whole cluster.
     @Nullable public var node_id: String?
-    /// In the order of `?order_by=`.
+    /// The slots, sorted by `order_by`.
     public var slots: [SlotStatisticsDocument]
-    /// The `page_token` of the next page; null on the last one.
+    /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(
@@ -433,9 +452,9 @@ public struct SlotStatisticsListDocument: Codable, Hashable, Sendable {
 
 /// One number for each slot.
 public struct SlotWeightsDocument: Codable, Hashable, Sendable {
-    /// `keys`, `memory` in bytes, or `traffic` in bytes per second.
+    /// The figure that `weights` contains, as selected by the `measure` parameter.
     public var measure: String
-    /// 16,384 numbers; the index is the slot.
+    /// An array of 16,384 numbers, indexed by slot.
     public var weights: [UInt64]
     /// Slots that no primary has reported. Their weight is 0.
     public var unreported_slots: [SlotRangeDocument]

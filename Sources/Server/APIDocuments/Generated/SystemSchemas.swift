@@ -1,12 +1,12 @@
 // Generated from openapi/openapi.json by openapi/generate-documents. Do not edit.
 
-/// The paths at which to begin.
+/// The API's entry points.
 public struct IndexDocument: Codable, Hashable, Sendable {
-    /// The reference, for a browser.
+    /// The path of the interactive API reference.
     public var docs: String
-    /// This contract.
+    /// The path of this OpenAPI document.
     public var openapi: String
-    /// The summary of the cluster.
+    /// The path of the cluster status.
     public var cluster: String
 
     package init(docs: String, openapi: String, cluster: String) {
@@ -16,13 +16,13 @@ public struct IndexDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// Whether the node has a role now. The status code of the reply says the same.
+/// The result of a role check, which is also reflected in the HTTP status.
 public struct RoleDocument: Codable, Hashable, Sendable {
     /// One of `primary`, `replica`, `leader`.
     public var role: String
     /// True with status 200, false with 503.
     public var is_ok: Bool
-    /// One clause for people. Its text may change.
+    /// A readable explanation. Do not parse it, because the wording may change.
     public var message: String
 
     package init(role: String, is_ok: Bool, message: String) {

@@ -10,12 +10,12 @@ import KeyArchive
 
 extension ControlHandlers {
     func startBackup(_ request: HTTPRequest) async throws -> Change {
-        var order = BackupOrder()
+        var order = BackupRequest()
         if !request.body.isEmpty {
             let body = try request.json(BackupRequestDocument.self)
             order.allowsUnassigned = body.allow_unassigned ?? false
         }
-        return try await submit(.archive(ArchiveOrder(.backup(order))), by: request)
+        return try await submit(.archive(ArchiveRequest(.backup(order))), by: request)
     }
 
     func listBackups(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
@@ -40,7 +40,7 @@ extension ControlHandlers {
     func deleteBackup(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let id = try jobID(in: request)
-        return try await service.removeBackup(id).replying {
+        return try await service.deleteBackup(id).replying {
             if $0 { return noContent() }
             throw missingBackup(id)
         }
@@ -61,9 +61,10 @@ extension ControlHandlers {
 
     private func missingBackup(_ id: JobID) -> Problem {
         guard service.view.state.jobs[id]?.status == .running else {
-            return missing("The archive has no backup \(id); GET /v1/backups lists them.")
+            return missing(
+                "Backup \(id) was not found in the archive; GET /v1/backups lists the backups.")
         }
-        return missing("Operation \(id) has not ended; see /v1/operations/\(id).")
+        return missing("Operation \(id) is still running; see /v1/operations/\(id).")
     }
 
     private func document(of backup: ListedBackup, in catalog: Catalog) -> BackupDocument {
@@ -111,14 +112,14 @@ extension ControlHandlers {
             createdAt: service.wallMilliseconds())
         schedule.keepCount = body.keep_count ?? schedule.keepCount
         schedule.keepTime = body.keep_ms.map { .milliseconds($0) } ?? schedule.keepTime
-        return try await service.putSchedule(schedule).replying { [name = schedule.id] isNew in
+        return try await service.setSchedule(schedule).replying { [name = schedule.id] isNew in
             try self.schedule(named: name, in: localReading, status: isNew ? 201 : 200)
         }
     }
 
     func deleteBackupSchedule(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
-        return try await service.removeSchedule(named: request.parameter("name")).replying {
+        return try await service.deleteSchedule(named: request.parameter("name")).replying {
             if $0 { return noContent() }
             throw missingSchedule
         }
@@ -135,7 +136,7 @@ extension ControlHandlers {
     }
 
     private var missingSchedule: Problem {
-        missing("No schedule has that name; GET /v1/backup_schedules lists them.")
+        missing("Backup schedule not found; GET /v1/backup_schedules lists the schedules.")
     }
 }
 

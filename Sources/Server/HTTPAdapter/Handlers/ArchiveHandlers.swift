@@ -46,13 +46,13 @@ extension ControlHandlers {
                 return .failure(error)
             }
         }
-        switch contents ?? .failure(.notReady("the location does not answer")) {
+        switch contents ?? .failure(.notReady("the archive location is not responding")) {
         case .success((let catalog, let clusters)):
             document.add(catalog ?? Catalog(of: state.id), in: state)
             document.cluster_ids = clusters.map { "\($0)" }
         case .failure(let error) where state.archive.trouble == nil:
             document.state = ArchiveStateName.unavailable.rawValue
-            document.message = "this node cannot read the location: \(error.clause)"
+            document.message = "this node cannot read the archive location: \(error.clause)"
         case .failure: break
         }
         return document
@@ -74,8 +74,10 @@ extension ControlHandlers {
         if let catalog = try await result(of: await service.catalog(of: cluster)) { return catalog }
         guard cluster ?? own == own else {
             throw missing(
-                "That cluster has not written to the location; GET /v1/archive lists those that "
-                    + "have.")
+                """
+                Cluster not found in the archive location; GET /v1/archive lists the archived \
+                clusters.
+                """)
         }
         return Catalog(of: own)
     }
@@ -96,15 +98,16 @@ extension ControlHandlers {
     func createRestorePoint(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let name = try request.json(RestorePointRequestDocument.self).name
-        return try await service.addRestorePoint(named: name, createdBy: origin(of: request))
+        return try await service.createRestorePoint(named: name, createdBy: origin(of: request))
             .replying { try reply(RestorePointDocument($0), status: 201, from: localReading) }
     }
 
     func deleteRestorePoint(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
-        return try await service.removeRestorePoint(named: request.parameter("name")).replying {
+        return try await service.deleteRestorePoint(named: request.parameter("name")).replying {
             if $0 { return noContent() }
-            throw missing("No restore point has that name; GET /v1/restore_points lists them.")
+            throw missing(
+                "Restore point not found; GET /v1/restore_points lists the restore points.")
         }
     }
 }
@@ -120,7 +123,7 @@ extension ClusterID {
     init?(ifGiven text: String?, at location: String) throws(Problem) {
         guard let text else { return nil }
         guard let id = ClusterID(hex: text) else {
-            throw Problem(fault: "must have 40 hexadecimal digits", at: location)
+            throw Problem(fault: "must be 40 hexadecimal digits", at: location)
         }
         self = id
     }
@@ -149,7 +152,10 @@ extension ArchiveDocument {
         guard archive.isOn else {
             message =
                 hasLocation
-                ? "it begins when the cluster has slots, and its leader has a location"
+                ? """
+                archiving starts once slots are assigned and the Raft leader runs with \
+                --archive-url
+                """
                 : "this node was started without --archive-url"
             return
         }

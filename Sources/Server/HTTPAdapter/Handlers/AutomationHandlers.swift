@@ -24,7 +24,7 @@ extension ControlHandlers {
         _ = try request.query("consistency")
         let scope = try scope(request)
         guard let pause = reading.view.state.pause(of: scope, at: service.wallMilliseconds()) else {
-            throw missing("There is no pause of \(scope.name).")
+            throw missing("The automation '\(scope.name)' is not paused.")
         }
         return try self.pause(pause, reading)
     }
@@ -54,8 +54,7 @@ extension ControlHandlers {
         let scopes = AutomationPause.Scope.allCases
         guard let scope = scopes.first(where: { $0.name == request.parameter("scope") }) else {
             throw missing(
-                "There is no automation of that name; there is "
-                    + "\(scopes.map(\.name).joined(separator: ", ")).")
+                "Unknown automation. Valid names: \(scopes.map(\.name).joined(separator: ", ")).")
         }
         return scope
     }
@@ -67,14 +66,14 @@ extension PauseRequestDocument {
     ) throws(Problem) -> AutomationPause {
         guard let end = RFC3339.milliseconds(expires_at) else {
             throw Problem(
-                fault: "must be a time, as in 2026-10-02T09:14:05Z", at: "/expires_at")
+                fault: "must be a timestamp such as 2026-10-02T09:14:05Z", at: "/expires_at")
         }
         guard end > now, end - now <= AutomationPause.lengthLimit else {
             throw Problem(fault: "must be in the future, within a week", at: "/expires_at")
         }
         guard (1...AutomationPause.reasonByteLimit).contains(reason.utf8.count) else {
             throw Problem(
-                fault: "must have 1 to \(AutomationPause.reasonByteLimit) bytes", at: "/reason")
+                fault: "must be 1 to \(AutomationPause.reasonByteLimit) bytes long", at: "/reason")
         }
         return AutomationPause(
             scope, reason: reason, createdBy: client, createdAt: now, expiresAt: end)

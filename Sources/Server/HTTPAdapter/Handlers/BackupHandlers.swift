@@ -13,7 +13,9 @@ extension ControlHandlers {
         let slots = try query.slots("slots")
         let open = try query.integer("open_revision", in: UInt64.min...UInt64.max)
         guard open == nil || slots?.count == 1 else {
-            throw Problem(parameter: "open_revision", "needs slots with exactly one slot")
+            throw Problem(
+                parameter: "open_revision",
+                "requires exactly one slot in the slots parameter")
         }
         let id = try shardID(in: request)
         let view = localReading.view
@@ -21,7 +23,9 @@ extension ControlHandlers {
         guard node.id == view.selfID else {
             // The client would send its credentials in clear, if it followed at all.
             guard node.tls != nil || !request.isTLS else {
-                throw Problem(needing: node.id, "has no port with TLS; give it one")
+                throw Problem(
+                    needing: node.id,
+                    "has no HTTPS port to redirect to; enable TLS on that node")
             }
             let ranges = slots.map {
                 "?slots=" + $0.ranges.map(\.description).joined(separator: ",")

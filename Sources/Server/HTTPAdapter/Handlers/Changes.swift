@@ -79,7 +79,7 @@ extension ControlHandlers {
         for name in names.split(separator: ",") {
             guard let code = Blocker.Code.overrides.first(where: { $0.rawValue == name }) else {
                 let known = Blocker.Code.overrides.map(\.rawValue).joined(separator: ", ")
-                throw Problem(parameter: "override", "takes \(known)")
+                throw Problem(parameter: "override", "accepts only these values: \(known)")
             }
             codes.insert(code)
         }

@@ -56,8 +56,10 @@ struct ClusterCheck {
         switch name {
         case .leaderKnown:
             let leader = view.leader.map {
-                "node \($0.id.short) at \($0.address.respAuthority) leads in term "
-                    + "\(view.raft.term.rawValue)"
+                """
+                node \($0.id.short) at \($0.address.respAuthority) is the leader in term \
+                \(view.raft.term.rawValue)
+                """
             }
             return ([.noLeader], leader ?? "a leader is known")
         case .singleLeader: return ([.secondLeader], "no other leader is known")
@@ -66,25 +68,28 @@ struct ClusterCheck {
         case .writesAccepted: return ([.writesRefused], "no shard refuses writes")
         case .nodesAlive: return ([.nodeDown], "all \(view.state.nodes.count) nodes are alive")
         case .nodesUnimpaired: return ([.nodeImpaired], "no node is impaired")
-        case .linksIntact: return ([.linkCut], "no link between two nodes is known to be cut")
+        case .linksIntact: return ([.linkCut], "no broken links between nodes are known")
         case .toleratesFailure:
-            return ([.lowFailureTolerance], "\(summary.failureTolerance) voters may be lost")
+            return (
+                [.lowFailureTolerance],
+                "voter failures that the quorum tolerates: \(summary.failureTolerance)"
+            )
         case .replicasInSync:
             let claim =
                 summary.replicaCount == 0
                 ? "no shard has a replica"
-                : "each of the \(summary.replicaCount) replicas has the data of its primary"
+                : "all \(summary.replicaCount) replicas are in sync"
             return ([.replicaBehind], claim)
         case .replicasComplete:
-            let standard = view.state.shapingSpec == nil ? "most" : "the spec says"
+            let standard = view.state.shapingSpec == nil ? "most shards" : "the spec requires"
             return ([.replicasMissing], "no shard has fewer replicas than \(standard)")
         case .automationEnabled:
             return (
                 [.failoverDisabled, .failoverPaused, .failoverBlocked],
-                "a primary that is gone is replaced without being asked"
+                "automatic failover is available"
             )
-        case .notJoining: return ([.joining], "this node stays in its cluster")
-        case .formed: return ([.notFormed], "no node waits for its founders or its role")
+        case .notJoining: return ([.joining], "this node is not joining another cluster")
+        case .formed: return ([.notFormed], "no node is waiting for the founders or for a role")
         }
     }
 }

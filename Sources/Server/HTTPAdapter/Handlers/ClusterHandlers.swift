@@ -63,12 +63,12 @@ extension BootstrapRequestDocument {
     }
 }
 
-extension [NodeTargetDocument] {
+extension [String] {
     /// The nodes of a manifest, none of them twice.
     fileprivate func targets(_ service: ClusterService) throws(Problem) -> [JoinTarget] {
         var targets: [JoinTarget] = []
         for (position, node) in enumerated() {
-            targets.append(try node.target(service, at: "/nodes/\(position)"))
+            targets.append(try service.joinTarget(node, at: "/nodes/\(position)"))
         }
         try validated(ClusterService.check(manifestNodes: targets))
         return targets
@@ -119,7 +119,7 @@ extension BootstrapManifest: DocumentedJob {
 
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
         document.request?.bootstrap = BootstrapRequestDocument(
-            nodes: nodes.map(NodeTargetDocument.init),
+            nodes: nodes.map(\.joinAddress),
             replicas_per_shard: replicasPerShard > 0 || keyspace == .databases
                 ? replicasPerShard : nil,
             write_spec: writesSpec ? nil : false, keyspace: keyspace == .slots ? nil : "\(keyspace)"

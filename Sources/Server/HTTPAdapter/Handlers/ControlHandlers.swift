@@ -48,7 +48,7 @@ extension ControlHandlers {
     ///
     /// - Parameter decode: Runs when the query has been checked. A repeat does not need it.
     func submit(
-        _ decode: @autoclosure () throws -> JobRequest, by request: HTTPRequest
+        _ decode: @autoclosure () throws -> JobSubmission, by request: HTTPRequest
     ) async throws -> Change {
         let wait = try wait(request.query("wait"))
         return try await service.submit(decode(), createdBy: origin(of: request), waiting: wait)
@@ -67,7 +67,7 @@ extension ControlHandlers {
     ) throws(Problem) -> HTTPResponse {
         let body: ByteBlock
         do { body = try JSONWriter.write(document) } catch {
-            throw Problem(.internalError, "The reply has no JSON form: \(error).")
+            throw Problem(.internalError, "Cannot encode the response as JSON: \(error).")
         }
         let tag = revision.map {
             EntityTag(revision: $0, of: reading.view.state.id, body: body)

@@ -62,7 +62,8 @@ enum IfMatch: Hashable, Sendable {
             guard let tag = Self.tag(item.trimmingSpaces()), tags.count < Precondition.revisionLimit
             else {
                 throw Problem(
-                    parameter: "If-Match", "must be *, or tags such as \"88123\" or an ETag of ours"
+                    parameter: "If-Match",
+                    "must be *, quoted revisions such as \"88123\", or an ETag from this API"
                 )
             }
             tags.append(tag)
@@ -86,7 +87,8 @@ enum IfMatch: Hashable, Sendable {
         let revisions = tags.filter { $0.isOf(cluster) }.map(\.revision)
         guard !revisions.isEmpty else {
             throw Problem(
-                .preconditionFailed, "If-Match names a state of another cluster; read it again.")
+                .preconditionFailed,
+                "The ETag in If-Match belongs to another cluster. Fetch the resource again.")
         }
         return revisions
     }

@@ -20,7 +20,9 @@ extension ControlHandlers {
         let formats = EventFormat.allCases.map(\.rawValue)
         guard let type = request.acceptedType(of: formats), let format = EventFormat(rawValue: type)
         else {
-            throw Problem(.notAcceptable, "Accept one of \(formats.joined(separator: ", ")).")
+            throw Problem(
+                .notAcceptable,
+                "The Accept header must allow one of \(formats.joined(separator: ", ")).")
         }
         let reader = EventReader(
             service: service, format: format, types: try eventTypes(query),
@@ -40,7 +42,7 @@ extension ControlHandlers {
         guard !types.isEmpty, !types.contains(nil) else {
             let known = EventType.allCases.map(\.rawValue).joined(separator: ", ")
             throw Problem(
-                parameter: "types", "must be types of events, separated by commas: \(known)")
+                parameter: "types", "must be a comma-separated list of event types: \(known)")
         }
         // A reader always learns that it has missed events, whatever its filter is.
         return Set(types.compactMap(\.self)).union([.streamStarted, .gap, .clusterChanged])

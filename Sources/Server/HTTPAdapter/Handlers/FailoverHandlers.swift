@@ -13,7 +13,7 @@ extension ControlHandlers {
         return try await service.acknowledgeFailover(id).replying { isKnown in
             guard isKnown else {
                 throw missing(
-                    "There is no record of failover \(id); the latest decisions are kept.")
+                    "Failover \(id) was not found. Only recent failovers are kept.")
             }
             return try operation(job(nil, in: request, localReading))
         }
@@ -48,9 +48,9 @@ extension ControlHandlers {
         .shard(try shardID(request.json(FailoverRequestDocument.self).shard_id, at: "/shard_id"))
     }
 
-    private func failoverJob(in request: HTTPRequest) throws(Problem) -> JobRequest {
+    private func failoverJob(in request: HTTPRequest) throws(Problem) -> JobSubmission {
         let body = try request.json(FailoverRequestDocument.self)
-        var order = FailoverOrder(
+        var order = FailoverRequest(
             shard: try shardID(body.shard_id, at: "/shard_id"),
             successor: try nodeID(ifGiven: body.target_node_id, at: "/target_node_id"),
             mode: try body.mode?.choice(\FailoverAccount.Mode.name, at: "/mode") ?? .graceful)
@@ -61,7 +61,7 @@ extension ControlHandlers {
 }
 
 extension FailoverRequestDocument {
-    init(_ order: FailoverOrder) {
+    init(_ order: FailoverRequest) {
         self.init(
             shard_id: order.shard.description, mode: order.mode.name,
             target_node_id: order.successor?.description,
@@ -69,7 +69,7 @@ extension FailoverRequestDocument {
     }
 }
 
-extension FailoverOrder: DocumentedJob {
+extension FailoverRequest: DocumentedJob {
     func kindName(of job: Job) -> OperationKind { .failover }
 
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {

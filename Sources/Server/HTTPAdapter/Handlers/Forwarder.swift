@@ -73,11 +73,14 @@ final class Forwarder: Sendable {
         }
         switch outcome {
         case .answered(.client(let reply)): return HTTPResponse(reply)
-        case .answered(.answer): throw Problem(needing: node, "has sent the wrong kind of reply")
-        case .notReached(.closed): throw Problem(needing: node, "has closed its stream at \(bus)")
+        case .answered(.answer): throw Problem(needing: node, "sent an unexpected response")
+        case .notReached(.closed):
+            throw Problem(
+                needing: node,
+                "closed the cluster bus connection at \(bus)")
         case .notReached(let failure):
             throw Problem(needing: node, "cannot be reached: \(failure.explanation(of: bus))")
-        case .silent: throw Problem(needing: node, "does not answer at \(bus)")
+        case .silent: throw Problem(needing: node, "is not responding at \(bus)")
         }
     }
 
@@ -100,15 +103,20 @@ extension Problem {
     ///
     /// - Parameter trouble: A clause about the node, without its subject.
     init(needing node: NodeID, _ trouble: String, blocker: BlockerCode = .nodeUnreachable) {
-        self.init(.nodeUnreachable, "Only node \(node) has the answer, and it \(trouble).")
-        block(blocker, "node:\(node)", "it \(trouble)")
+        self.init(
+            .nodeUnreachable,
+            "This request must be served by node \(node), which \(trouble).")
+        block(blocker, "node:\(node)", "the node \(trouble)")
         retryAfter = .seconds(1)
     }
 
     fileprivate init(needingNewer node: NodeID) {
         self.init(
             needing: node,
-            "runs an older release that cannot send it over the bus; repeat this after its upgrade",
+            """
+            runs an older release that cannot respond over the cluster bus; upgrade that node \
+            and retry
+            """,
             blocker: .olderRelease)
     }
 }
@@ -165,7 +173,9 @@ extension ForwardedRequest {
         guard query.count <= Self.fieldLimit, path.utf8.count <= Self.textByteLimit,
             lengths.allSatisfy({ $0 <= Self.textByteLimit })
         else {
-            throw Problem(.invalidArgument, "The request has too many or too long parameters.")
+            throw Problem(
+                .invalidArgument,
+                "The request has too many parameters, or a parameter is too long.")
         }
     }
 }
@@ -201,7 +211,10 @@ extension ForwardedReply {
         guard response.body?.count ?? 0 <= Self.bodyByteLimit else {
             throw Problem(
                 parameter: "page_size",
-                "must be lower; a reply of another node has at most \(Self.bodyByteLimit) bytes")
+                """
+                must be lower, because a response forwarded from another node is limited to \
+                \(Self.bodyByteLimit) bytes
+                """)
         }
         self.init(response)
     }

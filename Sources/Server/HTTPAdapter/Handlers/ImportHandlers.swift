@@ -31,7 +31,7 @@ extension ControlHandlers {
 }
 
 extension ImportRequestDocument {
-    init(_ order: ImportOrder) {
+    init(_ order: ImportRequest) {
         self.init(merge: order.merges, partial: order.isPartial, tls: order.usesTLS ? true : nil)
         switch order.source {
         case .server: source = order.source.description
@@ -49,13 +49,13 @@ extension ImportRequestDocument {
         }
     }
 
-    fileprivate var checked: ImportRequest {
+    fileprivate var checked: ImportSubmission {
         get throws(Problem) {
             let origin = try origin()
             let credentials = ImportCredentials(
                 source: try login(username, password, at: ""),
                 sentinels: try login(sentinel?.username, sentinel?.password, at: "/sentinel"))
-            var request = ImportRequest(
+            var request = ImportSubmission(
                 from: origin, credentials, merges: merge ?? false,
                 isPartial: partial ?? false, usesTLS: tls ?? false)
             request.slotByteCounts = try SlotWeights(
@@ -68,7 +68,7 @@ extension ImportRequestDocument {
         }
     }
 
-    private func origin() throws(Problem) -> ImportOrder.Source {
+    private func origin() throws(Problem) -> ImportRequest.Source {
         switch (source, sentinel, file, upload) {
         case (let source?, nil, nil, nil):
             let address = try ImportSentinels.Address(source, at: "/source")
@@ -78,15 +78,21 @@ extension ImportRequestDocument {
             guard file.utf8.count <= 255 else {
                 throw Problem(fault: "must be a file name of at most 255 bytes", at: "/file")
             }
-            guard tls != true else { throw Problem(fault: "is only for a source", at: "/tls") }
+            guard tls != true else {
+                throw Problem(
+                    fault:
+                        "is only valid for an import from a server", at: "/tls")
+            }
             return .file(file)
         case (nil, nil, nil, let upload?):
             for (flag, location) in [(tls, "/tls"), (partial, "/partial")] where flag == true {
-                throw Problem(fault: "is not for an upload", at: location)
+                throw Problem(fault: "cannot be combined with upload", at: location)
             }
             return .upload(try upload.checked)
         default:
-            throw Problem(fault: "names one of a source, a sentinel, a file and an upload", at: "")
+            throw Problem(
+                fault:
+                    "must contain exactly one of source, sentinel, file and upload", at: "")
         }
     }
 
@@ -96,13 +102,13 @@ extension ImportRequestDocument {
     ) throws(Problem) -> SourceCredentials? {
         guard let password else {
             guard username == nil else {
-                throw Problem(fault: "needs a password", at: location + "/username")
+                throw Problem(fault: "requires a password", at: location + "/username")
             }
             return nil
         }
         for (text, field) in [(username ?? "", "/username"), (password, "/password")]
         where text.unicodeScalars.count > 1_024 {
-            throw Problem(fault: "must have at most 1024 characters", at: location + field)
+            throw Problem(fault: "must be at most 1024 characters long", at: location + field)
         }
         return SourceCredentials(username: username, password: password)
     }
@@ -110,12 +116,12 @@ extension ImportRequestDocument {
 
 extension ImportSentinels.Address {
     fileprivate init(_ text: String, at location: String) throws(Problem) {
-        guard let (host, port) = NodeTargetDocument(address: text).parts else {
+        guard let (host, port) = text.hostAndPort else {
             throw Problem(
                 fault: "must be host:port, as in 127.0.0.1:6379 or [::1]:6379", at: location)
         }
         guard let host = NodeAddress.host(host), let port = UInt16(exactly: port), port > 0
-        else { throw Problem(fault: "names no host and port", at: location) }
+        else { throw Problem(fault: "must contain a valid host and port", at: location) }
         self.init(host: host, port: port)
     }
 }
@@ -127,11 +133,11 @@ extension ImportSentinelDocument {
                 name.utf8.allSatisfy({ (0x21...0x7E).contains($0) })
             else {
                 let limit = ImportSentinels.nameByteLimit
-                let fault = "must have 1 to \(limit) printable characters, and no space"
+                let fault = "must be 1 to \(limit) printable characters without spaces"
                 throw Problem(fault: fault, at: "/sentinel/name")
             }
             guard (1...ImportSentinels.addressLimit).contains(addresses.count) else {
-                let fault = "must name 1 to \(ImportSentinels.addressLimit) sentinels"
+                let fault = "must list 1 to \(ImportSentinels.addressLimit) sentinels"
                 throw Problem(fault: fault, at: "/sentinel/addresses")
             }
             var checked: [ImportSentinels.Address] = []
@@ -149,11 +155,11 @@ extension UploadDocument {
             guard (1...ImportUpload.nameByteLimit).contains(name.utf8.count),
                 name.utf8.allSatisfy({ (0x20...0x7E).contains($0) })
             else {
-                let fault = "must have 1 to \(ImportUpload.nameByteLimit) printable characters"
+                let fault = "must be 1 to \(ImportUpload.nameByteLimit) printable characters"
                 throw Problem(fault: fault, at: "/upload/name")
             }
             guard slots?.isEmpty != true else {
-                throw Problem(fault: "names at least one slot", at: "/upload/slots")
+                throw Problem(fault: "must contain at least one slot", at: "/upload/slots")
             }
             let limit = ImportUpload.countLimit
             return ImportUpload(
@@ -176,11 +182,11 @@ extension UploadOriginDocument {
     fileprivate var checked: ImportUpload.Origin {
         get throws(Problem) {
             guard let cluster = ClusterID(hex: cluster_id) else {
-                throw Problem(fault: "must be the id of a cluster", at: "/upload/origin/cluster_id")
+                throw Problem(fault: "must be a cluster ID", at: "/upload/origin/cluster_id")
             }
             guard let time = RFC3339.milliseconds(ended_at) else {
                 throw Problem(
-                    fault: "must be a time as in 2026-10-02T09:14:05Z",
+                    fault: "must be a timestamp such as 2026-10-02T09:14:05Z",
                     at: "/upload/origin/ended_at")
             }
             return ImportUpload.Origin(
@@ -194,7 +200,7 @@ extension SlotWeights {
     fileprivate init?(_ numbers: [UInt64]?, at location: String) throws(Problem) {
         guard let numbers else { return nil }
         guard numbers.count == HashSlot.count else {
-            throw Problem(fault: "must have a number for each slot", at: location)
+            throw Problem(fault: "must contain one number per slot", at: location)
         }
         self.init()
         for slot in SlotSet.all.slots { self[slot] = numbers[slot.index] }
@@ -231,7 +237,7 @@ extension BlockerDocument {
     }
 }
 
-extension ImportOrder.Source {
+extension ImportRequest.Source {
     var subject: String {
         switch self {
         case .server: "address:\(self)"
@@ -244,7 +250,7 @@ extension ImportOrder.Source {
 
 extension OperationDocument {
     fileprivate mutating func add(
-        _ status: ImportStatus, of order: ImportOrder, in view: ClusterView
+        _ status: ImportStatus, of order: ImportRequest, in view: ClusterView
     ) {
         self.`import` = ImportDocument(status, of: order, in: view)
         blockers += status.blockers(of: order)
@@ -252,7 +258,7 @@ extension OperationDocument {
 }
 
 extension ImportStatus {
-    func blockers(of order: ImportOrder) -> [BlockerDocument] {
+    func blockers(of order: ImportRequest) -> [BlockerDocument] {
         guard let trouble else { return [] }
         let code = BlockerCode.importStalled.rawValue
         return [BlockerDocument(code: code, subject: order.source.subject, message: trouble)]
@@ -260,7 +266,7 @@ extension ImportStatus {
 }
 
 extension ImportDocument {
-    init(_ status: ImportStatus, of order: ImportOrder, in view: ClusterView) {
+    init(_ status: ImportStatus, of order: ImportRequest, in view: ClusterView) {
         self.init(
             node_id: order.node.description, node_url: view.state.nodes[order.node]?.baseURL,
             keys_copied: status.keysCopied, keys_total: status.keysTotal, percent: status.percent,
@@ -276,10 +282,10 @@ extension Job {
     /// The node that runs the import, or has run it last; nil for other jobs.
     ///
     /// The optimizer of Swift 6.3.1 crashes when it inlines this.
-    @inline(never) var importer: NodeID? { importOrder?.node }
+    @inline(never) var importer: NodeID? { importRequest?.node }
 }
 
-extension ImportOrder: DocumentedJob {
+extension ImportRequest: DocumentedJob {
     func kindName(of job: Job) -> OperationKind { .keyImport }
 
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {

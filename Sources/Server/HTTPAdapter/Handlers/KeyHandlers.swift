@@ -20,7 +20,9 @@ extension ControlHandlers {
             try ScanCursor(key, in: view.state.id)
         }
         if let cursor, let database = filter.database, cursor.slot != database.slot {
-            throw Problem(parameter: "page_token", "is of database \(cursor.slot)")
+            throw Problem(
+                parameter: "page_token",
+                "belongs to a listing of database \(cursor.slot)")
         }
         let page = try await result(
             of: await service.scanKeys(filter, from: cursor, budget: budget))
@@ -71,7 +73,7 @@ extension KeyFilter {
         let pattern = query.bytes("pattern")
         guard pattern?.count ?? 0 <= KeyPage.patternByteLimit else {
             throw Problem(
-                parameter: "pattern", "must have at most \(KeyPage.patternByteLimit) bytes")
+                parameter: "pattern", "must be at most \(KeyPage.patternByteLimit) bytes long")
         }
         let name = query.bytes("type")
         let type = ValueType.allCases.first {
@@ -95,13 +97,14 @@ extension ScanCursor {
         try self.init(key.bytes, at: "page_token")
         guard key.bytes == pageKey(in: cluster).bytes else {
             throw Problem(
-                parameter: "page_token", "is of another cluster; ask a node of that cluster")
+                parameter: "page_token",
+                "was issued by another cluster; send the request to a node of that cluster")
         }
     }
 
     init(_ text: [UInt8], at parameter: String) throws(Problem) {
         guard let cursor = text.withUnsafeBytes({ ScanCursor(text: $0) }) else {
-            throw Problem(parameter: parameter, "must be a next_page_token of this list")
+            throw Problem(parameter: parameter, "must be the next_page_token of a previous page")
         }
         self = cursor
     }

@@ -16,9 +16,10 @@ extension ControlHandlers {
         return try await submit(.keyJob(order), by: request)
     }
 
-    func updateKeyOperation(_ request: HTTPRequest) async throws -> Change {
+    /// The part of `PATCH /v1/operations/{id}` that applies to key operations.
+    func limitKeyOperation(to wanted: UInt64, by request: HTTPRequest) async throws -> Change {
         _ = try request.query()
-        let rate = try checkedRate(request.json(KeyOperationChangeDocument.self).keys_per_second)
+        let rate = try checkedRate(wanted)
         let id = try jobID(in: request)
         return try await service.limitKeyJob(id, to: rate).replying { try operation($0) }
     }
@@ -30,25 +31,28 @@ extension ControlHandlers {
         let job = try job(.keyOperation, in: request, reading)
         guard let record = reading.view.state.jobRecords.keyJobs[job.id], record.keepsNames else {
             throw missing(
-                "Only the last \(ClusterState.keyJobResultLimit) key operations keep their result; "
-                    + "\(job.location) has the counts.")
+                """
+                The result is no longer available. Only the last \
+                \(ClusterState.keyJobResultLimit) key operations keep their results; see \
+                \(job.location) for the counts.
+                """)
         }
         let progress = KeyOperationDocument(record, of: job, in: reading.view.state)
         let document = KeyOperationResultDocument(
             record.result, slotsDone: progress.slots_done, of: progress.slots_total,
-            in: job.kind.keyJobOrder?.database)
+            in: job.kind.keyJobRequest?.database)
         return try reply(document, from: reading, taggedBy: job.revision)
     }
 }
 
 private func checkedRate(_ rate: UInt64) throws(Problem) -> UInt64 {
-    try rate.limited(to: 0...KeyJobOrder.rateLimitMax, at: "/keys_per_second")
+    try rate.limited(to: 0...KeyJobRequest.rateLimitMax, at: "/keys_per_second")
 }
 
 // MARK: Requests
 
 extension KeyOperationRequestDocument {
-    fileprivate init(_ order: KeyJobOrder, showing pattern: KeyPattern) {
+    fileprivate init(_ order: KeyJobRequest, showing pattern: KeyPattern) {
         self.init(action: order.action.name, pattern: pattern.text, type: order.type)
         pattern_encoding = pattern.encoding
         database = order.database?.index
@@ -66,39 +70,41 @@ extension KeyOperationRequestDocument {
         }
     }
 
-    fileprivate func checked() throws(Problem) -> KeyJobOrder {
-        var order = KeyJobOrder(
+    fileprivate func checked() throws(Problem) -> KeyJobRequest {
+        var order = KeyJobRequest(
             try checkedAction(),
             matching: try KeyPattern(text: pattern, encoding: pattern_encoding).bytes ?? [],
             type: type,
-            rateLimit: try checkedRate(keys_per_second ?? KeyJobOrder.defaultRateLimit))
-        if let type, !KeyJobOrder.types.contains(type) {
-            let names = KeyJobOrder.types.joined(separator: ", ")
+            rateLimit: try checkedRate(keys_per_second ?? KeyJobRequest.defaultRateLimit))
+        if let type, !KeyJobRequest.types.contains(type) {
+            let names = KeyJobRequest.types.joined(separator: ", ")
             throw Problem(fault: "must be one of \(names)", at: "/type")
         }
         if pattern == nil {
             guard !order.changesKeys else {
-                throw Problem(fault: "names the keys to \(action)", at: "/pattern")
+                throw Problem(fault: "is required to select the keys to \(action)", at: "/pattern")
             }
             order.pattern = Array("*".utf8)
         }
         guard !order.changesKeys || !order.matchesAnyName || all_keys == true else {
             throw Problem(
-                fault: "has nothing but wildcards; to \(action) all such keys, set all_keys",
+                fault: "contains only wildcards; to \(action) all matching keys, set all_keys",
                 at: "/pattern")
         }
         return order
     }
 
-    private func checkedAction() throws(Problem) -> KeyJobOrder.Action {
+    private func checkedAction() throws(Problem) -> KeyJobRequest.Action {
         let kind = try action.choice(\Action.rawValue, at: "/action")
         // A `delete` with a time to live is a mistake that costs keys.
         if kind != .expire, ttl_ms != nil || condition != nil {
             throw Problem(
-                fault: "goes with the action expire", at: ttl_ms == nil ? "/condition" : "/ttl_ms")
+                fault:
+                    "is only valid with the action expire",
+                at: ttl_ms == nil ? "/condition" : "/ttl_ms")
         }
         if kind != .analyze, analysis != nil {
-            throw Problem(fault: "goes with the action analyze", at: "/analysis")
+            throw Problem(fault: "is only valid with the action analyze", at: "/analysis")
         }
         switch kind {
         case .count: return .count
@@ -111,14 +117,14 @@ extension KeyOperationRequestDocument {
             if let refusal = options.refusal { throw Problem(refusal) }
             return .analyze(options)
         case .expire:
-            let time = try (ttl_ms ?? 0).limited(to: 1...KeyJobOrder.timeToLiveMax, at: "/ttl_ms")
-            let rule = try condition?.choice(\KeyJobOrder.ExpiryCondition.name, at: "/condition")
+            let time = try (ttl_ms ?? 0).limited(to: 1...KeyJobRequest.timeToLiveMax, at: "/ttl_ms")
+            let rule = try condition?.choice(\KeyJobRequest.ExpiryCondition.name, at: "/condition")
             return .expire(milliseconds: time, rule ?? .ifSooner)
         }
     }
 }
 
-extension KeyJobOrder.ExpiryCondition {
+extension KeyJobRequest.ExpiryCondition {
     fileprivate var name: String {
         let condition: KeyOperationRequestDocument.Condition =
             switch self {
@@ -146,7 +152,7 @@ extension KeyOperationResultDocument {
     }
 }
 
-extension KeyJobOrder: DocumentedJob {
+extension KeyJobRequest: DocumentedJob {
     func kindName(of job: Job) -> OperationKind { .keyOperation }
 
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {

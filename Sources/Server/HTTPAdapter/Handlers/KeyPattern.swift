@@ -19,9 +19,10 @@ struct KeyPattern {
             guard let bytes = encoding == .base64 ? Base64.bytes(text) : Array(text.utf8) else {
                 throw Problem(fault: "must be base64", at: "/pattern")
             }
-            guard (1...KeyJobOrder.patternByteLimit).contains(bytes.count) else {
+            guard (1...KeyJobRequest.patternByteLimit).contains(bytes.count) else {
                 throw Problem(
-                    fault: "must have 1 to \(KeyJobOrder.patternByteLimit) bytes", at: "/pattern")
+                    fault:
+                        "must be 1 to \(KeyJobRequest.patternByteLimit) bytes long", at: "/pattern")
             }
             return bytes
         }

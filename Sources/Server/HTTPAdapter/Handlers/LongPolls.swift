@@ -63,7 +63,10 @@ final class LongPolls: Sendable {
                 guard isBehind else { return response }
                 throw Problem(
                     ClusterError.notReady(
-                        "it has not reached the state in since; ask again, or read without since"))
+                        """
+                        this node has not caught up with the version in 'since'; retry, or \
+                        omit 'since'
+                        """))
             }
         }
     }
@@ -111,7 +114,9 @@ final class LongPolls: Sendable {
     /// The caller subtracts the poll from `count` again, also if this throws.
     private func countPoll() throws(Problem) {
         guard count.add(1, ordering: .relaxed).newValue > Self.countLimit else { return }
-        var problem = Problem(.rateLimited, "\(Self.countLimit) long polls wait at this node.")
+        var problem = Problem(
+            .rateLimited,
+            "This node has reached its limit of \(Self.countLimit) long polls. Retry later.")
         problem.retryAfter = .seconds(1)
         throw problem
     }
@@ -148,7 +153,9 @@ private enum Since: Sendable {
         } else if let version = CollectionVersion(text) {
             self = .version(version)
         } else {
-            throw Problem(parameter: "since", "must be the X-Version of a reply, or a revision")
+            throw Problem(
+                parameter: "since",
+                "must be a revision or the X-Version header of a response")
         }
     }
 

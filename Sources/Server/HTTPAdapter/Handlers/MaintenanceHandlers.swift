@@ -78,22 +78,25 @@ extension ControlHandlers {
     }
 
     /// The service checks the limits of the fields.
-    private func order(in request: HTTPRequest) throws(Problem) -> MaintenanceOrder {
+    private func order(in request: HTTPRequest) throws(Problem) -> MaintenanceRequest {
         let body = try request.json(MaintenanceWindowRequestDocument.self)
-        var order: MaintenanceOrder
+        var order: MaintenanceRequest
         switch (body.nodes, body.host, body.zone) {
         case (let names?, nil, nil):
             var ids: [NodeID] = []
             for (position, name) in names.enumerated() {
                 ids.append(try nodeID(name, at: "/nodes/\(position)"))
             }
-            order = MaintenanceOrder(.nodes(ids))
-        case (nil, let host?, nil): order = MaintenanceOrder(.host(host))
-        case (nil, nil, let zone?): order = MaintenanceOrder(.zone(zone))
-        default: throw Problem(fault: "give exactly one of nodes, host and zone", at: "/nodes")
+            order = MaintenanceRequest(.nodes(ids))
+        case (nil, let host?, nil): order = MaintenanceRequest(.host(host))
+        case (nil, nil, let zone?): order = MaintenanceRequest(.zone(zone))
+        default:
+            throw Problem(
+                fault:
+                    "must contain exactly one of nodes, host and zone", at: "/nodes")
         }
         guard body.owner != "" else {
-            throw Problem(fault: "must not be empty; leave it out for the default", at: "/owner")
+            throw Problem(fault: "must not be empty; omit it to use the default", at: "/owner")
         }
         order.owner = body.owner ?? ""
         order.timeToLive = body.ttl_ms.map { .milliseconds($0) } ?? order.timeToLive
@@ -106,7 +109,7 @@ extension MaintenanceWindowDocument {
     fileprivate init(_ maintenance: Maintenance, in state: ClusterState) {
         let job = maintenance.job
         let order = maintenance.order
-        let accepted = MaintenanceOrder.Tolerance.allCases.filter { $0 <= order.tolerance }
+        let accepted = MaintenanceRequest.Tolerance.allCases.filter { $0 <= order.tolerance }
         self.init(
             id: job.id.description, state: maintenance.status.rawValue, owner: maintenance.owner,
             scope: MaintenanceScopeDocument(order.scope),
@@ -117,14 +120,14 @@ extension MaintenanceWindowDocument {
         granted_at = maintenance.record.grant.map { RFC3339.string(milliseconds: $0.time) }
         expires_at = maintenance.isOpen ? RFC3339.string(milliseconds: maintenance.expiresAt) : nil
         ended_at = job.endedAt.map(RFC3339.string(milliseconds:))
-        blockers = maintenance.obstacles.map {
+        blockers = maintenance.blockers.map {
             MaintenanceBlockerDocument(address: $0.address, message: $0.message)
         }
     }
 }
 
 extension MaintenanceScopeDocument {
-    fileprivate init(_ scope: MaintenanceOrder.Scope) {
+    fileprivate init(_ scope: MaintenanceRequest.Scope) {
         switch scope {
         case .nodes(let ids): self.init(nodes: ids.map(\.description))
         case .host(let name): self.init(host: name)
@@ -134,17 +137,17 @@ extension MaintenanceScopeDocument {
 }
 
 extension Maintenance {
-    fileprivate var obstacles: [(address: String, message: String)] {
+    fileprivate var blockers: [(address: String, message: String)] {
         guard status == .waiting else { return [] }
-        return job.obstacles.map { obstacle in
+        return job.blockers.map { blocker in
             // The record keeps a clause as `notReady`, whose own text would blame the node.
-            if case .notReady(let clause) = obstacle.reason { return (obstacle.address, clause) }
-            return (obstacle.address, obstacle.reason.description)
+            if case .notReady(let clause) = blocker.reason { return (blocker.address, clause) }
+            return (blocker.address, blocker.reason.description)
         }
     }
 }
 
-extension MaintenanceOrder: DocumentedJob {
+extension MaintenanceRequest: DocumentedJob {
     func kindName(of job: Job) -> OperationKind { .maintenance }
 
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
@@ -156,7 +159,7 @@ extension MaintenanceOrder: DocumentedJob {
             end_on_restart: endsOnRestart)
         guard let maintenance = reader.view.state.maintenance(job.id) else { return }
         document.maintenance = MaintenanceWindowDocument(maintenance, in: reader.view.state)
-        document.blockers = maintenance.obstacles.map {
+        document.blockers = maintenance.blockers.map {
             BlockerDocument(
                 code: BlockerCode.notReady.rawValue, subject: "address:\($0.address)",
                 message: $0.message)

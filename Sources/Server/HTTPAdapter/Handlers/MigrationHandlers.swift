@@ -13,10 +13,10 @@ extension ControlHandlers {
         try await submit(migrationJob(in: request), by: request)
     }
 
-    private func migrationJob(in request: HTTPRequest) throws(Problem) -> JobRequest {
+    private func migrationJob(in request: HTTPRequest) throws(Problem) -> JobSubmission {
         let order = try request.json(MigrationRequestDocument.self)
         guard !order.slots.isEmpty else {
-            throw Problem(fault: "names at least one range", at: "/slots")
+            throw Problem(fault: "must contain at least one range", at: "/slots")
         }
         let slots = SlotSet(order.slots.map(\.range))
         let goal = MigrationGoal.move(
@@ -28,7 +28,7 @@ extension ControlHandlers {
     /// Adds the options to the goal of a migration or a rebalance.
     func migration(
         to goal: MigrationGoal, _ options: MigrationOptionsDocument?
-    ) throws(Problem) -> JobRequest {
+    ) throws(Problem) -> JobSubmission {
         var migration = MigrationRequest(goal)
         migration.options = try options?.change(at: "/options")
         return .migration(migration)
@@ -60,7 +60,18 @@ extension ControlHandlers {
 
     /// Changes its rate, its priority, or when its slots change hands.
     func updateOperation(_ request: HTTPRequest) async throws -> Change {
-        try await steer(request.json(MigrationOptionsDocument.self).change(at: ""), by: request)
+        let body = try request.json(OperationChangeDocument.self)
+        let options = MigrationOptionsDocument(
+            bytes_per_second: body.bytes_per_second, priority: body.priority,
+            cutover: body.cutover, cutover_at: body.cutover_at)
+        guard let rate = body.keys_per_second else {
+            return try await steer(options.change(at: ""), by: request)
+        }
+        guard options == MigrationOptionsDocument() else {
+            throw Problem(
+                fault: "cannot be combined with the options of a migration", at: "/keys_per_second")
+        }
+        return try await limitKeyOperation(to: rate, by: request)
     }
 
     func pauseOperation(_ request: HTTPRequest) async throws -> Change {
@@ -109,12 +120,18 @@ extension MigrationOptionsDocument {
             case nil: return nil
             case .automatic: return .automatic
             case .manual: return .manual
-            case .scheduled: throw Problem(fault: "names the time", at: pointer + "/cutover_at")
+            case .scheduled:
+                throw Problem(
+                    fault:
+                        "is required for a scheduled cutover", at: pointer + "/cutover_at")
             }
         }
         guard kind == nil || kind == .scheduled, let time = RFC3339.milliseconds(cutover_at) else {
             throw Problem(
-                fault: "must be a time, as in 2026-10-02T09:14:05Z, and goes with no other cutover",
+                fault: """
+                    must be a timestamp such as 2026-10-02T09:14:05Z, and is only valid for a \
+                    scheduled cutover
+                    """,
                 at: pointer + "/cutover_at")
         }
         return .at(time)

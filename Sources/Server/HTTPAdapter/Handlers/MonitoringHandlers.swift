@@ -30,8 +30,10 @@ extension ControlHandlers {
         return try await service.dismissFinding(request.parameter("id")).replying {
             if $0 { return noContent() }
             throw missing(
-                "No finding that can be dismissed has that id. Most findings end only with their "
-                    + "cause.")
+                """
+                No dismissible finding has this ID. Most findings clear only when their cause \
+                is fixed.
+                """)
         }
     }
 
@@ -41,7 +43,7 @@ extension ControlHandlers {
         let state = reading.view.state
         // After an error Prometheus keeps the targets that it has. After a wrong list it does not.
         guard reading.view.selfNode != nil, state.nodes.count > 1 || state.slots.assignedCount > 0
-        else { throw problem(.notReady("this node is alone and has no slots")) }
+        else { throw problem(.notReady("this node has not joined a cluster and has no slots")) }
         // Dead members stay in the list, so that their `up` is 0.
         let groups = state.nodes.filter { $0.address != .none }.map { node in
             let url = node.baseURL.split(separator: "/")

@@ -88,41 +88,61 @@ extension ControlHandlers {
 
 extension NodeAdditionRequestDocument {
     fileprivate func target(_ service: ClusterService) throws(Problem) -> JoinTarget {
-        let document = NodeTargetDocument(address: address, bus_port: bus_port)
-        let target = try document.target(service, at: "")
+        let target = try service.joinTarget(address, at: "/address")
         return take_over_address == true ? target.takingOverAddress : target
     }
 }
 
-extension NodeTargetDocument {
-    init(_ target: JoinTarget) {
-        self.init(address: target.respAuthority, bus_port: Int(target.busPort))
+extension JoinTarget {
+    /// `host:port`, followed by `@bus_port` unless the node has the default bus port.
+    var joinAddress: String {
+        let isDefault = Int(busPort) == Int(respPort) + Self.busPortOffset
+        return isDefault ? respAuthority : "\(respAuthority)@\(busPort)"
     }
+}
 
-    /// - Parameter location: JSON pointer of this document.
-    func target(_ service: ClusterService, at location: String) throws(Problem) -> JoinTarget {
-        guard let (host, port) = parts else {
+extension ClusterService {
+    /// Parses `host:port` or `host:port@bus_port`.
+    ///
+    /// - Parameter location: The JSON pointer of the address.
+    func joinTarget(_ address: String, at location: String) throws(Problem) -> JoinTarget {
+        let parts = address.split(separator: "@", maxSplits: 1, omittingEmptySubsequences: false)
+        let busPort: Int? = parts.count == 2 ? portNumber(parts[1]) : nil
+        guard let (host, port) = String(parts[0]).hostAndPort, parts.count == 1 || busPort != nil
+        else {
             throw Problem(
-                fault: "must be host:port, as in 127.0.0.1:7001 or [::1]:7001",
-                at: location + "/address")
+                fault: "must be host:port or host:port@bus_port, such as 127.0.0.1:7001",
+                at: location)
         }
-        return try validated(
-            service.joinTarget(host: host, respPort: port, busPort: bus_port), at: location)
+        do throws(ClusterError) {
+            return try joinTarget(host: host, respPort: port, busPort: busPort)
+        } catch {
+            guard case .invalidArgument(_, let message) = error else { throw Problem(error) }
+            throw Problem(fault: message, at: location)
+        }
     }
+}
 
-    var parts: (host: String, port: Int)? {
-        guard let colon = address.utf8.lastIndex(of: UInt8(ascii: ":")) else { return nil }
-        var host = address[..<colon]
-        let digits = address[address.index(after: colon)...]
+/// Accepts up to five digits. The caller checks the range.
+private func portNumber(_ digits: Substring) -> Int? {
+    guard (1...5).contains(digits.utf8.count),
+        digits.utf8.allSatisfy((UInt8(ascii: "0")...UInt8(ascii: "9")).contains)
+    else { return nil }
+    return Int(digits)
+}
+
+extension String {
+    /// The parts of `host:port`, where an IPv6 address is in brackets. Nil for any other text.
+    var hostAndPort: (host: String, port: Int)? {
+        guard let colon = utf8.lastIndex(of: UInt8(ascii: ":")) else { return nil }
+        var host = self[..<colon]
+        let digits = self[index(after: colon)...]
         if host.hasPrefix("["), host.hasSuffix("]") {
             host = host.dropFirst().dropLast()
         } else if host.utf8.contains(UInt8(ascii: ":")) {
             return nil
         }
-        guard (1...5).contains(digits.utf8.count),
-            digits.utf8.allSatisfy((UInt8(ascii: "0")...UInt8(ascii: "9")).contains),
-            let port = Int(digits)
-        else { return nil }
+        guard let port = portNumber(digits) else { return nil }
         return (String(host), port)
     }
 }
@@ -182,7 +202,7 @@ extension JoinTarget: DocumentedJob {
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
         document.subject = "address:\(respAuthority)"
         document.request?.join = NodeAdditionRequestDocument(
-            address: respAuthority, bus_port: Int(busPort), take_over_address: takesOverAddress)
+            address: joinAddress, take_over_address: takesOverAddress)
         document.request?.join?.replica_of = replicaOf?.description
     }
 }

@@ -80,7 +80,11 @@ extension ControlHandlers {
             throw problem(.unknownJob(id.description))
         }
         guard kind.admits(job.kindName) else {
-            throw missing("Operation \(id) is of another kind; see \(job.location).")
+            throw missing(
+                """
+                Operation \(id) is of the wrong kind for this endpoint; see \
+                \(job.location).
+                """)
         }
         return job
     }

@@ -141,7 +141,7 @@ extension OperationDocument {
             error: problem.map {
                 OperationErrorDocument($0.code, detail: $0.detail, isRetryable: $0.isRetryable)
             },
-            blockers: problem?.blockers ?? view.obstacles(of: job).map(BlockerDocument.init),
+            blockers: problem?.blockers ?? view.blockers(of: job).map(BlockerDocument.init),
             is_cancellable: !job.status.isEnded)
     }
 }
@@ -149,11 +149,12 @@ extension OperationDocument {
 extension BlockerDocument {
     /// Identifies the node by its address in the job. The message contains the address that was
     /// tried.
-    fileprivate init(_ obstacle: JobObstacle) {
-        let problem = Problem(obstacle.reason)
+    init(_ blocker: JobBlocker) {
+        let problem = Problem(blocker.reason)
         let first = problem.blockers.first
+        let fallback = BlockerCode(rawValue: problem.code.rawValue) ?? .notReady
         self.init(
-            code: first?.code ?? BlockerCode.nodeUnreachable.rawValue,
-            subject: "address:\(obstacle.address)", message: first?.message ?? problem.detail)
+            code: first?.code ?? fallback.rawValue,
+            subject: "address:\(blocker.address)", message: first?.message ?? problem.detail)
     }
 }

@@ -37,7 +37,7 @@ extension ControlHandlers {
     {
         _ = try request.query()
         guard let response = Self.staticFiles[name] else {
-            throw Problem(.notFound, "There is no such file.")
+            throw Problem(.notFound, "File not found.")
         }
         return response
     }

@@ -24,9 +24,16 @@ extension OperationDocument {
         if let error { lines.append("error: \(error.detail)") }
         guard isRunning else { return lines.map { $0 + "\n" }.joined() }
         lines += blockers.map { "blocked: \($0.message)" }
-        if phase == "ready" { lines.append("all keys are at the target; waits for its cut-over") }
+        if phase == "ready" {
+            lines.append(
+                "all keys are copied to the target; waiting for the cutover")
+        }
         if phase == "following" {
-            lines.append("POST /v1/operations/\(id)/cutover takes the last changes and ends it")
+            lines.append(
+                """
+                to apply the last changes and finish the import, send POST \
+                /v1/operations/\(id)/cutover
+                """)
         }
         if let time = details?.eta_ms {
             lines.append("about \((time + 999) / 1_000) s left")

@@ -47,7 +47,7 @@ extension PlanStepDocument {
         case .addNode(let target): item = Self(.addNode, "address:\(target.respAuthority)")
         case .removeNode(let id): item = Self(.removeNode, "node:\(id)")
         case .setVoting(let id): item = Self(.setVoting, "node:\(id)")
-        case .raiseLevel(let cluster): item = Self(.raiseLevel, "cluster:\(cluster)")
+        case .raiseLevel(let cluster): item = Self(.setFeatureLevel, "cluster:\(cluster)")
         case .replicate(let id, _): item = Self(.replicate, "node:\(id)")
         case .failOver(let id): item = Self(.failOver, "shard:\(id)")
         case .describeNode(let id): item = Self(.describeNode, "node:\(id)")
@@ -80,79 +80,136 @@ extension ChangePlan.Warning {
     fileprivate var message: String {
         switch self {
         case .targetsSilent(let first, let count):
-            "\(first.respAuthority)\(count > 1 ? " and \(count - 1) more have" : " has") not "
-                + "answered on the bus; the operation waits for a while, and then fails"
+            """
+            \(first.respAuthority)\(count > 1 ? " and \(count - 1) more have" : " has") not \
+            responded on the cluster bus; the operation will wait, and may time out
+            """
         case .zonesUnknown(let first, let count):
-            "\(count) nodes have not named their zone, such as \(first.respAuthority); the "
-                + "operation may place the nodes differently"
+            """
+            \(count) nodes, such as \(first.respAuthority), have not reported their zone; the \
+            actual placement may differ from this plan
+            """
         case .sharesZones(let count):
-            "\(count) shards get two members in one zone, because a zone has more nodes than "
-                + "there are shards"
-        case .isMember(let target): "\(target.respAuthority) is a member already"
-        case .survivesNoFailure: "fewer than three nodes survive no failure"
-        case .everySlotIsAssigned: "every slot has an owner already; none would be assigned"
-        case .removesThisNode: "this is the node that answers"
-        case .nodeIsAbsent: "the node is not there to hear of it; it is told when it comes back"
-        case .ownsSlotsAlready(let shard): "shard \(shard.short) owns its slots already"
-        case .ownsNoneOfThem: "nobody owns any of these slots"
-        case .harm(let clause), .uneven(let clause): clause
+            """
+            \(count) shards will have two members in the same zone, because a zone has more \
+            nodes than there are shards
+            """
+        case .isMember(let target): "\(target.respAuthority) is already a member"
+        case .survivesNoFailure:
+            "a cluster of fewer than three nodes cannot tolerate a node failure"
+        case .everySlotIsAssigned: "all slots are already assigned; nothing would change"
+        case .removesThisNode: "the node to be removed is the one serving this request"
+        case .nodeIsAbsent: "the node is down; it will be notified when it comes back"
+        case .ownsSlotsAlready(let shard): "shard \(shard.short) already owns the requested slots"
+        case .ownsNoneOfThem: "none of these slots is assigned"
+        case .risk(let clause), .uneven(let clause): clause
         case .memoryUnknown(let shards):
-            "it is not known whether the keys of \(shards.names) fit: a primary has not answered, "
-                + "or runs an older version"
-        case .leavesKeys(let left): "\(left.clause), not served until the shard has them back"
+            """
+            cannot check whether the keys of \(shards.names) fit in memory: a primary did not \
+            respond, or runs an older version
+            """
+        case .leavesKeys(let left):
+            "\(left.clause); these keys are not served until the shard owns the slots again"
+        case .leavesOut, .keysAreSampled, .sourceHasModules, .continuesUpload, .repeatsRestore,
+            .overwritesKeys, .lacksMemory, .replaces:
+            importMessage
+        case .keepsDefaultUser, .opensAllDatabases, .userCannotFindNodes, .userErasesAllKeys,
+            .userIsOpen, .keepsToken:
+            accessMessage
+        case .losesLatestWrites: "writes that the new primary has not received will be lost"
+        case .takesIncompleteData:
+            "no replica has complete data; any data missing on the new primary will be lost"
+        case .waitsForReplica: "no replica is in sync yet; the operation will wait until one is"
+        case .leavesSetAsideData:
+            """
+            the node holds set-aside files that may be the only copy of some keys, and the \
+            cluster will stop reporting them; check them first with GET /v1/set_aside
+            """
+        case .keepsOneReplica:
+            """
+            replicas_per_shard is 0, but each shard keeps one replica, because sync durability \
+            requires a replica to accept writes
+            """
+        case .waits(let reason): reason
+        case .roomUnknown(let shard):
+            """
+            cannot check whether the keys fit in the memory of shard \(shard.short): a primary \
+            did not respond
+            """
+        case .movesInPart(let shard):
+            """
+            the operation would fail when shard \(shard.short) runs out of memory; slots \
+            migrated by then would stay on that shard
+            """
+        }
+    }
+
+    private var importMessage: String {
+        switch self {
         case .leavesOut(let thing, let isPartial):
             isPartial
-                ? "the source has \(thing); they are left out\(thing.exampleNote)"
-                : "the source has \(thing), which this cluster does not store: the import fails, "
-                    + "unless it may leave them out (partial)\(thing.exampleNote)"
-        case .keysAreSampled: "the source has many keys; only some were looked at"
+                ? "the source contains \(thing), which will be skipped\(thing.exampleNote)"
+                : """
+                the source contains \(thing), which this cluster does not support; the \
+                import will fail unless you allow a partial import\(thing.exampleNote)
+                """
+        case .keysAreSampled: "only a sample of the source's keys was checked"
         case .sourceHasModules:
-            "the source has modules; if they keep data beside the keys, the import fails unless "
-                + "it may leave that out (partial)"
-        case .continuesUpload(let job): "operation \(job) has begun this upload, and goes on"
+            """
+            the source has modules loaded; if they store data outside of keys, the import will \
+            fail unless you allow a partial import
+            """
+        case .continuesUpload(let job): "this upload resumes operation \(job)"
         case .repeatsRestore(let job, let count):
-            "operation \(job) has not finished this restore, so it is repeated although \(count) "
-                + "keys are there already; a cache that gets full may evict any of them"
+            """
+            operation \(job) did not finish this restore, so it will be repeated although \
+            \(count) keys already exist; with an eviction policy, any of them may be evicted \
+            if memory fills up
+            """
         case .overwritesKeys(let count):
-            "\(count) keys are there already; those of the same name are overwritten"
+            "\(count) keys already exist; keys with the same name will be overwritten"
         case .lacksMemory(let shortage): "\(shortage)"
         case .replaces(let kind, let names):
-            "these \(kind) of the cluster are replaced: \(names.prefix(10).joined(separator: ", "))"
+            """
+            these \(kind) of the cluster will be replaced: \
+            \(names.prefix(10).joined(separator: ", "))
+            """
                 + (names.count > 10 ? " and \(names.count - 10) more" : "")
+        default: preconditionFailure("\(self) is not a warning about an import")
+        }
+    }
+
+    private var accessMessage: String {
+        switch self {
         case .keepsDefaultUser:
-            "the user 'default' of the backup needs no password, and would open this cluster; it "
-                + "is left out"
+            """
+            the backup's user 'default' is skipped, because it has no password and would allow \
+            unauthenticated access
+            """
         case .opensAllDatabases:
-            "the backup has the keyspace slots; here its users can use every database, also those "
-                + "that were made with db=0"
+            """
+            the backup comes from a cluster with the keyspace 'slots'; after the restore, its \
+            users can access every database, even users created with db=0
+            """
         case .userCannotFindNodes:
             "client libraries cannot connect to a cluster without CLUSTER SLOTS and COMMAND; add "
                 + "+@handshake as the last rule"
         case .userErasesAllKeys:
-            "the user can erase all keys by FLUSHALL or FLUSHDB, whatever its key patterns are; "
-                + "add -@dangerous before +@handshake"
+            """
+            the user can delete all keys with FLUSHALL or FLUSHDB, regardless of its key \
+            patterns; add -@dangerous before +@handshake
+            """
         case .userIsOpen(let name, let role):
-            "anybody who reaches a node can act as the user '\(name)' without a password, and gets "
-                + (role.map { "its rules and the role \($0.name)" } ?? "its rules")
+            "anyone who can reach a node can log in as '\(name)' without a password, and gets "
+                + (role.map {
+                    "that user's permissions and the role \($0.name)"
+                } ?? "that user's permissions")
         case .keepsToken(let name):
-            "you use the token '\(name)', so it stays; the backup's token of that name is left out"
-        case .losesLatestWrites: "writes that the new primary has not received are lost"
-        case .takesIncompleteData:
-            "no replica has complete data; all that the new primary lacks is lost"
-        case .waitsForReplica: "no replica is in sync yet; the operation waits for one"
-        case .leavesSetAsideData:
-            "the node has set aside data that no other node is known to hold, and the cluster will "
-                + "no longer report it; check it first with GET /v1/set_aside"
-        case .keepsOneReplica:
-            "replicas_per_shard is 0, but with the durability sync a shard without a replica "
-                + "refuses writes; each shard keeps one"
-        case .waits(let reason): reason
-        case .roomUnknown(let shard):
-            "it is not known whether the keys fit into the memory of shard \(shard.short): a "
-                + "primary has not answered"
-        case .movesInPart(let shard):
-            "the operation would fail when the memory of shard \(shard.short) is used up; the "
-                + "slots that have moved until then stay there"
+            """
+            the backup's token '\(name)' is skipped, because you are using a token with the \
+            same name
+            """
+        default: preconditionFailure("\(self) is not a warning about access")
         }
     }
 }

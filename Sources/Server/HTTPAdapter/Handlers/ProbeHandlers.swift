@@ -35,7 +35,7 @@ extension ControlHandlers {
         guard names.isSubset(of: known) else {
             throw Problem(
                 parameter: "exclude",
-                "must be names of checks, separated by commas: \(known.joined(separator: ", "))")
+                "must be a comma-separated list of check names: \(known.joined(separator: ", "))")
         }
         return names
     }

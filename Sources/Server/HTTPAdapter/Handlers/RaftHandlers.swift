@@ -62,7 +62,7 @@ extension RaftDocument {
             applied_index: raft.applied.rawValue, last_log_index: raft.lastIndex.rawValue,
             snapshot_index: raft.snapshotIndex.rawValue, is_joint: raft.isJoint,
             failure_tolerance: ClusterSummary(view).failureTolerance,
-            autopilot: AutopilotDocument(raft.autopilot),
+            voter_status: VoterStatusDocument(raft.voterStatus),
             members: raft.members.map { RaftMemberDocument($0, view, now: now) })
     }
 }
@@ -81,16 +81,16 @@ extension RaftMemberDocument {
     }
 }
 
-extension AutopilotDocument {
-    fileprivate init(_ autopilot: AutopilotStatus) {
+extension VoterStatusDocument {
+    fileprivate init(_ status: VoterStatus) {
         self.init(
-            voter_target: autopilot.voterTarget, voter_count: autopilot.voters.count,
-            standby_count: autopilot.standbys.count,
-            waits: autopilot.waits.map(AutopilotWaitDocument.init))
+            voter_target: status.voterTarget, voter_count: status.voters.count,
+            standby_count: status.standbys.count,
+            waits: status.waits.map(VoterWaitDocument.init))
     }
 }
 
-extension AutopilotWaitDocument {
+extension VoterWaitDocument {
     fileprivate init(_ wait: VoterPlan.Wait) {
         let (reason, member, remaining): (Reason, RaftID?, Duration?) =
             switch wait {

@@ -11,7 +11,7 @@ extension ControlHandlers {
         try await submit(rebalanceJob(in: request), by: request)
     }
 
-    private func rebalanceJob(in request: HTTPRequest) throws(Problem) -> JobRequest {
+    private func rebalanceJob(in request: HTTPRequest) throws(Problem) -> JobSubmission {
         let order = try request.json(RebalanceRequestDocument.self)
         let goal = try order.goal(shard: { text, location throws(Problem) in
             try shardID(text, at: location)
@@ -27,7 +27,7 @@ extension RebalanceRequestDocument {
     fileprivate func goal(shard: Lookup) throws(Problem) -> MigrationGoal {
         if let plan { return try reviewed(plan) }
         guard based_on_revision == nil else {
-            throw Problem(fault: "goes with plan", at: "/based_on_revision")
+            throw Problem(fault: "is only valid together with plan", at: "/based_on_revision")
         }
         let weights = try checkedWeights(shard)
         var excluded: Set<ShardID> = []
@@ -44,9 +44,15 @@ extension RebalanceRequestDocument {
 
     private func reviewed(_ steps: [PlanStepDocument]) throws(Problem) -> MigrationGoal {
         guard strategy == nil, weights == nil, excluded_shard_ids == nil, threshold_percent == nil
-        else { throw Problem(fault: "goes with based_on_revision and options only", at: "/plan") }
+        else {
+            throw Problem(
+                fault:
+                    "can only be combined with based_on_revision and options", at: "/plan")
+        }
         guard let revision = based_on_revision else {
-            throw Problem(fault: "must be that of the dry run", at: "/based_on_revision")
+            throw Problem(
+                fault:
+                    "must be the revision that the dry run returned", at: "/based_on_revision")
         }
         return .reviewed(try steps.slotsByTarget, basedOn: revision)
     }
@@ -57,7 +63,9 @@ extension RebalanceRequestDocument {
             let weight = try item.weight.limited(to: 0...1_000, at: "/weights/\(position)/weight")
             let id = try shard(item.shard_id, "/weights/\(position)/shard_id")
             guard result.updateValue(weight, forKey: id) == nil else {
-                throw Problem(fault: "names a shard twice", at: "/weights/\(position)/shard_id")
+                throw Problem(
+                    fault:
+                        "lists the same shard twice", at: "/weights/\(position)/shard_id")
             }
         }
         return result
@@ -72,7 +80,9 @@ extension [PlanStepDocument] {
             for (position, step) in enumerated() {
                 let (target, slots) = try step.move(at: "/plan/\(position)")
                 if let slot = all.intersection(slots).ranges.first?.start {
-                    throw Problem(fault: "moves slot \(slot) again", at: "/plan/\(position)/slots")
+                    throw Problem(
+                        fault:
+                            "moves slot \(slot) more than once", at: "/plan/\(position)/slots")
                 }
                 all = all.union(slots)
                 result[target] = slots.union(result[target] ?? SlotSet())
@@ -90,7 +100,7 @@ extension PlanStepDocument {
         }
         guard subject.hasPrefix("shard:"), let target = ShardID(hex: String(subject.dropFirst(6)))
         else {
-            throw Problem(fault: "must be shard: and the id of a shard", at: pointer + "/subject")
+            throw Problem(fault: "must have the form shard:ID", at: pointer + "/subject")
         }
         guard slots.allSatisfy({ 0 <= $0.start && $0.start <= $0.end && $0.end < HashSlot.count })
         else { throw Problem(fault: "must be ranges within 0 to 16383", at: pointer + "/slots") }

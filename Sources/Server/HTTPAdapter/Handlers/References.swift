@@ -16,8 +16,9 @@ extension ControlHandlers {
     ) throws(Problem) -> NodeID {
         guard let reference = NodeReference(text) else {
             throw Problem(
-                fault: "must be the id of a node, at least 4 of its first digits, its address as "
-                    + "host:port, or self", at: location)
+                fault:
+                    "must be a node ID, an ID prefix of at least 4 digits, host:port, or self",
+                at: location)
         }
         let matches = reference.matches(in: (reading ?? localReading).view)
         return try only(matches, "node", named: text, at: location)
@@ -29,8 +30,10 @@ extension ControlHandlers {
     ) throws(Problem) -> ShardID {
         guard let reference = NodeReference(text) else {
             throw Problem(
-                fault: "must be the id of a shard, at least 4 of its first digits, or the id or "
-                    + "the address of one of its nodes", at: location)
+                fault: """
+                    must be a shard ID, an ID prefix of at least 4 digits, or the ID or \
+                    address of a node in the shard
+                    """, at: location)
         }
         let view = (reading ?? localReading).view
         let named = IdentifierPrefix(text)?.matches(among: view.state.shards.map(\.id)) ?? []
@@ -72,8 +75,10 @@ extension ControlHandlers {
         }
         guard matches.count == 1 else {
             throw Problem(
-                fault: "fits \(matches.count) \(noun)s, such as \(id) and \(matches[1]); "
-                    + "give more of the id", at: location)
+                fault: """
+                    matches \(matches.count) \(noun)s, such as \(id) and \(matches[1]); use a \
+                    longer ID prefix
+                    """, at: location)
         }
         return id
     }

@@ -59,7 +59,11 @@ extension ShardComparisonDocument {
             comparison.replicas.first { $0.node == node }.map(ComparedReplicaDocument.init)
                 ?? ComparedReplicaDocument(
                     node_id: node.description, key_count: 0, different_slots: [],
-                    failure: "it has no whole copy, or no link to its primary")
+                    failure:
+                        """
+                        the replica has not completed a full sync, or is disconnected from its \
+                        primary
+                        """)
         }
         self.init(
             shard_id: shard.id.description,

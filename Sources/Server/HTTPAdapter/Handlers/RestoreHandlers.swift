@@ -20,7 +20,7 @@ extension ControlHandlers {
     func verifyArchive(_ request: HTTPRequest) async throws -> Change {
         let body = try request.json(VerificationRequestDocument.self)
         guard (body.at == nil) != (body.point == nil) else {
-            throw Problem(fault: "needs exactly one of at and point", at: "")
+            throw Problem(fault: "must contain exactly one of at and point", at: "")
         }
         let keys = try RestoreRequestDocument(
             at: body.at, point: body.point, cluster_id: body.cluster_id
@@ -61,10 +61,10 @@ extension RestoreRequestDocument {
             Database(try number.limited(to: 0...1_023, at: "/database"))
         }
         request.policy.onConflict =
-            try on_conflict?.choice(\RestoreOrder.Conflict.name, at: "/on_conflict") ?? .refuse
+            try on_conflict?.choice(\RestoreRequest.Conflict.name, at: "/on_conflict") ?? .refuse
         request.policy.allowsEviction = allow_eviction ?? false
         guard slots?.isEmpty != true else {
-            throw Problem(fault: "must name at least one slot", at: "/slots")
+            throw Problem(fault: "must contain at least one slot", at: "/slots")
         }
         request.policy.slots = slots.map { SlotSet($0.map(\.range)) } ?? .all
         request.policy.added = try Self.parts(with, at: "/with")
@@ -92,16 +92,19 @@ extension RestoreRequestDocument {
         case (nil, let text?, nil):
             guard let time = RFC3339.milliseconds(text) else {
                 throw Problem(
-                    fault: "must be latest, latest-per-shard, or a time as in 2026-10-02T09:14:05Z",
+                    fault: """
+                        must be latest, latest-per-shard, or a timestamp such as \
+                        2026-10-02T09:14:05Z
+                        """,
                     at: "/at")
             }
             return .time(time)
         case (nil, nil, let name?): return .point(name)
-        default: throw Problem(fault: "needs exactly one of backup_id, at and point", at: "")
+        default: throw Problem(fault: "must contain exactly one of backup_id, at and point", at: "")
         }
     }
 
-    fileprivate init(_ order: RestoreOrder, for reader: OperationReader) {
+    fileprivate init(_ order: RestoreRequest, for reader: OperationReader) {
         let reading = order.reading
         let taken = order.parts.map(\.rawValue)
         self.init(on_conflict: order.onConflict.name, with: taken.isEmpty ? nil : taken)
@@ -120,7 +123,7 @@ extension RestoreRequestDocument {
     }
 }
 
-extension RestoreOrder.Conflict {
+extension RestoreRequest.Conflict {
     fileprivate var name: String {
         let conflict: RestoreRequestDocument.Conflict =
             switch self {
@@ -171,7 +174,7 @@ extension ArchiveOperationDocument {
     }
 }
 
-extension ArchiveOrder: DocumentedJob {
+extension ArchiveRequest: DocumentedJob {
     func kindName(of job: Job) -> OperationKind {
         switch action {
         case .backup: .backup

@@ -31,7 +31,7 @@ extension ControlHandlers {
         return try await service.removeSetAside(request.parameter("id")).replying { isRemoved in
             if isRemoved { return noContent() }
             throw Problem(
-                .notFound, "This node has set nothing aside under that id; see GET /v1/set_aside.")
+                .notFound, "Set-aside entry not found on this node; see GET /v1/set_aside.")
         }
     }
 }

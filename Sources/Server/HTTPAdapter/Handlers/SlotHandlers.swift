@@ -24,22 +24,6 @@ extension ControlHandlers {
         return try reply(document, from: reading)
     }
 
-    func listSlotAssignments(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
-        -> HTTPResponse
-    {
-        let query = try request.listQuery("consistency", "shard_id")
-        let wanted = try shardID(ifGiven: query.text("shard_id"), at: "shard_id", from: reading)
-        let ownership = SlotOwnership(reading.view.state.slots)
-        let shards = reading.view.state.shards.filter {
-            wanted.admits($0.id) && ownership.count(of: $0.id) > 0
-        }
-        let page = try request.page(of: shards) { PageKey($0.id.description) }
-        let document = SlotAssignmentListDocument(
-            assignments: page.items.map { AssignedShardDocument($0, ownership) },
-            next_page_token: page.nextToken)
-        return try reply(document, from: reading)
-    }
-
     func getSlot(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
         let slot = try slot(in: request)
         _ = try request.query("consistency")
@@ -72,7 +56,7 @@ extension ControlHandlers {
         let query = try request.query("slots", "shard_id")
         let shard = try shardID(ifGiven: query.text("shard_id"), at: "shard_id")
         guard let slots = try query.slots("slots") ?? shard.map({ _ in SlotSet.all }) else {
-            throw Problem(parameter: "slots", "is required, or shard_id for all slots of a shard")
+            throw Problem(parameter: "slots", "is required unless shard_id is set")
         }
         return try await service.unassignSlots(slots, from: shard).replying { try reply(to: $0) }
     }
@@ -99,7 +83,7 @@ extension QueryParameters {
         }
         guard !ranges.contains(nil) else {
             throw Problem(
-                parameter: name, "must be slots from 0 to 16383 and ranges of them, as in 0-100,200"
+                parameter: name, "must be slots or slot ranges from 0 to 16383, such as 0-100,200"
             )
         }
         return SlotSet(ranges.compactMap(\.self))
@@ -113,13 +97,13 @@ extension ControlHandlers {
         -> [SlotAssignment]
     {
         guard !assignments.isEmpty else {
-            throw Problem(fault: "names at least one shard", at: "/assignments")
+            throw Problem(fault: "must contain at least one shard", at: "/assignments")
         }
         var result: [SlotAssignment] = []
         for (position, assignment) in assignments.enumerated() {
             guard !assignment.slots.isEmpty else {
                 throw Problem(
-                    fault: "names at least one range",
+                    fault: "must contain at least one range",
                     at: "/assignments/\(position)/slots")
             }
             result.append(

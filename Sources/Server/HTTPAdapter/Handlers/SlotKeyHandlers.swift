@@ -61,8 +61,7 @@ extension ControlHandlers {
         guard let primary = silent.first else { return slots }
         throw Problem(
             needing: primary,
-            "does not answer; with ?node_id= another node gives the "
-                + "slots of its shard"
+            "is not responding; use ?node_id= to get the slots of another node's shard"
         ).at(service.view)
     }
 }

@@ -44,7 +44,7 @@ extension SnapshotDocument {
             }
             guard bytes.count == byte_count else {
                 throw Problem(
-                    fault: "has \(bytes.count) bytes, and byte_count says \(byte_count)",
+                    fault: "is \(bytes.count) bytes long, but byte_count is \(byte_count)",
                     at: "/snapshot/state")
             }
             return ClusterBackup(

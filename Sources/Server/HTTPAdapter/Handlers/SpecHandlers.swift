@@ -28,7 +28,7 @@ extension ControlHandlers {
 
     func deleteSpec(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
-        return try await service.removeSpec().replying { hadSpec in
+        return try await service.deleteSpec().replying { hadSpec in
             guard hadSpec else { throw noSpec }
             return noContent()
         }
@@ -41,16 +41,16 @@ extension ControlHandlers {
         return try reply(
             SpecPlanDocument(found.plan, OperatorHold.all(in: found.view)),
             from: Reading(view: found.view, consistency: .linearizable),
-            headers: [(HTTPResponse.convergedHeader, "\(found.plan.isInShape)")])
+            headers: [(HTTPResponse.convergedHeader, "\(found.plan.isConverged)")])
     }
 
     func applySpecPlan(_ request: HTTPRequest) async throws -> Change {
         let revision = try await service.planningView().state.automation.specRevision
-        return try await submit(.plan(PlanOrder(specRevision: revision)), by: request)
+        return try await submit(.plan(PlanRequest(specRevision: revision)), by: request)
     }
 
     private var noSpec: Problem {
-        missing("The cluster has no spec; give it one with PUT /v1/cluster/spec.")
+        missing("The cluster has no spec; create one with PUT /v1/cluster/spec.")
     }
 
     private func spec(_ reading: Reading) throws(Problem) -> HTTPResponse {
@@ -118,12 +118,12 @@ extension Int64 {
 extension SpecPlanDocument {
     fileprivate init(_ plan: ClusterPlan, _ holds: [OperatorHold]) {
         self.init(
-            is_converged: plan.isInShape,
+            is_converged: plan.isConverged,
             differences: plan.differences.map {
                 SpecDifferenceDocument(goal: $0.goal.name, subject: $0.subject, message: $0.message)
             },
             steps: plan.steps.map(SpecStepDocument.init),
-            blockers: plan.obstacles.map {
+            blockers: plan.blockers.map {
                 SpecBlockerDocument(
                     code: $0.code.rawValue, goal: $0.goal.name, subject: $0.subject,
                     message: $0.message)
@@ -197,7 +197,7 @@ extension MemberChange: DocumentedJob {
     }
 }
 
-extension PlanOrder: DocumentedJob {
+extension PlanRequest: DocumentedJob {
     func kindName(of job: Job) -> OperationKind { .plan }
 
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {

@@ -9,17 +9,29 @@ import HTTPServer
 
 extension ControlHandlers {
     func listNodeStatistics(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let query = try request.listQuery("shard_id")
+        let query = try request.listQuery("shard_id", "include_history")
+        let includesHistory = try query.flag("include_history")
         let reading = localReading
         let shard = try shardID(ifGiven: query.text("shard_id"), at: "shard_id", from: reading)
         let members = reading.view.state.nodes.filter { shard.admits($0.shard) }.map(\.id)
         let page = try request.page(of: members) { PageKey($0.description) }
         let usage = await service.usage(of: page.items, in: reading.view)
-        let document = NodeStatisticsListDocument(
-            nodes: page.items.map {
-                NodeStatisticsDocument(
-                    node_id: $0.description, usage: usage[$0].map(NodeUsageDocument.init))
-            }, next_page_token: page.nextToken)
+        var history: [NodeID: [UsageSample]] = [:]
+        if includesHistory {
+            // Asking a silent node again would delay the reply, and so falsify all ages.
+            let responsive = page.items.filter { usage[$0] != nil }
+            history = await service.usageHistory(of: responsive, in: reading.view)
+        }
+        let nodes = page.items.map { (id: NodeID) -> NodeStatisticsDocument in
+            var node = NodeStatisticsDocument(
+                node_id: id.description, usage: usage[id].map(NodeUsageDocument.init))
+            node.history = history[id]?.map {
+                NodeUsageSampleDocument(
+                    age_ms: $0.ageMilliseconds, usage: NodeUsageDocument($0.usage))
+            }
+            return node
+        }
+        let document = NodeStatisticsListDocument(nodes: nodes, next_page_token: page.nextToken)
         return try reply(document, from: reading)
     }
 

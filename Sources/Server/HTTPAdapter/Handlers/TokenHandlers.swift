@@ -63,7 +63,7 @@ extension ControlHandlers {
     }
 
     private var missingToken: Problem {
-        missing("There is no token of that name; GET /v1/tokens lists them.")
+        missing("Token not found; GET /v1/tokens lists the tokens.")
     }
 }
 
@@ -73,7 +73,7 @@ extension TokenRequestDocument {
             guard let expires_at else { return nil }
             guard let time = RFC3339.milliseconds(expires_at) else {
                 throw Problem(
-                    fault: "must be a time, as in 2026-10-02T09:14:05Z", at: "/expires_at")
+                    fault: "must be a timestamp such as 2026-10-02T09:14:05Z", at: "/expires_at")
             }
             return time
         }

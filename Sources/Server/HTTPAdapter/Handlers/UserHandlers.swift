@@ -69,7 +69,7 @@ extension ControlHandlers {
 
     /// The reply to a deletion or a restore. It names the nodes that have not applied it yet.
     func revocation(_ outcome: AccessOutcome) throws(Problem) -> HTTPResponse {
-        try reply(RevocationDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
+        try reply(ChangeResultDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
     }
 
     private func changeUser(_ request: HTTPRequest, isReplacing: Bool) async throws -> Change {
@@ -104,13 +104,13 @@ extension UserRequestDocument {
         if passwords != nil || password_hashes != nil { fields.passwordHashes = try hashes }
         fields.keptPasswordCount = fields.passwordHashes == nil ? password_count : nil
         if needs_password == false, fields.passwordHashes?.isEmpty == false {
-            throw Problem(fault: "must not be false beside passwords", at: "/needs_password")
+            throw Problem(fault: "cannot be false when passwords are set", at: "/needs_password")
         }
         do throws(RuleError) {
             try RuleSet.checkDatabases(of: (rules ?? []).map { Array($0.utf8) }, in: state)
             if let rules { fields.rules = try RuleSet(parsing: rules).rules }
         } catch {
-            let fault = "has the bad rule '\(error.rule)': \(error.reason.rawValue)"
+            let fault = "contains the invalid rule '\(error.rule)': \(error.reason.rawValue)"
             throw Problem(fault: fault, at: "/rules")
         }
         return fields
@@ -143,7 +143,7 @@ extension HTTPRequest {
     func name(repeatedAs inBody: String?) throws(Problem) -> String {
         let name = parameter("name")
         guard inBody == nil || inBody == name else {
-            throw Problem(fault: "must be the name in the path, or be left out", at: "/name")
+            throw Problem(fault: "must match the name in the path, or be omitted", at: "/name")
         }
         return name
     }

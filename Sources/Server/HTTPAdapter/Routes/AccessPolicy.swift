@@ -138,10 +138,10 @@ extension HTTPRefusal {
     fileprivate var cause: String {
         switch self {
         case .unauthenticated(hasToken: false): "no credentials"
-        case .unauthenticated(hasToken: true), .throttled: "wrong token"
-        case .forbidden(let role): "needs the role \(role)"
+        case .unauthenticated(hasToken: true), .throttled: "invalid token"
+        case .forbidden(let role): "requires the role \(role)"
         case .certificateRequired: "no client certificate"
-        default: "foreign host or origin"
+        default: "host or origin not allowed"
         }
     }
 }

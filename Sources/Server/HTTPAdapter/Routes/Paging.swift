@@ -88,7 +88,7 @@ extension HTTPRequest {
             guard token.elementsEqual(pageToken(key).utf8) else {
                 throw Problem(
                     parameter: "page_token",
-                    "must be a next_page_token of this list, with the same path and order")
+                    "must be the next_page_token from a request with the same path and order")
             }
             return key
         }

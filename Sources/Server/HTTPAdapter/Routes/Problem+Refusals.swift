@@ -11,76 +11,92 @@ package typealias Route = HTTPRoute<Problem>
 extension Problem {
     /// Only requests that start an operation have a key. The others may be repeated unchanged.
     private static let repetitionAdvice =
-        "It may be repeated: as it is, or with its Idempotency-Key if it starts an operation."
+        "You can retry the request. If it starts an operation, use the same Idempotency-Key."
 
     package init(_ refusal: HTTPRefusal) {
+        let detail = Self.explain(refusal)
         switch refusal {
-        case .notFound(let path):
-            self.init(.notFound, "There is nothing at \(path).")
-        case .methodNotAllowed(let method, let allow):
-            self.init(.methodNotAllowed, "\(method) is not allowed here, only \(allow).")
+        case .notFound: self.init(.notFound, detail)
+        case .methodNotAllowed(_, let allow):
+            self.init(.methodNotAllowed, detail)
             self.allow = allow
-        case .ambiguousLength:
-            self.init(
-                .invalidArgument,
-                "The body's length must be given once: by Content-Length or by chunks.")
-        case .malformedTarget:
-            self.init(.invalidArgument, "The percent-encoding of the URL is not valid.")
-        case .foreignHost(let host):
-            self.init(
-                .hostNotAllowed,
-                "This node does not answer to the name \(host.prefix(300)). Use its address, or "
-                    + "start it with that name in --http-hosts.")
-        case .foreignOrigin(let origin):
-            self.init(
-                .hostNotAllowed,
-                "A web page of \(origin.prefix(300)) may not change anything here. To allow it, "
-                    + "start the node with the name of its host in --http-hosts.")
-        case .unauthenticated(hasToken: false):
-            self.init(.unauthenticated, "Send a token, as in 'Authorization: Bearer TOKEN'.")
-        case .unauthenticated(hasToken: true):
-            self.init(.unauthenticated, "The token is unknown, has expired, or has been revoked.")
-        case .forbidden(let role):
-            self.init(.forbidden, "This needs the role \(role); GET /v1/whoami shows yours.")
+        case .ambiguousLength: self.init(.invalidArgument, detail)
+        case .malformedTarget: self.init(.invalidArgument, detail)
+        case .foreignHost: self.init(.hostNotAllowed, detail)
+        case .foreignOrigin: self.init(.hostNotAllowed, detail)
+        case .unauthenticated: self.init(.unauthenticated, detail)
+        case .forbidden: self.init(.forbidden, detail)
         case .throttled(let delay):
-            self.init(.rateLimited, "Too many wrong tokens have come from your address.")
+            self.init(.rateLimited, detail)
             retryAfter = delay
         case .usersUnknown:
-            self.init(.notReady, "This node does not know the users of its cluster yet.")
+            self.init(.notReady, detail)
             retryAfter = .seconds(1)
-        case .revoked(let isRead):
-            let change = isRead ? "" : " What it has started goes on; see GET /v1/operations."
-            self.init(.unauthenticated, "The right to this request has ended meanwhile." + change)
-        case .certificateRequired:
-            self.init(
-                .unauthenticated,
-                "This node wants a client certificate, except for /livez, /readyz and /role/*.")
-        case .bodyNotAllowed:
-            self.init(.invalidArgument, "This operation takes no body.")
-        case .unsupportedMediaType(let received, let expected):
-            let got = received.map { "not as \($0)" } ?? "but has no Content-Type"
-            self.init(.unsupportedMediaType, "Send the body as \(expected), \(got).")
-        case .payloadTooLarge(let limit):
-            self.init(.payloadTooLarge, "The body may have at most \(limit) bytes.")
-        case .tooManyConnections:
-            self.init(.notReady, "All HTTP connections of this node are in use; ask again soon.")
+        case .revoked: self.init(.unauthenticated, detail)
+        case .certificateRequired: self.init(.unauthenticated, detail)
+        case .bodyNotAllowed: self.init(.invalidArgument, detail)
+        case .unsupportedMediaType: self.init(.unsupportedMediaType, detail)
+        case .payloadTooLarge: self.init(.payloadTooLarge, detail)
+        case .tooManyConnections: self.init(.notReady, detail)
         case .tooManyStreams:
-            self.init(.rateLimited, "This node sends as many streams as it may; ask another one.")
+            self.init(.rateLimited, detail)
             retryAfter = .seconds(1)
-        case .deadlineExpired(isRead: true):
-            self.init(.deadlineExceeded, "The answer did not come in time.")
+        case .deadlineExpired(isRead: true): self.init(.deadlineExceeded, detail)
+        case .deadlineExpired(isRead: false): self.init(.outcomeUnknown, detail)
+        case .shuttingDown(isRead: false, wasStarted: true): self.init(.outcomeUnknown, detail)
+        case .shuttingDown: self.init(.shuttingDown, detail)
+        }
+    }
+
+    private static func explain(_ refusal: HTTPRefusal) -> String {
+        switch refusal {
+        case .notFound(let path): "The path \(path) was not found."
+        case .methodNotAllowed(let method, let allow):
+            "\(method) is not allowed for this path. Allowed methods: \(allow)."
+        case .ambiguousLength:
+            """
+            The body length is ambiguous. Use either one Content-Length header or chunked \
+            encoding.
+            """
+        case .malformedTarget: "The URL contains invalid percent-encoding."
+        case .foreignHost(let host):
+            """
+            The host name \(host.prefix(300)) is not allowed. Use the node's IP address, \
+            or add the name to --http-hosts.
+            """
+        case .foreignOrigin(let origin):
+            """
+            Changes from the origin \(origin.prefix(300)) are not allowed. To allow them, \
+            add its host name to --http-hosts.
+            """
+        case .unauthenticated(hasToken: false):
+            "Authentication is required. Send the header 'Authorization: Bearer TOKEN'."
+        case .unauthenticated(hasToken: true):
+            "The token is unknown, has expired, or has been revoked."
+        case .forbidden(let role):
+            "This request requires the role \(role); GET /v1/whoami shows your role."
+        case .throttled: "Too many invalid tokens were sent from your address. Retry later."
+        case .usersUnknown: "This node has not loaded the cluster's users yet. Retry shortly."
+        case .revoked(let isRead):
+            "Your access expired or was revoked while the request was in progress."
+                + (isRead ? "" : " Any operation it started continues; see GET /v1/operations.")
+        case .certificateRequired:
+            "This node requires a client certificate, except for /livez, /readyz and /role/*."
+        case .bodyNotAllowed: "This endpoint does not accept a request body."
+        case .unsupportedMediaType(let received, let expected):
+            "The Content-Type must be \(expected), but it is \(received ?? "missing")."
+        case .payloadTooLarge(let limit): "The request body exceeds the limit of \(limit) bytes."
+        case .tooManyConnections: "This node has reached its HTTP connection limit. Retry shortly."
+        case .tooManyStreams:
+            "This node has reached its limit of streaming responses. Try another node."
+        case .deadlineExpired(isRead: true): "The request timed out."
         case .deadlineExpired(isRead: false):
-            self.init(
-                .outcomeUnknown,
-                "The change was not confirmed in time and may still take effect. "
-                    + Self.repetitionAdvice)
+            "The change was not confirmed in time and may still take effect. "
+                + Self.repetitionAdvice
         case .shuttingDown(isRead: false, wasStarted: true):
-            self.init(
-                .outcomeUnknown,
-                "The node stopped before the change was confirmed; it may still take effect. "
-                    + Self.repetitionAdvice)
-        case .shuttingDown:
-            self.init(.shuttingDown, "The node is stopping. Ask another one.")
+            "The node stopped before the change was confirmed; it may still take effect. "
+                + Self.repetitionAdvice
+        case .shuttingDown: "The node is shutting down. Try another node."
         }
     }
 }

@@ -19,7 +19,7 @@ package struct Problem: HTTPFailure, Equatable {
     package var revision: UInt64?
     /// Base URL of the leader's API.
     package var leader: String?
-    package var faults: [FieldErrorDocument] = []
+    package var fieldErrors: [FieldErrorDocument] = []
     package var blockers: [BlockerDocument] = []
     /// The operation that has not succeeded, for 424.
     @Indirect package var operation: OperationDocument?
@@ -35,7 +35,9 @@ package struct Problem: HTTPFailure, Equatable {
     /// A fault of a query parameter, a path parameter or a header field.
     package init(parameter: String, _ message: String) {
         self.init(.invalidArgument, "\(parameter): \(message)")
-        faults = [FieldErrorDocument(parameter: parameter, code: "invalid_value", message: message)]
+        fieldErrors = [
+            FieldErrorDocument(parameter: parameter, code: "invalid_value", message: message)
+        ]
     }
 
     /// The body could not be read.
@@ -49,7 +51,7 @@ package struct Problem: HTTPFailure, Equatable {
                 .invalidArgument
             }
         self.init(code, "\(error)")
-        faults = error.issues.map {
+        fieldErrors = error.issues.map {
             FieldErrorDocument(pointer: $0.pointer, code: $0.code.rawValue, message: $0.message)
         }
     }
@@ -85,7 +87,8 @@ extension ProblemDocument {
             instance: "urn:ember-cluster:request:" + requestID.description,
             code: problem.code.rawValue, retryable: problem.isRetryable,
             retry_after_ms: problem.retryAfter?.wholeMilliseconds, revision: problem.revision,
-            leader_url: problem.leader, errors: problem.faults.isEmpty ? nil : problem.faults,
+            leader_url: problem.leader,
+            errors: problem.fieldErrors.isEmpty ? nil : problem.fieldErrors,
             blockers: problem.blockers.isEmpty ? nil : problem.blockers,
             operation: problem.operation)
     }

@@ -75,26 +75,26 @@ extension HTTPRequest {
 
     func query(allowing allowed: [String]) throws(Problem) -> QueryParameters {
         let allowed = method.isRead ? allowed : allowed + ["dry_run", "override"]
-        var faults: [FieldErrorDocument] = []
+        var fieldErrors: [FieldErrorDocument] = []
         var seen: Set<String> = []
         for item in queryItems {
             if !allowed.contains(item.name) {
                 let known = allowed.isEmpty ? "none" : allowed.joined(separator: ", ")
-                faults.append(
+                fieldErrors.append(
                     FieldErrorDocument(
                         parameter: item.name, code: "unknown_parameter",
-                        message: "is not known here; known: \(known)"))
+                        message: "is not a parameter of this endpoint; valid parameters: \(known)"))
             } else if !seen.insert(item.name).inserted {
-                faults.append(
+                fieldErrors.append(
                     FieldErrorDocument(
                         parameter: item.name, code: "duplicate_parameter",
-                        message: "may be given once"))
+                        message: "must not be repeated"))
             }
         }
-        guard faults.isEmpty else {
-            let detail = faults.map { "\($0.parameter ?? ""): \($0.message)" }
+        guard fieldErrors.isEmpty else {
+            let detail = fieldErrors.map { "\($0.parameter ?? ""): \($0.message)" }
             var problem = Problem(.invalidArgument, detail.joined(separator: "; "))
-            problem.faults = faults
+            problem.fieldErrors = fieldErrors
             throw problem
         }
         return QueryParameters(queryItems)
@@ -120,7 +120,7 @@ extension HTTPRequest {
         guard method == .patch else { return document }
         for pointer in try decodeBody(as: NullFields.self).pointers {
             if let nullable, pointer.hasPrefix(nullable) { continue }
-            throw Problem(fault: "must not be null; leave it out to keep its value", at: pointer)
+            throw Problem(fault: "must not be null; omit it to keep the current value", at: pointer)
         }
         return document
     }

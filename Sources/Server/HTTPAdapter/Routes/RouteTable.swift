@@ -161,9 +161,6 @@ extension ControlHandlers {
             Row(
                 .delete, "/v1/slots/assignments", "unassignSlots", .operator,
                 .change(Self.unassignSlots, of: .topology)),
-            Row(
-                .get, "/v1/slots/assignments", "listSlotAssignments", .viewer,
-                .read(listSlotAssignments), .polls),
             Row(.get, "/v1/slots/{slot}", "getSlot", .viewer, .waitingRead(getSlot), at: .inQuery),
             Row(
                 .get, "/v1/slots/stats", "listSlotStatistics", .viewer, .later(listSlotStatistics),
@@ -234,9 +231,6 @@ extension ControlHandlers {
             Row(
                 .get, "/v1/key_operations", "listKeyOperations", .viewer,
                 .operations(.keyOperation), .polls),
-            Row(
-                .patch, "/v1/key_operations/{id}", "updateKeyOperation", .admin,
-                .change(Self.updateKeyOperation, of: .job, body: .keyPattern)),
             Row(
                 .get, "/v1/key_operations/{id}/result", "getKeyOperationResult", .admin,
                 .read(getKeyOperationResult)),

@@ -14,7 +14,7 @@ extension HTTPRequest {
             let name = field.name.lowercased()
             if let fault = fault(ofHeader: name) { throw Problem(parameter: field.name, fault) }
             if name == "idempotency-key" || name == "x-reason", !seen.insert(name).inserted {
-                throw Problem(parameter: field.name, "may be given once")
+                throw Problem(parameter: field.name, "must not be repeated")
             }
         }
     }
@@ -22,16 +22,19 @@ extension HTTPRequest {
     private func fault(ofHeader name: String) -> String? {
         switch name {
         case "if-match" where method.isRead:
-            "guards changes only; a read takes If-None-Match"
+            "is only valid for changes; use If-None-Match for reads"
         case "idempotency-key" where method != .post:
-            "goes with POST only; guard a repeat of this request with If-Match"
+            "is only valid with POST; use If-Match to retry this request safely"
         case "if-unmodified-since", "if-range":
-            "is not supported; send an ETag as If-Match with a change"
+            "is not supported; use If-Match with an ETag for a conditional change"
         // A cache may send these two with any read, and a whole reply is always right.
         case "if-none-match", "if-modified-since":
-            method.isRead ? nil : "is not supported by changes; send an ETag as If-Match"
-        case "x-idempotency-key": "is called Idempotency-Key here"
-        case "dry-run", "x-dry-run": method.isRead ? nil : "is the query parameter dry_run here"
+            method.isRead
+                ? nil
+                : "is only valid for reads; use If-Match with an ETag for a conditional change"
+        case "x-idempotency-key": "is not supported; use Idempotency-Key"
+        case "dry-run", "x-dry-run":
+            method.isRead ? nil : "is not supported; use the query parameter dry_run"
         default: nil
         }
     }
@@ -42,7 +45,8 @@ extension HTTPRequest {
             let reason = headers["X-Reason"]
             guard reason?.utf8.count ?? 0 <= AuditRecord.textByteLimit else {
                 throw Problem(
-                    parameter: "X-Reason", "may have \(AuditRecord.textByteLimit) bytes at most")
+                    parameter: "X-Reason",
+                    "must be at most \(AuditRecord.textByteLimit) bytes long")
             }
             return reason
         }

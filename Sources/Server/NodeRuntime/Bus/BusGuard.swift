@@ -1,4 +1,5 @@
 package import BusSecurity
+import Synchronization
 
 /// How a node protects its bus when its cluster has a secret.
 package struct BusProtection: Equatable, Sendable {
@@ -22,6 +23,13 @@ package struct BusProtection: Equatable, Sendable {
     }
 }
 
+/// The current protection, for streams that have left the control event loop.
+private final class SharedProtection: Sendable {
+    let current: Mutex<BusProtection>
+
+    init(_ protection: BusProtection) { current = Mutex(protection) }
+}
+
 /// Seals and opens all traffic of the bus. No message passes in clear that should be sealed.
 ///
 /// Confined to the control event loop.
@@ -29,23 +37,27 @@ final class BusGuard {
     private var phase: BusProtection.Phase?
     private var sealer: DatagramSealer?
     private var opener: DatagramOpener?
+    fileprivate let shared: SharedProtection?
 
     /// - Parameter protection: Nil for a cluster without a secret.
     init(_ protection: BusProtection?) {
         phase = protection?.phase
         sealer = protection.map { DatagramSealer(ring: $0.ring) }
         opener = protection.map { DatagramOpener(ring: $0.ring) }
+        shared = protection.map { SharedProtection($0) }
     }
 
     /// The secrets have changed; nothing is done on a node that has none.
     func replaceRing(_ ring: KeyRing) {
         sealer?.ring = ring
         opener?.ring = ring
+        if let shared { shared.current.withLock { $0.ring = ring } }
     }
 
     /// Nothing is done on a node that has no secret.
     func requireSeals() {
         if hasSecret { phase = .required }
+        if let shared { shared.current.withLock { $0.phase = .required } }
     }
 
     var hasSecret: Bool { phase != nil }
@@ -105,7 +117,7 @@ struct IncomingStream {
     private let `guard`: BusGuard
 
     fileprivate init(opener: StreamOpener?, guard: BusGuard) {
-        input = StreamInput(opener: opener, acceptsClear: `guard`.acceptsClear)
+        input = StreamInput(opener: opener, guard: `guard`)
         self.guard = `guard`
     }
 
@@ -132,10 +144,30 @@ struct StreamInput: Sendable {
 
     private var mode: Mode
     private let acceptsClear: Bool
+    private let shared: SharedProtection?
 
-    fileprivate init(opener: StreamOpener?, acceptsClear: Bool) {
+    fileprivate init(opener: StreamOpener?, guard: BusGuard) {
         mode = opener.map { .undecided($0, beginning: []) } ?? .clear
-        self.acceptsClear = acceptsClear
+        acceptsClear = `guard`.acceptsClear
+        shared = `guard`.shared
+    }
+
+    /// Whether this node has a cluster secret.
+    var hasSecret: Bool { shared != nil }
+
+    /// Why the node no longer accepts this stream; nil while it does. Any thread may ask.
+    var revocation: String? {
+        guard let shared else { return nil }
+        let protection = shared.current.withLock { $0 }
+        switch mode {
+        case .undecided:
+            return nil
+        case .clear:
+            return protection.phase == .required ? "the bus now requires encryption" : nil
+        case .sealed(let opener):
+            return opener.isTrusted(by: protection.ring)
+                ? nil : "the connection's cluster secret was removed"
+        }
     }
 
     /// The first bytes to send; nil without a secret.
@@ -147,8 +179,8 @@ struct StreamInput: Sendable {
         if case .clear = mode { true } else { false }
     }
 
-    /// - Parameter isTrusted: Whether the sender's secret is still one of the cluster's. By default
-    ///   a stream stays open when the secrets change.
+    /// - Parameter isTrusted: Whether the sender's secret is still one of the cluster's. A caller
+    ///   that omits it must check ``revocation`` regularly.
     mutating func receive(
         _ bytes: some Collection<UInt8>, isTrusted: (StreamOpener) -> Bool = { _ in true }
     ) throws(BusSecurityError) -> [UInt8] {
@@ -174,7 +206,7 @@ struct StreamInput: Sendable {
             mode = .clear
             let plain = try opener.receive(bytes)
             guard plain.isEmpty || isTrusted(opener) else {
-                throw .malformed("its secret was dropped meanwhile; it is opened again")
+                throw .malformed("the connection's cluster secret was removed; reconnecting")
             }
             mode = .sealed(opener)
             return plain

@@ -52,13 +52,13 @@ final class BusStreamHandler: ChannelInboundHandler {
     func channelActive(context: ChannelHandlerContext) {
         let origin = context.remoteAddress?.ipAddress ?? "unknown"
         guard streams.enter(from: origin) else {
-            return refuse(Self.error("there are too many streams from its address"), context)
+            return refuse(Self.error("too many connections from this address"), context)
         }
         self.origin = origin
         let bound = NIOLoopBound((self, context), eventLoop: context.eventLoop)
         deadline = context.eventLoop.scheduleTask(in: InboundStreams.greetingLimit) {
             let (handler, context) = bound.value
-            handler.refuse(Self.error("it did not say who speaks"), context)
+            handler.refuse(Self.error("the peer did not identify itself in time"), context)
         }
         guard let greeting = stream.greeting else { return }
         context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: greeting)), promise: nil)
@@ -98,7 +98,7 @@ final class BusStreamHandler: ChannelInboundHandler {
         let preface = try output.begin(greeting)
         let socket = try context.pipeline.syncOperations.withUnsafeTransportIfAvailable(
             of: NIOBSDSocket.Handle.self, duplicate)
-        guard let socket else { throw Self.error("it has no socket") }
+        guard let socket else { throw Self.error("the connection has no socket") }
         receiver.opened(
             InboundDataStream(
                 kind: kind, peer: peer, socket: socket, input: stream.input, begun: reader.rest,

@@ -27,7 +27,7 @@ final class BusTroubles {
     init(published: PublishedState, log: Logger) {
         self.published = published
         self.log = log
-        report(isWell: true, "gossip is sent and heard")
+        report(isWell: true, "the gossip socket is open")
     }
 
     private func report(isWell: Bool, _ message: String) {
@@ -45,9 +45,9 @@ final class BusTroubles {
         losses[address.bus] = error
         guard let count = loss.happened(at: NodeClock.now()) else { return }
         log.warning(
-            "gossip datagram cannot be sent; streams are tried instead",
+            "cannot send a gossip datagram; falling back to TCP",
             metadata: [
-                "member": "\(address.bus)", "sent_to": "\(target.plainText)",
+                "address": "\(address.bus)", "sent_to": "\(target.plainText)",
                 "error": "\(errorName(error))", "times": "\(count)",
             ])
     }
@@ -59,19 +59,20 @@ final class BusTroubles {
     ) {
         let target = known.first?.withPort(Int(address.busPort)).plainText
         var metadata: Logger.Metadata = [
-            "node": "\(node)", "address": "\(address.bus)", "sent_to": "\(target ?? "nowhere")",
+            "node_id": "\(node)", "address": "\(address.bus)", "sent_to": "\(target ?? "nowhere")",
         ]
         let advice: String
         if let target, let error = losses[address.bus] {
             metadata["error"] = "\(errorName(error))"
             advice = "this host cannot send to \(target)"
         } else if target != nil {
-            advice = "is that its address, and does a firewall let UDP pass to the bus port?"
+            advice =
+                "check the member's address, and that firewalls allow UDP to the cluster bus port"
         } else {
             if let failure { metadata["error"] = "\(failure)" }
-            advice = "its name cannot be looked up here"
+            advice = "cannot resolve the member's host name"
         }
-        log.warning("member answers on TCP but not on UDP: \(advice)", metadata: metadata)
+        log.warning("member responds on TCP but not on UDP: \(advice)", metadata: metadata)
     }
 
     /// - Parameter error: The reason why the socket cannot be opened again; nil when it was just
@@ -80,14 +81,16 @@ final class BusTroubles {
         let endpoint = "UDP at \(address.plainText)"
         defer { isGossipSocketLost = !isOpen }
         if isOpen {
-            report(isWell: true, "gossip is sent and heard")
-            return log.notice("gossip socket open again: \(endpoint)")
+            report(isWell: true, "the gossip socket is open")
+            return log.notice("gossip socket reopened: \(endpoint)")
         }
-        let reason = error.map { systemReason(of: $0) } ?? "the system closed it"
-        report(isWell: false, "no gossip is heard, there is no socket for \(endpoint): \(reason)")
+        let reason = error.map { systemReason(of: $0) } ?? "closed by the operating system"
+        report(
+            isWell: false,
+            "cannot receive gossip, because the socket for \(endpoint) is closed: \(reason)")
         // Each retry may fail for another reason. One log line is enough until a retry succeeds.
         guard !isGossipSocketLost else { return }
-        log.error("gossip socket lost, trying to open it again: \(endpoint): \(reason)")
+        log.error("gossip socket lost, trying to reopen it: \(endpoint): \(reason)")
     }
 
     // MARK: Host names
@@ -96,10 +99,10 @@ final class BusTroubles {
     func resolved(_ host: String, failure: HostNames.Unknown?) {
         guard failure != nil || host == unknownHost else { return }
         unknownHost = failure == nil ? nil : host
-        published.lookupFailure = failure.map { "DNS has no address for \(host): \($0)" }
+        published.lookupFailure = failure.map { "cannot resolve \(host): \($0)" }
         guard let failure, let count = lookupFailure.happened(at: NodeClock.now()) else { return }
         log.warning(
-            "DNS has no address for the host name of a node",
+            "cannot resolve the host name of a node",
             metadata: ["host": "\(host)", "error": "\(failure)", "times": "\(count)"])
     }
 
@@ -112,8 +115,8 @@ final class BusTroubles {
         guard rejecting[address.bus, default: Recurrence()].happened(at: now) != nil else { return }
         log.warning(
             """
-            somebody else answers at the address of a member: every stream is closed at once; does \
-            a node of another cluster or version run there?
+            connections to a member are closed immediately; check whether a node of another \
+            cluster or version is running at its address
             """, metadata: ["address": "\(address.bus)"])
     }
 

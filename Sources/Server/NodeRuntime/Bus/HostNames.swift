@@ -83,7 +83,7 @@ final class HostNames {
         if !known.isEmpty { return loop.makeSucceededFuture(known) }
         let entry = entry(of: host)
         return entry.underWay
-            ?? loop.makeFailedFuture(entry.failure ?? Unknown("\(host) has no address"))
+            ?? loop.makeFailedFuture(entry.failure ?? Unknown("no address found for \(host)"))
     }
 
     /// The error of the last look-up; nil if it succeeded.

@@ -192,7 +192,8 @@ final class PeerStream {
         state = .greeting(channel)
         loop.scheduleTask(in: Self.greetingTimeout) {
             if case .greeting(channel) = bound.value.state {
-                let reason = "it did not greet in time; it has no secret, or is stalled"
+                let reason =
+                    "the handshake timed out; the peer has no cluster secret, or is stalled"
                 bound.value.failed(BusSecurityError.malformed(reason))
                 channel.close(promise: nil)
             }

@@ -74,7 +74,7 @@ struct Conversation: Sendable {
         let promise = channel.eventLoop.makePromise(of: [Reply].self)
         let late = channel.eventLoop.scheduleTask(in: TimeAmount(timeout)) {
             let time = timeout.wholeMilliseconds
-            promise.fail(ImportError.notReached(address, "no answer within \(time) ms"))
+            promise.fail(ImportError.notReached(address, "no response within \(time) ms"))
         }
         defer { late.cancel() }
         let bytes = requests.count == 1 ? requests[0] : Array(requests.joined())
@@ -149,10 +149,10 @@ func importReason(of error: any Error) -> String {
     if error is ImportError || error is TLSError { return "\(error)" }
     if case ChannelError.eof = error { return "the connection was closed" }
     return switch ReachFailure(error) {
-    case .refused: "nothing listens there"
-    case .unknownHost: "the host name has no address"
-    case .noRoute: "there is no way from here"
+    case .refused: "connection refused"
+    case .unknownHost: "cannot resolve the host name"
+    case .noRoute: "no route to host"
     case .closed: "the connection was closed"
-    case .timedOut, .unanswered: "no answer"
+    case .timedOut, .unanswered: "no response"
     }
 }

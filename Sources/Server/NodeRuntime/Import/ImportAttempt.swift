@@ -35,7 +35,7 @@ struct ImportAttempt {
     /// Lower: more load on the source. Higher: its failovers and moves are noticed later.
     private static let pollInterval = Duration.seconds(1)
     /// A cut-over waits so long for a source that is failing over.
-    private static let obstacleLimit = Duration.seconds(10)
+    private static let blockerLimit = Duration.seconds(10)
     /// Writers of the source wait no longer for the cluster to take their last changes.
     private static let cutOverLimit = Duration.seconds(60)
     /// The source lets them go by itself after this, if it cannot be reached then.
@@ -199,8 +199,9 @@ struct ImportAttempt {
             if let heldSince, heldSince.duration(to: NodeClock.now()) > Self.cutOverLimit,
                 await onLoop({ $0.goOn() })
             {
-                let trouble = progress.trouble ?? "\(progress.waitingKeyCount) keys are missing"
-                await giveUpCutOver("not within a minute: \(trouble)")
+                let trouble =
+                    progress.trouble ?? "\(progress.waitingKeyCount) keys are not copied yet"
+                await giveUpCutOver("timed out after one minute: \(trouble)")
             }
         }
         return nil
@@ -222,23 +223,23 @@ struct ImportAttempt {
     private mutating func follow(_ advice: String?) async {
         followsSince = followsSince ?? NodeClock.now()
         let phase = run.state?.phase
-        if phase == ImportOrder.cutOverPhase {
+        if phase == ImportRequest.cutOverPhase {
             let since = cutOverSince ?? NodeClock.now()
             cutOverSince = since
             guard let reason = await cutOver() else { return }
             await resumeWriters()
-            if since.duration(to: NodeClock.now()) > Self.obstacleLimit {
+            if since.duration(to: NodeClock.now()) > Self.blockerLimit {
                 await giveUpCutOver(reason)
             }
         } else if phase != ImportProgress.Phase.following.rawValue, await run.confirm(.following) {
-            await run.noteObstacle(advice)
+            await run.noteBlocker(advice)
         }
     }
 
     /// - Returns: Why the writers cannot be held back now; nil if they are.
     private mutating func cutOver() async -> String? {
-        if let obstacle = await onLoop({ $0.cutOverObstacle }) { return obstacle }
-        await run.noteObstacle(nil)
+        if let blocker = await onLoop({ $0.cutOverBlocker }) { return blocker }
+        await run.noteBlocker(nil)
         let paused = await onLoop { $0.sourceAddresses + ($0.topology?.candidates ?? []) }
         await client.resumeWriters(of: held.filter { !paused.contains($0) })
         held = paused
@@ -260,10 +261,10 @@ struct ImportAttempt {
     }
 
     private mutating func giveUpCutOver(_ reason: String) async {
-        run.log.warning("no cut-over", metadata: ["reason": "\(reason)"])
+        run.log.warning("import cutover failed", metadata: ["reason": "\(reason)"])
         await resumeWriters()
         cutOverSince = nil
-        if await run.confirm(.following) { await run.noteObstacle("no cut-over: \(reason)") }
+        if await run.confirm(.following) { await run.noteBlocker("the cutover failed: \(reason)") }
     }
 
     /// The cluster has every key. Writers of the source wait until the log knows that, too.
@@ -276,7 +277,7 @@ struct ImportAttempt {
         if let heldSince {
             deadline = await prolongPause(since: heldSince)
             guard heldSince.duration(to: NodeClock.now()) < Self.pauseTime else {
-                return "the source has let its writers go on too early"
+                return "the write pause on the source expired too early"
             }
         }
         let count = await finalKeyCount(progress)
@@ -286,7 +287,7 @@ struct ImportAttempt {
         let isDone = await run.end(.succeeded, by: deadline)
         // The log may still take the end. After this entry it does not.
         if run.isRunning, await run.confirm(.cuttingOver) {
-            return "the log did not answer in time"
+            return "timed out waiting for a Raft commit"
         }
         run.log.info("import ended", metadata: ["keys": "\(count)", "succeeded": "\(isDone)"])
         return nil

@@ -73,7 +73,7 @@ final class ImportLoop {
 
     private func carryOutTick() {
         guard NodeClock.now() < deadline.advanced(by: Self.contactLimit) else {
-            window.end(.anew("the node has lost touch with the cluster"))
+            window.end(.anew("the node lost contact with the cluster"))
             return halt()
         }
         carryOut(session.tick(at: .now))
@@ -83,7 +83,7 @@ final class ImportLoop {
 
     var topology: SourceTopology? { session.topology }
     var sourceAddresses: [ImportAddress] { session.sourceAddresses }
-    var cutOverObstacle: String? { session.cutOverObstacle }
+    var cutOverBlocker: String? { session.cutOverBlocker }
 
     func takeLibraryCommands() -> [(command: LibraryCommand, source: Int)] {
         session.takeLibraryCommands()

@@ -11,7 +11,7 @@ import NIOPosix
 /// somebody has cancelled the job or wants to cut over.
 struct ImportRun: Sendable {
     let job: JobID
-    let order: ImportOrder
+    let order: ImportRequest
     var credentials: ImportCredentials
     let service: ClusterService
     let disk: FileDisk
@@ -30,12 +30,12 @@ struct ImportRun: Sendable {
     /// Attempts to empty the cluster, at least a second apart.
     private static let emptyingLimit = 60
     private static let cutOverAdvice =
-        "the copy began anew before the cut-over, which you have to ask for again"
+        "the import restarted before the cutover; request the cutover again"
     static let checkInterval = Duration.milliseconds(100)
 
     func run() async {
         log.info(
-            isResumed ? "import taken over" : "import begins",
+            isResumed ? "import resumed" : "import started",
             metadata: ["source": "\(order.source)"])
         await withImportThread { loop in
             var run = self
@@ -59,13 +59,16 @@ struct ImportRun: Sendable {
 
     private func fail(_ error: ImportError) async {
         // A source that cannot be reached is often the reason to cancel.
-        if state?.phase == ImportOrder.cancelPhase, await end(.cancelled) { return }
+        if state?.phase == ImportRequest.cancelPhase, await end(.cancelled) { return }
         var error = error
         if isResumed, credentials.source == nil, credentials.sentinels == nil,
             case .refused(let text) = error, text.hasPrefix("NOAUTH")
         {
             error = .interrupted(
-                "all nodes that had the source's password have stopped; start the import again")
+                """
+                the source's password is no longer available, because all nodes that held it \
+                have stopped; start the import again
+                """)
         }
         log.warning("import failed", metadata: ["reason": "\(error)"])
         await end(.failed(error.clusterError(isOfUpload: upload != nil)))
@@ -118,7 +121,8 @@ struct ImportRun: Sendable {
         var isFirst = !isResumed
         var silentSince: Instant?
         var logged: ImportError?
-        var advice = state?.phase == ImportOrder.resumeAfterCutOverPhase ? Self.cutOverAdvice : nil
+        var advice =
+            state?.phase == ImportRequest.resumeAfterCutOverPhase ? Self.cutOverAdvice : nil
         if advice != nil { await client.resumeWriters(of: seeds?.addresses ?? []) }
         while isRunning {
             var reason: ImportError
@@ -138,11 +142,11 @@ struct ImportRun: Sendable {
             }
             // A source that stays as it is fails again each second.
             if reason != logged {
-                log.notice("import begins anew", metadata: ["reason": "\(reason)"])
+                log.notice("import restarting", metadata: ["reason": "\(reason)"])
             }
             logged = reason
-            if state?.phase == ImportOrder.cutOverPhase { advice = Self.cutOverAdvice }
-            await noteObstacle("\(reason)")
+            if state?.phase == ImportRequest.cutOverPhase { advice = Self.cutOverAdvice }
+            await noteBlocker("\(reason)")
             // Keys that the source has removed meanwhile would stay.
             guard !order.merges || upload != nil else {
                 throw .interrupted("\(reason); start the import again")
@@ -157,8 +161,10 @@ struct ImportRun: Sendable {
             guard failures < Self.attemptLimit else {
                 if upload != nil { throw .interrupted("\(reason); start the import again") }
                 throw .interrupted(
-                    "\(reason); if this happens again and again, raise the source's "
-                        + "client-output-buffer-limit for replicas")
+                    """
+                    \(reason); if this keeps happening, raise the source's \
+                    client-output-buffer-limit for replicas
+                    """)
             }
             window.reset()
             upload?.rewind()
@@ -177,7 +183,7 @@ struct ImportRun: Sendable {
         guard upload == nil else {
             await fence(on: loop)
             guard await confirm(.copying) else { return false }
-            await noteObstacle(nil)
+            await noteBlocker(nil)
             return true
         }
         if isFirst, !order.merges {
@@ -232,7 +238,7 @@ struct ImportRun: Sendable {
 
     var state: Job? { service.view.state.jobs[job] }
     /// Whether the job goes on. An operator may have cancelled it.
-    var isRunning: Bool { hasNoEnd && state?.phase != ImportOrder.cancelPhase }
+    var isRunning: Bool { hasNoEnd && state?.phase != ImportRequest.cancelPhase }
     private var hasNoEnd: Bool { state?.status == .running && !hasMoved }
     /// Whether the leader has given the job to another process.
     var hasMoved: Bool {
@@ -251,7 +257,8 @@ struct ImportRun: Sendable {
             do throws(ClusterError) {
                 return try await service.endImport(job, status)
             } catch {
-                log.warning("end of import not recorded", metadata: ["reason": "\(error)"])
+                log.warning(
+                    "cannot record the result of the import", metadata: ["reason": "\(error)"])
                 await pause(.seconds(1))
             }
         }
@@ -283,12 +290,12 @@ struct ImportRun: Sendable {
     }
 
     /// - Parameter text: Nil if there is none.
-    func noteObstacle(_ text: String?) async {
-        let obstacles = text.map {
-            [JobObstacle(address: "\(order.source)", reason: .notReady($0))]
+    func noteBlocker(_ text: String?) async {
+        let blockers = text.map {
+            [JobBlocker(address: "\(order.source)", reason: .notReady($0))]
         }
-        guard !hasMoved, state?.obstacles != obstacles ?? [] else { return }
-        try? await service.noteObstacles(obstacles ?? [], of: job)
+        guard !hasMoved, state?.blockers != blockers ?? [] else { return }
+        try? await service.noteBlockers(blockers ?? [], of: job)
     }
 }
 
@@ -296,7 +303,7 @@ extension SourceTopology {
     /// Where to begin. Nil for files.
     ///
     /// - Parameter access: What a former process has shared.
-    init?(of order: ImportOrder, _ access: ImportAccess?) {
+    init?(of order: ImportRequest, _ access: ImportAccess?) {
         guard order.source.isServer else { return nil }
         var seeds: [ImportAddress] = []
         for case .server(let host, let port) in (access?.nodes ?? []) + [order.source] {

@@ -32,18 +32,18 @@ final class ImportRunner: KeyImports {
     }
 
     func begin(
-        _ job: JobID, _ order: ImportOrder, _ credentials: ImportCredentials,
+        _ job: JobID, _ order: ImportRequest, _ credentials: ImportCredentials,
         reportingTo service: ClusterService
     ) {
         start(job, order, credentials, service, isResumed: false)
     }
 
-    func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService) {
+    func resume(_ job: JobID, _ order: ImportRequest, reportingTo service: ClusterService) {
         start(job, order, ImportCredentials(), service, isResumed: true)
     }
 
     private func start(
-        _ job: JobID, _ order: ImportOrder, _ credentials: ImportCredentials,
+        _ job: JobID, _ order: ImportRequest, _ credentials: ImportCredentials,
         _ service: ClusterService, isResumed: Bool
     ) {
         let window = ImportLoop.Window()
@@ -89,7 +89,7 @@ final class ImportRunner: KeyImports {
     }
 
     func survey(
-        _ order: ImportOrder, _ credentials: ImportCredentials, _ routes: ImportRoutes
+        _ order: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey {
         let security = ImportSecurity(context: tls, order: order)
         return await withImportThread { loop in

@@ -7,7 +7,7 @@ import TransportSecurity
 struct ImportSecurity: Sendable {
     let context: TLSContext
     /// Nil if there is no source.
-    var order: ImportOrder?
+    var order: ImportRequest?
 
     /// For a member of this cluster, or a target of `MIGRATE`. Nil for a plain connection.
     func toTarget(_ address: ImportAddress) -> OutgoingTLS? {

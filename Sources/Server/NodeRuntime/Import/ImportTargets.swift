@@ -59,7 +59,8 @@ struct ImportTargets: Sendable {
         // Keys may have gone to an emptied shard, or a promoted replica may still have them.
         let after = run.service.view.state
         guard after.slots == before.slots, after.lossOfKeys(since: before) == nil else {
-            throw .notTaken("its shards changed while it was emptied")
+            throw .notTaken(
+                "the shards changed while the previously imported keys were being deleted")
         }
         return true
     }

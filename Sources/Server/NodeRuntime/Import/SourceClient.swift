@@ -91,15 +91,16 @@ final class SourceClient: Sendable {
                 let named = try? round[0].result.get(),
                 !named.isCluster, !named.isPrimary
             {
-                throw .refused("\(named.address) is a replica; name its primary")
+                throw .refused("\(named.address) is a replica; use its primary as the source")
             }
             topology.update(round.reports)
             if let reports = topology.primaryReports { return reports }
             if topology.addresses == asked { break }
         }
-        if let obstacle = topology.obstacle { throw .busy(obstacle) }
+        if let blocker = topology.blocker { throw .busy(blocker) }
         _ = try round.first { $0.address == topology.missingAddress }?.result.get()
-        throw .busy("\(topology.missingAddress) is no primary with slots, and knows none")
+        throw .busy(
+            "\(topology.missingAddress) owns no slots, and knows of no primary that does")
     }
 
     private func report(

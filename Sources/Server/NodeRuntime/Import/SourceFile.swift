@@ -62,7 +62,7 @@ final class SourceFile: PieceSource {
         var status = stat()
         guard fstat(descriptor, &status) == 0, status.st_size == byteCount,
             status.st_mtim.tv_sec == modifiedAt.tv_sec, status.st_mtim.tv_nsec == modifiedAt.tv_nsec
-        else { throw .interrupted("'\(name)' was changed while it was read; import it again") }
+        else { throw .interrupted("'\(name)' changed while it was being read; import it again") }
         return bytes
     }
 

@@ -15,15 +15,17 @@ extension ReplicatedStore where Partitions: Sendable {
     ///   - acceptsLoss: Whether the operator wants what is left of damaged files to be served.
     ///   - skip: Gets the effects that have failed. Nil: such an effect ends the recovery.
     ///   - isEnded: Whether nobody needs the keys any more.
-    /// - Throws: ``KeyLogError``. If an effect cannot be executed, it names the file, and an offset
-    ///   that may be some records behind the effect.
+    /// - Throws: ``AppendOnlyLogError``. If an effect cannot be executed, it names the file, and an
+    ///   offset that may be some records behind the effect.
     func recover<Storage: Disk>(
-        from disk: Storage, _ settings: KeyLogSettings, as writer: JournalWriter? = nil,
+        from disk: Storage, _ settings: AppendOnlyLogSettings, as writer: JournalWriter? = nil,
         acceptsLoss: Bool = false, skip: ((SkippedEffects) -> Void)? = nil, isEnded: () -> Bool
-    ) throws(KeyLogError) -> RecoveredKeyLog<Storage> {
+    ) throws(AppendOnlyLogError) -> RecoveredAppendOnlyLog<Storage> {
         let workers = RecoveryWorkers(keyspace, skipsFailures: skip != nil)
         defer { workers.end() }
-        let recovered = try KeyLog.recover(on: disk, settings: settings, acceptsLoss: acceptsLoss) {
+        let recovered = try AppendOnlyLog.recover(
+            on: disk, settings: settings, acceptsLoss: acceptsLoss
+        ) {
             kind, body throws(LinkEnd) in
             if isEnded() { throw .roleChanged }
             try recover(kind, body) { units, failures throws(LinkEnd) in

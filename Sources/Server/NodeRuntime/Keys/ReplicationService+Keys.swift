@@ -24,7 +24,7 @@ extension ReplicationService {
     ///   served.
     package func keep(
         in directory: DataDirectory, _ flushing: PersistenceStatus.Flushing,
-        _ settings: KeyLogSettings = KeyLogSettings(), acceptsLoss: Bool = false
+        _ settings: AppendOnlyLogSettings = AppendOnlyLogSettings(), acceptsLoss: Bool = false
     ) throws -> any KeyPersistence {
         let disk = try directory.root.directory(DataDirectory.keysName)
         let place = directory.place(ofFilesIn: disk)
@@ -35,7 +35,7 @@ extension ReplicationService {
     ///   writes.
     func keep(
         on disk: some Disk & Sendable, at place: BootPlace,
-        _ flushing: PersistenceStatus.Flushing, _ settings: KeyLogSettings,
+        _ flushing: PersistenceStatus.Flushing, _ settings: AppendOnlyLogSettings,
         acceptsLoss: Bool = false
     ) -> any KeyPersistence {
         effects.load(true)
@@ -44,7 +44,7 @@ extension ReplicationService {
         let keys = KeysOnDisk(flushing)
         // The loop takes tasks in their order, so those of the control side wait for the keys.
         loop.execute { [self] in
-            do throws(KeyLogError) {
+            do throws(AppendOnlyLogError) {
                 let keyDisk = try load(from: disk, as: writer, flushing, settings, acceptsLoss)
                 keys.loaded(by: keyDisk)
                 effects.load(false)
@@ -60,8 +60,8 @@ extension ReplicationService {
     /// Reads all files twice, which is a small part of the work.
     private func load<Storage: Disk & Sendable>(
         from disk: Storage, as writer: JournalWriter, _ flushing: PersistenceStatus.Flushing,
-        _ settings: KeyLogSettings, _ acceptsLoss: Bool
-    ) throws(KeyLogError) -> any KeyDisk {
+        _ settings: AppendOnlyLogSettings, _ acceptsLoss: Bool
+    ) throws(AppendOnlyLogError) -> any KeyDisk {
         let start = NodeClock.now()
         let recovering = ReplicatedStore(keyspace: keyspace, log: backlog)
         let recovered = try recovering.recover(
@@ -71,13 +71,13 @@ extension ReplicationService {
         store.value = recovering
         let time = start.duration(to: NodeClock.now())
         report(recovered, in: time)
-        let ports = KeyLogThread<Storage>.Ports(
+        let ports = AppendOnlyLogThread<Storage>.Ports(
             keyByteCount: { [keyspace] in keyspace.copyByteCount },
             saveOrphans: { [keyspace] in keyspace.saveOrphans(hasRoom: $0, write: $1) },
             scripts: serving?.scripts.slow,
             isReplica: { [weak self] in self?.isReplica.load(ordering: .relaxed) ?? false },
             send: { [weak self] in self?.send(.disk($0)) },
-            recover: { [unowned self] () throws(KeyLogError) in
+            recover: { [unowned self] () throws(AppendOnlyLogError) in
                 try reload(from: disk, as: writer, settings, skipsFailures: acceptsLoss)
             },
             fail: { [log] message in
@@ -85,7 +85,7 @@ extension ReplicationService {
                 // Nothing that waits for this write may ever be acknowledged.
                 _exit(EX_SOFTWARE)
             })
-        let keyDisk = KeyLogThread(
+        let keyDisk = AppendOnlyLogThread(
             recovered, in: time, on: disk, backlog, flushing, settings, effects, ports: ports,
             log: log)
         self.keyDisk.withLock { $0 = keyDisk }
@@ -98,9 +98,9 @@ extension ReplicationService {
     /// - Parameter skipsFailures: The files keep the effects that the start has skipped, until they
     ///   are rewritten. Damage that is new since the start is not accepted.
     private func reload<Storage: Disk>(
-        from disk: Storage, as writer: JournalWriter, _ settings: KeyLogSettings,
+        from disk: Storage, as writer: JournalWriter, _ settings: AppendOnlyLogSettings,
         skipsFailures: Bool
-    ) throws(KeyLogError) -> KeyLog<Storage> {
+    ) throws(AppendOnlyLogError) -> AppendOnlyLog<Storage> {
         guard let store = store.value else { preconditionFailure("no keys were loaded") }
         let start = NodeClock.now()
         effects.load(true)
@@ -117,32 +117,38 @@ extension ReplicationService {
         guard skipsFailures else { return nil }
         return { [log] skipped in
             for effect in skipped.descriptions {
-                log.warning("write skipped for --repair-keys", metadata: ["write": "\(effect)"])
+                log.warning(
+                    "write skipped because of --repair-keys", metadata: ["write": "\(effect)"])
             }
             guard skipped.count > 0 else { return }
             log.error(
-                "writes in the key files have failed and were skipped; their keys may be wrong",
+                """
+                some writes in the append-only log could not be replayed and were skipped; the \
+                affected keys may be incorrect
+                """,
                 metadata: ["writes": "\(skipped.count)"])
         }
     }
 
-    private func report(_ recovered: RecoveredKeyLog<some Disk>, in time: Duration) {
+    private func report(_ recovered: RecoveredAppendOnlyLog<some Disk>, in time: Duration) {
         if let (reason, id) = recovered.damage {
             let next =
                 store.value?.isDamaged == true
-                ? "the node waits for another member of its shard that has the keys; if there is "
-                    + "none, start it once with --repair-keys"
-                : "the node goes on with the keys before the damage"
+                ? """
+                waiting for another member of the shard that has the data; if there is \
+                none, start this node once with --repair-keys
+                """
+                : "continuing with the data before the damage"
             log.error(
-                "the key files are damaged; \(next)",
+                "the append-only log is damaged; \(next)",
                 metadata: ["damage": "\(reason)", "set_aside": "\(id)"])
         }
         if let repair = recovered.repair {
-            log.notice("keys repaired after a crash", metadata: ["repair": "\(repair)"])
+            log.notice("append-only log repaired after a crash", metadata: ["repair": "\(repair)"])
         }
         guard recovered.recordCount > 0 else { return }
         log.info(
-            "keys recovered",
+            "keys loaded from disk",
             metadata: [
                 "keys": "\(keyspace.storedKeyCount())", "bytes": "\(recovered.byteCount)",
                 "duration_ms": "\(time.wholeMilliseconds)",
@@ -181,13 +187,22 @@ private final class KeysOnDisk: KeyPersistence {
     }
 
     private func loadedKeyDisk() throws(ClusterError) -> any KeyPersistence {
-        guard let loaded = loaded.load() else { throw .notReady("the keys are being read") }
+        guard let loaded = loaded.load() else {
+            throw .notReady(
+                "the node is loading its data from disk")
+        }
         return loaded.keyDisk
     }
 }
 
 extension DataDirectory {
     static let keysName = "keys"
+
+    /// Whether the node has run before, and has no directory of keys.
+    func lacksKeys(at boot: Boot) throws -> Bool {
+        guard boot.epoch > 1 else { return false }
+        return try root.byteCount(of: Self.keysName) == nil
+    }
 
     /// Puts the keys of earlier processes aside, because this one does not keep its own. Otherwise
     /// a later process would bring old values back.

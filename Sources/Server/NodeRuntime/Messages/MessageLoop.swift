@@ -116,8 +116,11 @@ final class MessageLoop: @unchecked Sendable {
             case .confirm: break
             case .timedOut(let node):
                 log.warning(
-                    "subscriptions are confirmed without a node until it answers",
-                    metadata: ["node": "\(node)"])
+                    """
+                    a node is not responding; new subscriptions are confirmed without waiting \
+                    for it
+                    """,
+                    metadata: ["node_id": "\(node)"])
             }
         }
         steppedAt = NodeClock.now()
@@ -153,7 +156,7 @@ extension MessageLoop: DataConnectionOwner {
     func becameWritable(_ link: MessageLink) { requestStep() }
 
     func closed(_ link: MessageLink, _ reason: String) {
-        log.debug("message link ended", metadata: ["link": "\(link)", "reason": "\(reason)"])
+        log.debug("pub/sub link closed", metadata: ["link": "\(link)", "reason": "\(reason)"])
         connections[link] = nil
         relay.closed(link, at: NodeClock.now())
         requestStep()

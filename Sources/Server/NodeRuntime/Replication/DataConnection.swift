@@ -22,6 +22,8 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
     /// How long sent bytes may stay without an acknowledgement, in milliseconds. A replica that
     /// executes a huge value reads nothing meanwhile, which must not end its connection.
     private static var userTimeout: Int { 10_000 }
+    /// The longest time that a connection outlives its secret.
+    private static var revocationInterval: TimeAmount { .seconds(1) }
 
     private let link: Link
     private weak var owner: (any DataConnectionOwner<Link>)?
@@ -181,8 +183,25 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
 
     func channelActive(context: ChannelHandlerContext) {
         guard owner != nil else { return context.close(promise: nil) }
+        if input.hasSecret { scheduleRevocationCheck(context) }
         // With a secret, the receiver of a stream sends first.
         if isAccepted || !outlet.output.needsGreeting { begin(context) }
+    }
+
+    /// A check on each read would miss a peer that only listens.
+    private func scheduleRevocationCheck(_ context: ChannelHandlerContext) {
+        let loop = context.eventLoop.assumeIsolated()
+        _ = loop.scheduleTask(in: Self.revocationInterval) { [weak self] in
+            guard let self else { return }
+            self.closeIfRevoked()
+        }
+    }
+
+    private func closeIfRevoked() {
+        guard let context else { return }
+        guard let revocation = input.revocation else { return scheduleRevocationCheck(context) }
+        reason = revocation
+        context.close(promise: nil)
     }
 
     private func begin(_ context: ChannelHandlerContext) {

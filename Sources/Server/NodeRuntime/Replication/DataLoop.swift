@@ -71,7 +71,11 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
         guard outputs.witness?.hold(connections.values.compactMap(\.lentSocket)) == false else {
             return
         }
-        log.warning("the witness cannot hold all links to replicas: a crash may lose last writes")
+        log.warning(
+            """
+            the witness process cannot keep all replica connections open; a crash may lose the \
+            latest writes
+            """)
     }
 
     @discardableResult
@@ -194,7 +198,7 @@ extension DataLoop: DataPorts {
                 metadata: ["peer": "\(link.node?.short ?? "unknown")", "reason": "\(link.end)"])
         case .migrationInterrupted(let reason):
             log.notice(
-                "a migration has been interrupted, and goes on by itself",
+                "a migration was interrupted and will resume automatically",
                 metadata: ["reason": "\(reason)"])
         case .stepped:
             let mover = driver.mover

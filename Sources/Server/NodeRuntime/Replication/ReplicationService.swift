@@ -168,15 +168,17 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         }
     }
 
-    /// The stream for the archive. Read it after ``keep(in:_:_:acceptsLoss:)``, or it has no key
-    /// log.
+    /// The stream for the archive. Read it after ``keep(in:_:_:acceptsLoss:)``, or it has no
+    /// append-only log.
     package var primaryStream: DriverStream {
-        let reader: DriverStream.KeyLogReader = { [self] history, offset, byteLimit in
+        let reader: DriverStream.AppendOnlyLogReader = { [self] history, offset, byteLimit in
             await keyDisk.withLock { $0 }?.readStream(
                 of: history, from: offset, byteLimit: byteLimit)
         }
-        let hasKeyLog = effects.isLoading || keyDisk.withLock { $0 != nil }
-        return DriverStream(keyLog: hasKeyLog ? reader : nil) { [self] in send(.archive($0)) }
+        let hasAppendOnlyLog = effects.isLoading || keyDisk.withLock { $0 != nil }
+        return DriverStream(appendOnlyLog: hasAppendOnlyLog ? reader : nil) { [self] in
+            send(.archive($0))
+        }
     }
 
     /// A thread that reads the key files again is busy, and not stuck.

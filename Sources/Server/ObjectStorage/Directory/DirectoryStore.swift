@@ -31,7 +31,7 @@ package struct DirectoryStore: ObjectStore {
         self.path = path
         self.settings = settings
         calls = BlockingCalls(
-            timeoutText: "the directory \(path) does not answer; check its disk or its server")
+            timeoutText: "access to the directory \(path) timed out; check the disk or file server")
     }
 
     package func read(
@@ -177,12 +177,13 @@ package struct DirectoryStore: ObjectStore {
     private static func explain(_ error: FileError) -> String {
         let advice =
             switch error.code {
-            case ENOENT: "make the directory, or mount its volume"
-            case EACCES, EPERM: "it must belong to the user with the id \(geteuid())"
-            case EROFS: "mount it for writing; a unit of systemd needs it in ReadWritePaths"
-            case ENOSPC, EDQUOT: "free some space there"
-            case ELOOP, ENOTDIR: "only plain files and folders may be there"
-            default: "check its disk or its server"
+            case ENOENT: "create the directory, or mount its volume"
+            case EACCES, EPERM: "the directory must be owned by user ID \(geteuid())"
+            case EROFS:
+                "mount the volume read-write; under systemd, add the directory to ReadWritePaths"
+            case ENOSPC, EDQUOT: "free some space on the volume"
+            case ELOOP, ENOTDIR: "the archive may contain only regular files and directories"
+            default: "check the disk or file server"
             }
         return "\(String(cString: strerror(error.code))); \(advice)"
     }

@@ -24,7 +24,7 @@ struct AWSEnvironment: Sendable {
     func url(_ name: String) throws(ArchiveError) -> ServerURL? {
         guard let text = self[name] else { return nil }
         guard let url = ServerURL(text) else {
-            throw .refused("\(name) is no URL such as https://HOST:PORT")
+            throw .refused("\(name) must be a URL such as https://HOST:PORT")
         }
         return url
     }
@@ -38,7 +38,7 @@ struct AWSEnvironment: Sendable {
         let credentials = Self.section(
             [name], of: try sharedFile("AWS_SHARED_CREDENTIALS_FILE", or: "credentials"))
         if name != "default", config.isEmpty, credentials.isEmpty {
-            throw .unavailable("the files of AWS have no profile '\(name)'; check AWS_PROFILE")
+            throw .unavailable("AWS profile '\(name)' not found; check AWS_PROFILE")
         }
         return config.merging(credentials) { $1 }
     }

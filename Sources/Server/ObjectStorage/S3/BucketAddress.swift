@@ -22,15 +22,19 @@ struct BucketAddress: Sendable {
             words.allSatisfy(ObjectName.isWord)
         else {
             throw .refused(
-                "write s3://BUCKET/PREFIX with letters, digits, '-', '_' and '.'; the server goes "
-                    + "into --archive-endpoint, and credentials into the variables of AWS")
+                """
+                invalid S3 URL; use s3://BUCKET/PREFIX with only letters, digits, '-', '_' and \
+                '.'; set the server with --archive-endpoint, and credentials with the AWS \
+                environment variables
+                """)
         }
         self.bucket = bucket
         prefix = words.dropFirst().map { $0 + "/" }.joined()
         let region = try Self.region(options.region, in: environment)
         let caFile = options.caFile ?? environment["AWS_CA_BUNDLE"]
         if let caFile, access(caFile, R_OK) != 0 {
-            throw .refused("\(caFile): \(String(cString: strerror(errno))); give a PEM file")
+            throw .refused(
+                "\(caFile): \(String(cString: strerror(errno))); specify a readable PEM file")
         }
         self.region = region
         self.caFile = caFile
@@ -64,7 +68,7 @@ struct BucketAddress: Sendable {
             given ?? environment["AWS_REGION"] ?? environment["AWS_DEFAULT_REGION"]
             ?? (try? environment.profile())?["region"] ?? "us-east-1"
         guard ObjectName.isWord(region), !region.contains("."), region.count < 64 else {
-            throw .refused("'\(region)' is no region; write one such as eu-west-1")
+            throw .refused("invalid region '\(region)'; use a name such as eu-west-1")
         }
         return region
     }
@@ -75,7 +79,7 @@ struct BucketAddress: Sendable {
 
     private static func server(at text: String) throws(ArchiveError) -> ServerURL {
         guard let url = ServerURL(text) else {
-            throw .refused("--archive-endpoint is no URL such as https://HOST:PORT")
+            throw .refused("--archive-endpoint must be a URL such as https://HOST:PORT")
         }
         return url
     }

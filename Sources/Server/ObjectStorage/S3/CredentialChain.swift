@@ -105,7 +105,7 @@ final class CredentialChain: Sendable {
             let secret = environment["AWS_SECRET_ACCESS_KEY"]
             let token = environment["AWS_SESSION_TOKEN"]
             guard let keys = AccessKeys(id: id, secret: secret, token: token) else {
-                throw .unavailable("AWS_ACCESS_KEY_ID needs AWS_SECRET_ACCESS_KEY")
+                throw .unavailable("AWS_ACCESS_KEY_ID requires AWS_SECRET_ACCESS_KEY")
             }
             return keys
         }
@@ -126,7 +126,10 @@ final class CredentialChain: Sendable {
         for name in ["role_arn", "credential_process", "sso_session", "sso_start_url"]
         where profile[name] != nil {
             throw .unavailable(
-                "the profile of AWS has \(name), which is not supported; give it aws_access_key_id")
+                """
+                the AWS profile uses \(name), which is not supported; use aws_access_key_id \
+                instead
+                """)
         }
         return AccessKeys(
             id: profile["aws_access_key_id"], secret: profile["aws_secret_access_key"],
@@ -137,7 +140,7 @@ final class CredentialChain: Sendable {
     private func assume(
         _ role: String?, withTokenIn file: String, for call: BlockingCalls.Call
     ) throws(ArchiveError) -> AccessKeys {
-        guard let role else { throw .unavailable("a web identity needs AWS_ROLE_ARN") }
+        guard let role else { throw .unavailable("a web identity token requires AWS_ROLE_ARN") }
         let form = canonicalQuery([
             "Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "RoleArn": role,
             "RoleSessionName": environment["AWS_ROLE_SESSION_NAME"] ?? "ember-cluster",
@@ -161,13 +164,14 @@ final class CredentialChain: Sendable {
                 ?? environment["AWS_CONTAINER_CREDENTIALS_FULL_URI"]
         else { return nil }
         guard Self.isSafeForAgent(url) else {
-            throw .unavailable("AWS_CONTAINER_CREDENTIALS_FULL_URI needs https, or a local address")
+            throw .unavailable(
+                "AWS_CONTAINER_CREDENTIALS_FULL_URI must use https or a local address")
         }
         var request = HTTPRequest(url: url, stallTimeout: .seconds(2))
         request.headers["Authorization"] =
             try environment["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"].map(AWSEnvironment.read)?
             .trimmed ?? environment["AWS_CONTAINER_AUTHORIZATION_TOKEN"]
-        return try fetchDocument(request, from: "the container's agent", for: call)
+        return try fetchDocument(request, from: "the container credentials endpoint", for: call)
     }
 
     /// Without TLS, the token goes only to this machine, or to the agents of ECS and EKS.
@@ -182,12 +186,14 @@ final class CredentialChain: Sendable {
 
     private func fromMachine(for call: BlockingCalls.Call) throws(ArchiveError) -> AccessKeys {
         let none = ArchiveError.unavailable(
-            "there are no credentials for S3; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
-                + "AWS_SHARED_CREDENTIALS_FILE, or give the machine a role")
+            """
+            no S3 credentials found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or \
+            AWS_SHARED_CREDENTIALS_FILE, or attach an IAM role to the machine
+            """)
         guard environment["AWS_EC2_METADATA_DISABLED"]?.lowercased() != "true" else { throw none }
         let server = try environment.url("AWS_EC2_METADATA_SERVICE_ENDPOINT")
         let base = (server?.description ?? "http://169.254.169.254") + "/latest"
-        let source = "the machine's metadata service"
+        let source = "the instance metadata service"
         let opening = HTTPRequest(
             method: "PUT", url: "\(base)/api/token",
             headers: ["X-aws-ec2-metadata-token-ttl-seconds": "60"], body: [],
@@ -216,7 +222,10 @@ final class CredentialChain: Sendable {
     private func temporary(
         _ keys: AccessKeys?, from source: String
     ) throws(ArchiveError) -> AccessKeys {
-        guard var keys else { throw .unavailable("the reply of \(source) has no credentials") }
+        guard var keys else {
+            throw .unavailable(
+                "the response from \(source) contains no credentials")
+        }
         keys.expiry = keys.expiry ?? now() + 900_000
         return keys
     }
@@ -226,10 +235,11 @@ final class CredentialChain: Sendable {
     ) throws(ArchiveError) -> HTTPReply {
         let reply: HTTPReply
         do { reply = try http.perform(request, isCancelled: { call.isAbandoned }) } catch {
-            throw .unavailable("no credentials come from \(source): \(error.reason)")
+            throw .unavailable("cannot get credentials from \(source): \(error.reason)")
         }
         guard reply.isSuccess else {
-            throw .unavailable("no credentials come from \(source): it answers \(reply.summary)")
+            throw .unavailable(
+                "cannot get credentials from \(source): the server returned \(reply.summary)")
         }
         return reply
     }

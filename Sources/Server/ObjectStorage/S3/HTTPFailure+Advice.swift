@@ -5,11 +5,11 @@ extension HTTPFailure {
     var reason: String {
         switch cause {
         case .libraryMissing: message
-        case .timedOut, .lookupTimedOut: "no answer in time; check the server and the network"
-        case .replyTooLarge: "its reply is too large; check the endpoint"
-        case .unknownHost: "its name has no address; check the endpoint and DNS"
+        case .timedOut, .lookupTimedOut: "the request timed out; check the server and the network"
+        case .replyTooLarge: "the response is too large; check the endpoint"
+        case .unknownHost: "cannot resolve the host name; check the endpoint and DNS"
         case .untrustedServer:
-            "its certificate is not trusted; check its name, and --archive-ca-file"
+            "the server's certificate is not trusted; check the host name and --archive-ca-file"
         case .handshake, .connection, .receiver: "\(message); check the endpoint"
         }
     }

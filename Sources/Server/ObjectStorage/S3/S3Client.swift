@@ -42,7 +42,7 @@ final class S3Client: Sendable {
         credentials = CredentialChain(
             environment, tokenService: address.tokenService, now: settings.wallClock)
         calls = BlockingCalls(
-            timeoutText: "\(address.base): no answer in time; check the server and the network")
+            timeoutText: "\(address.base): the request timed out; check the server and the network")
     }
 
     /// Returns a successful reply, or one that the caller expects.
@@ -99,7 +99,7 @@ final class S3Client: Sendable {
             }
             let pause = Int(settings.backoff.wholeMilliseconds) << (number - 1)
             usleep(UInt32(Int.random(in: pause / 2...pause) * 1_000))
-            guard !call.isAbandoned else { throw .interrupted("the request was given up") }
+            guard !call.isAbandoned else { throw .interrupted("the archive request was cancelled") }
         }
     }
 
@@ -141,22 +141,23 @@ final class S3Client: Sendable {
         let advice: String
         switch (reply.status, reply.errorCode ?? "") {
         case _ where region.map { $0 != address.region && ObjectName.isWord($0) } == true:
-            advice = "give --archive-region \(region?.prefix(64) ?? "")"
-        case (_, "NoSuchBucket"): advice = "make the bucket \(address.bucket), or check its name"
-        case (_, "RequestTimeTooSkewed"): advice = "set the clock of this machine"
+            advice = "set --archive-region \(region?.prefix(64) ?? "")"
+        case (_, "NoSuchBucket"): advice = "create the bucket \(address.bucket), or check its name"
+        case (_, "RequestTimeTooSkewed"): advice = "synchronize this machine's clock"
         case (_, "SignatureDoesNotMatch"): advice = "check the secret key and the region"
         case (_, let code) where Self.staleKeyCodes.contains(code):
-            advice = "give the node valid credentials"
+            advice = "configure valid S3 credentials on the node"
         case (401, ""), (403, ""), (403, "AccessDenied"):
             advice = Self.advice(forDenialOf: request, message: reply.errorMessage)
         case (501, _):
-            advice = quotation ?? "the server must support conditional writes and uploads in parts"
+            advice = quotation ?? "the server must support conditional writes and multipart uploads"
         case (429, _), (500..., _):
             advice = quotation ?? "check the server, its load and its free space"
         default: advice = quotation ?? "check the endpoint, the region and --archive-addressing"
         }
         let action = request.query["list-type"] == nil ? request.method : "a listing"
-        return .unavailable("\(address.base) answers \(action) with \(reply.summary); \(advice)")
+        return .unavailable(
+            "\(address.base) responded to \(action) with \(reply.summary); \(advice)")
     }
 
     /// AWS first names the caller, and then the missing permission, which may also be one of KMS.

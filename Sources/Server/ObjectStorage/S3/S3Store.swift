@@ -103,8 +103,10 @@ package final class S3Store: ObjectStore {
         }
         guard known?.areObeyed == true else {
             throw .unavailable(
-                "\(client.address.base) ignores If-None-Match, so objects could be replaced; use "
-                    + "a server with conditional writes, or a directory")
+                """
+                \(client.address.base) ignores If-None-Match, so objects could be overwritten; \
+                use a server with conditional writes, or a directory
+                """)
         }
     }
 
@@ -192,7 +194,7 @@ package final class S3Store: ObjectStore {
 
 extension S3Client {
     fileprivate var foreignReply: ArchiveError {
-        .unavailable("\(address.base) does not answer as S3 does; check the endpoint")
+        .unavailable("\(address.base) did not return a valid S3 response; check the endpoint")
     }
 }
 

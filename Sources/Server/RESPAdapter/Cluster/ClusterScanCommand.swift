@@ -35,7 +35,7 @@ enum ClusterScanCommand {
                 count += 1
             }
             if client.gate.mayRead { client.dependOnKeys() }
-            // After any progress, the next call meets the obstacle.
+            // After any progress, the next call meets the blocker.
             guard scan.cursor != cursor, stop != .patternTooSlow else {
                 reply.truncate(to: mark)
                 return refuse(cursor.slot, stop, client, into: &reply)
@@ -69,7 +69,9 @@ enum ClusterScanCommand {
         case .elsewhere: reply.refuse(client.gate.refusal(of: slot))
         case .atTarget: client.gate.redirectToTarget(of: slot, into: &reply)
         case .wait where !client.isInExec: client.wait(for: .service)
-        case .wait, .stalled: reply.error("TRYAGAIN Keys of the slot are between two nodes")
+        case .wait, .stalled:
+            reply.error(
+                "TRYAGAIN The slot is being migrated, so its keys are split between two nodes")
         case .patternTooSlow: GlobMatcher.refuse(into: &reply)
         case .pageFull, .end: preconditionFailure("a scan stops at \(stop) without progress")
         }

@@ -113,10 +113,10 @@ enum MigrationCommands {
         let author = request.author
         let shard = try view.ledShard()
         if let own = view.state.slots.slots(of: shard).intersection(slots).ranges.first {
-            throw .line("ERR This node has slot \(own.start) already")
+            throw .line("ERR This node already owns slot \(own.start)")
         }
         if let free = view.state.slots.unassigned.intersection(slots).ranges.first {
-            throw .line("ERR Slot \(free.start) has no owner; take it with CLUSTER ADDSLOTS")
+            throw .line("ERR Slot \(free.start) has no owner; assign it with CLUSTER ADDSLOTS")
         }
         return PendingReply { service throws(ClusterError) in
             let migration = MigrationRequest(.move(slots, from: nil, to: shard))

@@ -48,8 +48,8 @@ enum NodeCommands {
         if request.count == 3, request.has("hard", at: 2) {
             throw .line(
                 """
-                ERR CLUSTER RESET HARD is not supported: a node keeps its id for good; use RESET \
-                SOFT, or start a node on an empty data directory
+                ERR CLUSTER RESET HARD is not supported: a node ID never changes; use CLUSTER \
+                RESET SOFT, or start a node with an empty data directory
                 """)
         }
         guard request.count == 2 || request.has("soft", at: 2) else { throw .syntax }

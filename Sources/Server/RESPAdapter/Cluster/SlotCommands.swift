@@ -83,7 +83,7 @@ enum SlotCommands {
 
     static func stabilization(_ request: Request) throws(CommandError) -> SlotChange {
         guard request.has("stable", at: 3) else {
-            throw .line("ERR Only SETSLOT STABLE can stand in a transaction")
+            throw .line("ERR CLUSTER SETSLOT is allowed in a transaction only with STABLE")
         }
         return .stabilize(try request.slot(at: 2))
     }

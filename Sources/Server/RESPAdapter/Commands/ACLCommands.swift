@@ -59,13 +59,16 @@ enum ACLCommands {
     private static func report(_ outcome: AccessOutcome, to logger: Logger) {
         guard !outcome.pending.isEmpty else { return }
         logger.warning(
-            "some nodes have not applied a change of users yet",
+            "some nodes have not applied an ACL change yet",
             metadata: ["nodes": .array(outcome.pending.map { "\($0)" })])
     }
 
     static func load(_: Request, into reply: inout ReplyWriter) {
         reply.error(
-            "ERR There is no ACL file: all nodes have their users from the log. Use ACL SETUSER")
+            """
+            ERR There is no ACL file: users are stored in the cluster and replicated to all nodes. \
+            Use ACL SETUSER
+            """)
     }
 
     // MARK: Reading users
@@ -228,18 +231,19 @@ extension Request {
 }
 
 let aclHelp = [
-    "CAT [category]", "    The categories, or the commands of one.",
+    "CAT [category]", "    Lists the ACL categories, or the commands in a category.",
     "DELUSER name [name ...]", "    Deletes users on all nodes, and closes their connections.",
-    "DRYRUN name command [arg ...]", "    Whether the rules of a user allow a command.",
-    "GENPASS [bits]", "    A random password, of 256 bits by default.",
-    "GETUSER name", "    The flags and rules of a user.",
-    "LIST", "    One line of rules for each user.",
-    "LOAD", "    Refused: there is no ACL file.",
-    "LOG [count|RESET]", "    What this node has refused.",
-    "SAVE", "    Accepted; every change is on disk already.",
+    "DRYRUN name command [arg ...]",
+    "    Checks whether a user's rules allow a command, without running it.",
+    "GENPASS [bits]", "    Generates a random password, 256 bits long by default.",
+    "GETUSER name", "    Shows the flags and rules of a user.",
+    "LIST", "    Lists all users with their rules, one per line.",
+    "LOAD", "    Not supported: there is no ACL file.",
+    "LOG [count|RESET]", "    Lists or clears the commands and logins that this node has denied.",
+    "SAVE", "    Does nothing, because users are always saved to disk.",
     "SETUSER name [rule ...]",
-    "    Creates or changes a user on all nodes. Beside the rules of Redis there is",
+    "    Creates or changes a user on all nodes. Accepts the Redis ACL rules, and also",
     "    role=(viewer|operator|admin|none).",
-    "USERS", "    The names of all users.",
-    "WHOAMI", "    The user of this connection.",
+    "USERS", "    Lists the names of all users.",
+    "WHOAMI", "    Returns the user that this connection is authenticated as.",
 ]

@@ -29,7 +29,10 @@ enum AdminCommands {
             refusal(
                 "ERR SWAPDB is not allowed in cluster mode",
                 inDatabases:
-                    "ERR SWAPDB is not supported: use DUMP, SELECT and RESTORE to cross databases")
+                    """
+                    ERR SWAPDB is not supported: use DUMP, SELECT and RESTORE to copy keys between \
+                    databases
+                    """)
         ),
         Row("lolwut", -1, [.readOnly, .fast], .now(showVersion)),
         Row("module", -2, [], .container),
@@ -43,12 +46,19 @@ enum AdminCommands {
         Row("unload", 3, [.admin, .noScript, .noAsyncLoading], noModules),
     ]
 
-    private static let moduleHelp = ["LIST", "    Empty: this server loads no modules."]
+    private static let moduleHelp = [
+        "LIST",
+        "    Returns an empty list, because modules are not supported.",
+    ]
     private static let noReplicaOf = refusal(
         "ERR REPLICAOF not allowed in cluster mode.",
-        inDatabases: "ERR REPLICAOF is not supported: the cluster assigns the roles; use emberctl")
+        inDatabases:
+            """
+            ERR REPLICAOF is not supported: the cluster assigns primaries and replicas; use \
+            emberctl to change them
+            """)
     private static let noModules = refusal(
-        "ERR MODULE command not allowed. This server loads no modules.")
+        "ERR MODULE command not allowed. This server does not support modules.")
 
     /// - Parameter other: The line in the keyspace `databases`, if it differs.
     private static func refusal(_ line: String, inDatabases other: String? = nil)
@@ -76,7 +86,8 @@ enum AdminCommands {
                 guard isSaved || options.contains("force") else {
                     return .error("ERR Errors trying to SHUTDOWN. Check logs.")
                 }
-                server.logger.notice("a client stops the node", metadata: ["client": "\(address)"])
+                server.logger.notice(
+                    "a client requested a shutdown", metadata: ["client": "\(address)"])
                 server.settings.stopNode()
                 return .end
             })

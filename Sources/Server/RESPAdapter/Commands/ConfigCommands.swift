@@ -113,9 +113,13 @@ enum ConfigCommands {
                 return Change(parameter: parameter, value: value)
             }
             guard case .shared = parameter.kind else {
-                throw failure(of: name, "can't set immutable config; restart with other options")
+                throw failure(
+                    of: name,
+                    "can't set immutable config; restart the node with different options")
             }
-            throw failure(of: name, "all nodes share it; change it with PATCH /v1/cluster/config")
+            throw failure(
+                of: name,
+                "this setting is cluster-wide; change it with PATCH /v1/cluster/config")
         }
     }
 
@@ -132,11 +136,11 @@ enum ConfigCommands {
 }
 
 let configHelp = [
-    "GET pattern [pattern ...]", "    Parameters and their values.",
+    "GET pattern [pattern ...]", "    Returns the matching parameters and their values.",
     "SET name value [name value ...]",
     "    Changes parameters like maxmemory on this node until it restarts, or requirepass on all",
-    "    nodes. A parameter that cannot change must have this value already. 'emberctl config set'",
-    "    changes parameters on all nodes, and keeps them.",
-    "RESETSTAT", "    Starts the totals of INFO again.",
-    "REWRITE", "    Refused: settings come from the command line.",
+    "    nodes. An immutable parameter accepts only its current value. 'emberctl config set'",
+    "    changes parameters permanently on all nodes.",
+    "RESETSTAT", "    Resets the counters that INFO shows.",
+    "REWRITE", "    Not supported: use 'emberctl config set' to make a change permanent.",
 ]

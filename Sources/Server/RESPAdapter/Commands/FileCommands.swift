@@ -38,8 +38,8 @@ enum FileCommands {
         }
         try requireDatabases(for: request)
         let files = request.server.service.keyFiles
-        let obstacle = files.status.isSaving ? KeyFilesError.isSaving : files.obstacle
-        if let obstacle { throw .line(obstacle.line) }
+        let blocker = files.status.isSaving ? KeyFilesError.isSaving : files.blocker
+        if let blocker { throw .line(blocker.line) }
         // A failure is logged, and shown by `INFO`.
         Task { try? await files.save() }
         reply.simple(client.isInExec ? "Background saving scheduled" : "Background saving started")
@@ -50,7 +50,11 @@ enum FileCommands {
         _ request: Request, _ client: Client, into reply: inout ReplyWriter
     ) throws(CommandError) {
         guard let persistence = request.server.persistence else {
-            throw .line("ERR this node keeps its keys in memory only, and has no log to rewrite")
+            throw .line(
+                """
+                ERR there is no append-only log to rewrite, because this node keeps its keys in \
+                memory only
+                """)
         }
         guard !persistence.status.isBaseUnderWay else {
             throw .line("ERR Background append only file rewriting already in progress")
@@ -85,14 +89,15 @@ enum FileCommands {
         guard request.server.keyspaceKind == .slots else {
             return reply.error(
                 """
-                ERR this node sends its keys once, to redis-cli --rdb. For a replica, add an \
-                ember-node to the cluster with emberctl
+                ERR Redis replication is not supported, except for snapshots with redis-cli --rdb. \
+                To add a replica, add an ember-node to the cluster with emberctl
                 """)
         }
         reply.error(
             """
-            ERR this node sends its keys once, to redis-cli --rdb and --cluster backup. For a \
-            replica, let an ember-node join the cluster and send it CLUSTER REPLICATE
+            ERR Redis replication is not supported, except for snapshots with redis-cli --rdb and \
+            --cluster backup. To add a replica, join an ember-node to the cluster and send it \
+            CLUSTER REPLICATE
             """)
     }
 
@@ -152,7 +157,7 @@ private struct FileReader: Sendable {
     private func write(_ part: ByteBuffer) async throws {
         let timer = channel.eventLoop.scheduleTask(in: TimeAmount(timeout)) {
             log.warning(
-                "connection closed: the client does not read the copy of the keys that it wants",
+                "connection closed: the client is not reading the snapshot that it requested",
                 metadata: ["client": "\(name)", "waited_ms": "\(timeout.wholeMilliseconds)"])
             channel.close(promise: nil)
         }
@@ -169,8 +174,11 @@ extension KeyFilesError {
         case .noRoom: "ERR No space left on device"
         case .isSaving: "ERR Background save already in progress"
         case .tooManyCopies(let count):
-            "ERR \(count) clients have copies of the keys already; try again when one has ended"
-        case .failed(let reason): "ERR The keys cannot be written: \(reason)"
+            """
+            ERR \(count) clients are already downloading snapshots; retry when a download has \
+            finished
+            """
+        case .failed(let reason): "ERR Cannot write the snapshot: \(reason)"
         }
     }
 }

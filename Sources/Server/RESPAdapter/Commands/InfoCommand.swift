@@ -219,7 +219,7 @@ private func writeTLS(_ status: TLSStatus?, to info: inout InfoText) {
             switch certificate.use {
             case .server: ("tls_server_cert_serial", "tls_server_cert_expires_in_seconds")
             case .client: ("tls_client_cert_serial", "tls_client_cert_expires_in_seconds")
-            case .authority: ("tls_ca_cert_serial", "tls_ca_cert_expires_in_seconds")
+            case .ca: ("tls_ca_cert_serial", "tls_ca_cert_expires_in_seconds")
             }
         info.field(serial, text: certificate.serial)
         info.field(left, max(0, certificate.validUntil - TLSContext.now))

@@ -116,10 +116,11 @@ enum IntrospectionCommands {
 
 let commandHelp = [
     "(no subcommand)", "    Describes every command.",
-    "COUNT", "    The number of commands.",
+    "COUNT", "    Counts the supported commands.",
     "DOCS [command ...]", "    Explains commands and their arguments.",
-    "GETKEYS command [arg ...]", "    The keys among the arguments.",
-    "GETKEYSANDFLAGS command [arg ...]", "    The same, with what the command does to each key.",
-    "INFO [command ...]", "    Describes these commands.",
-    "LIST [FILTERBY (MODULE name|ACLCAT category|PATTERN pattern)]", "    Names of commands.",
+    "GETKEYS command [arg ...]", "    Lists the arguments of a command that are keys.",
+    "GETKEYSANDFLAGS command [arg ...]",
+    "    Like GETKEYS, but also shows how the command accesses each key.",
+    "INFO [command ...]", "    Describes the given commands.",
+    "LIST [FILTERBY (MODULE name|ACLCAT category|PATTERN pattern)]", "    Lists command names.",
 ]

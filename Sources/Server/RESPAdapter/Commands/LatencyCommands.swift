@@ -108,10 +108,12 @@ enum LatencyCommands {
         }
         if threshold == 0 {
             paragraphs.append(
-                "The latency monitor is off. CONFIG SET latency-monitor-threshold MILLISECONDS "
-                    + "switches it on.\n")
+                """
+                The latency monitor is off. Enable it with CONFIG SET latency-monitor-threshold \
+                MILLISECONDS.\n
+                """)
         } else if paragraphs.isEmpty {
-            paragraphs.append("Nothing has kept an I/O thread for \(threshold) ms or longer.\n")
+            paragraphs.append("No event has blocked an I/O thread for \(threshold) ms or longer.\n")
         }
         reply.verbatim(paragraphs.joined(separator: "\n"))
     }
@@ -119,17 +121,22 @@ enum LatencyCommands {
     private static func advice(for event: Event) -> String {
         switch event {
         case .command:
-            "SLOWLOG GET names the commands. Use SCAN in place of KEYS, and smaller transactions."
+            """
+            Run SLOWLOG GET to see the slow commands. Use SCAN instead of KEYS, and keep \
+            transactions small.
+            """
         case .fastCommand:
-            "Either the values are very large, or the process had to wait for a processor or for "
-                + "swap. SLOWLOG GET names the commands."
+            """
+            Either the values are very large, or the process had to wait for CPU time or swap. Run \
+            SLOWLOG GET to see the slow commands.
+            """
         case .expireCycle:
             "Many keys expire at once. Spread their expiry times, or raise --io-threads."
         case .evictionCycle:
             "Many keys are evicted at once. Lower maxmemory in smaller steps, or write smaller "
                 + "values."
-        case .keyLogWrite:
-            "The kernel was slow to take writes. Check the load of the data directory's disk."
+        case .appendOnlyLogWrite:
+            "Disk writes were slow. Check the I/O load on the disk of the data directory."
         }
     }
 
@@ -140,11 +147,12 @@ enum LatencyCommands {
 }
 
 let latencyHelp = [
-    "DOCTOR", "    A report about the events, with advice.",
+    "DOCTOR", "    Summarizes the latency spikes and gives advice.",
     "GRAPH event", "    Draws the latest samples of the event.",
     "HISTOGRAM [command ...]",
-    "    For each command, how many calls took up to so many microseconds.",
-    "HISTORY event", "    The samples of the event: Unix time and milliseconds.",
-    "LATEST", "    For each event: its last sample, and its maximum.",
-    "RESET [event ...]", "    Removes the samples of these events, or of all.",
+    "    Shows the cumulative latency distribution of each command, in microseconds.",
+    "HISTORY event",
+    "    Lists the samples of the event, each as Unix time and latency in milliseconds.",
+    "LATEST", "    Shows the latest and the highest latency of each event.",
+    "RESET [event ...]", "    Clears the samples of the given events, or of all events.",
 ]

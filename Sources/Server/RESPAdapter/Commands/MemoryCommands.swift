@@ -130,46 +130,52 @@ enum MemoryCommands {
         var findings: [String] = []
         if let limit = report.limit, used > limit / 10 * 9, !request.server.keyspace.isCache {
             findings.append(
-                "The keys take \(used) of the \(limit) bytes of --max-memory, and nothing is "
-                    + "evicted. Raise the limit, delete keys, or move slots to another shard.")
+                """
+                Keys use \(used) of the \(limit) bytes that --max-memory allows, and no keys are \
+                being evicted. Raise the limit, delete keys, or move slots to another shard.
+                """)
         }
         let known = used + report.backlog + report.clients
         let allocator = report.allocator
         if allocator.fragmented > allocator.allocated / 4 + slack {
             let isEnabled = report.defragmenter.isEnabled.load(ordering: .relaxed)
             findings.append(
-                "\(allocator.fragmented) bytes are free between the blocks in use. "
+                "\(allocator.fragmented) bytes are lost to fragmentation. "
                     + (isEnabled
-                        ? "Defragmentation returns those among keys. A restart returns all."
-                        : "Run CONFIG SET activedefrag yes, so that they are returned."))
+                        ? "Defragmentation reclaims only key memory. Restart to reclaim the rest."
+                        : "Run CONFIG SET activedefrag yes to reclaim memory."))
         }
         if allocator.allocated > known / 2 * 3 + slack {
             findings.append(
-                "The process uses \(allocator.allocated) bytes, but keys, backlog and clients "
-                    + "take only \(known). Scripts, running copies of slots, large requests and "
-                    + "deleted values that are still being freed can take the rest.")
+                """
+                The process uses \(allocator.allocated) bytes, but keys, the replication backlog \
+                and clients account for only \(known). The rest may be used by scripts, slots \
+                being copied, large requests, or deleted values that are still being freed.
+                """)
         }
         if report.clients > settings.totalHeldInputLimit / 2 {
             findings.append(
-                "Requests and replies that wait take \(report.clients) bytes, more than half of "
-                    + "--client-buffers-mb. Some clients do not read their replies.")
+                """
+                Client buffers use \(report.clients) bytes, more than half of \
+                --max-memory-clients. Some clients are not reading their replies.
+                """)
         }
-        if findings.isEmpty { findings = ["The memory of this node shows no problem."] }
+        if findings.isEmpty { findings = ["No memory problems were found on this node."] }
         reply.verbatim(findings.joined(separator: "\n\n") + "\n")
     }
 }
 
 let memoryHelp = [
-    "DOCTOR", "    A report about problems of the memory, with advice.",
-    "MALLOC-STATS", "    The report of the allocator.",
-    "PURGE", "    Gives free pages back to the kernel.",
-    "STATS", "    What the memory is used for.",
-    "USAGE key [SAMPLES count]", "    The bytes that the key and its value take.",
+    "DOCTOR", "    Reports memory problems and gives advice.",
+    "MALLOC-STATS", "    Shows the statistics of the memory allocator.",
+    "PURGE", "    Releases unused memory to the operating system.",
+    "STATS", "    Shows a breakdown of memory usage.",
+    "USAGE key [SAMPLES count]", "    Returns the memory used by the key and its value, in bytes.",
 ]
 
 let objectHelp = [
-    "ENCODING <key>", "    The name that Redis has for the layout of the value.",
-    "FREQ <key>", "    The logarithmic counter of accesses, under an LFU policy.",
-    "IDLETIME <key>", "    Seconds since the last access to the key.",
-    "REFCOUNT <key>", "    Always 1: keys share no values.",
+    "ENCODING <key>", "    Returns the encoding of the value, by its Redis name.",
+    "FREQ <key>", "    Returns the key's logarithmic access counter. Requires an LFU policy.",
+    "IDLETIME <key>", "    Returns the seconds since the key was last accessed.",
+    "REFCOUNT <key>", "    Always returns 1, because keys never share values.",
 ]

@@ -14,7 +14,7 @@ enum MigrateCommand {
     static func migrate(
         _ request: Request, _ client: Client, into reply: inout ReplyWriter
     ) throws(CommandError) {
-        let order = try MigrateOrder(request)
+        let order = try MigrateRequest(request)
         let slots = Set(order.keys.map { keySlot($0, in: client.database) })
         guard let slot = slots.first, slots.count == 1 else { return reply.refuse(.crossSlot) }
         var removal = ServingGate.Request(.slot(slot), isWrite: true)
@@ -46,7 +46,7 @@ enum MigrateCommand {
 
     /// At a primary of an open slot. Keys go from the source to the target only.
     private static func transfer(
-        _ order: MigrateOrder, by route: OpenRoute, _ service: ClusterService
+        _ order: MigrateRequest, by route: OpenRoute, _ service: ClusterService
     ) async -> LateReply {
         do throws(ImportError) {
             if let refusal = try await order.refusal(by: route, service) { return .error(refusal) }
@@ -72,7 +72,7 @@ enum MigrateCommand {
 /// Redis executes nothing else meanwhile. Here only the clients of the slot wait, so that they
 /// never find a key in two places. They get a turn between the keys.
 struct KeyShipment: Sendable {
-    let order: MigrateOrder
+    let order: MigrateRequest
     let slot: HashSlot
     let thread: IOThread
     let server: ServerContext
@@ -97,7 +97,10 @@ struct KeyShipment: Sendable {
                 }
                 do throws(ImportError) {
                     if let trouble = try await send(key, to: target) {
-                        return .error("IOERR \(trouble); the key is here and at the target")
+                        return .error(
+                            """
+                            IOERR \(trouble); the key now exists on both the source and the target
+                            """)
                     }
                 } catch {
                     guard case .refused = error else { throw error }
@@ -129,7 +132,7 @@ struct KeyShipment: Sendable {
         defer { server.serving.release(slot) }
         let (gate, now) = try refreshedGate()
         guard gate.admitsRemoval(from: slot) else {
-            throw .interrupted("this node does not serve the slot any more")
+            throw .interrupted("this node no longer serves the slot")
         }
         guard let parcel = server.keyspace.pack(key, in: slot, now: now) else { return nil }
         guard !parcel.payload.isEmpty else { throw .interrupted(DumpedKey.tooLarge) }
@@ -137,8 +140,8 @@ struct KeyShipment: Sendable {
         if order.copies { return nil }
         switch try remove(parcel) {
         case .done: return nil
-        case .changed: return "another node has served the slot meanwhile"
-        case .refused: return "this node takes no writes for the slot now"
+        case .changed: return "another node served the slot during the transfer"
+        case .refused: return "this node is not accepting writes for the slot"
         }
     }
 

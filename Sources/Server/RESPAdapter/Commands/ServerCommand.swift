@@ -95,7 +95,11 @@ struct ServerCommand: Sendable {
     func execute(_ request: Request, for client: Client, into reply: inout ReplyWriter) {
         guard accepts(sizeOf: request.frame) else {
             return reply.error(
-                text: "ERR this command takes at most \(Self.controlByteLimit) bytes")
+                text:
+                    """
+                    ERR the request is too large; this command accepts at most \
+                    \(Self.controlByteLimit) bytes
+                    """)
         }
         if client.database != nil, needsSlots {
             return reply.error(text: noClusterError)

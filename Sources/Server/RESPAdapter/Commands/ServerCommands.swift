@@ -116,7 +116,7 @@ extension ServerCommand {
             .client(FileCommands.configureReplication)),
         Row("asking", 1, .fast, acl: .connection, .client(ConnectionCommands.asking)),
         Row(
-            "migrate", -6, .write, keys: MigrateOrder.keySpecs, acl: [.keyspace, .dangerous],
+            "migrate", -6, .write, keys: MigrateRequest.keySpecs, acl: [.keyspace, .dangerous],
             tips: .varies, inTransaction: .refused, carriesData: true,
             .client(MigrateCommand.migrate)),
         Row(

@@ -29,8 +29,8 @@ enum SlowLogCommands {
 
 let slowLogHelp = [
     "GET [count]",
-    "    The newest entries: 10 by default, all with -1. Each has its id, the Unix time, the",
+    "    Lists the newest entries (default: 10, all: -1). Each contains an ID, the Unix time, the",
     "    duration in microseconds, the arguments, and the address and the name of the client.",
-    "LEN", "    The number of entries.",
+    "LEN", "    Counts the entries in the slow log.",
     "RESET", "    Removes all entries.",
 ]

@@ -2,7 +2,7 @@
 
 let streamGroupHelp = [
     "CREATE <key> <group> <id|$> [MKSTREAM] [ENTRIESREAD <count>]",
-    "    Create a group that reads behind <id>. MKSTREAM creates a missing stream.",
+    "    Create a group that starts reading after <id>. MKSTREAM creates a missing stream.",
     "CREATECONSUMER <key> <group> <consumer>",
     "    Add a consumer to the group.",
     "DELCONSUMER <key> <group> <consumer>",
@@ -10,7 +10,7 @@ let streamGroupHelp = [
     "DESTROY <key> <group>",
     "    Remove a group with its consumers and pending entries.",
     "SETID <key> <group> <id|$> [ENTRIESREAD <count>]",
-    "    Let the group read behind <id>.",
+    "    Make the group continue reading after <id>.",
 ]
 
 let streamInfoHelp = [

@@ -135,7 +135,10 @@ enum TrackingCommands {
             prefixes.allSatisfy({ $0.count <= prefixByteLimit })
         else {
             throw .line(
-                "ERR a client may track \(prefixLimit) prefixes of up to \(prefixByteLimit) bytes")
+                """
+                ERR a client can track at most \(prefixLimit) prefixes of up to \(prefixByteLimit) \
+                bytes each
+                """)
         }
         for (index, prefix) in prefixes.enumerated() {
             try refuseOverlap(of: prefix, with: existing[...], "an existing")

@@ -160,7 +160,7 @@ extension RESPConnection {
             // A name that no user has may be a password in the wrong place.
             let shown = known.user(named: name) == nil ? AuditBuffer.unknownUser : name
             record(.auth, of: "AUTH".utf8, by: shown)
-            audit("wrong password, or the user is off", claiming: shown)
+            audit("wrong password, or the user is disabled", claiming: shown)
             throw .line("WRONGPASS invalid username-password pair or user is disabled.")
         }
     }
@@ -229,7 +229,7 @@ extension RESPConnection {
 
     // MARK: Permissions
 
-    private static let loadingError = "LOADING the node does not know its users yet"
+    private static let loadingError = "LOADING the node has not loaded its ACL users yet"
 
     /// Whether the client may send this request. If not, the error is written, or the connection
     /// is closed.

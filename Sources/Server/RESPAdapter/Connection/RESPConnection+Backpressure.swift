@@ -62,7 +62,7 @@ extension RESPConnection {
     func limitIncomplete(_ byteCount: Int, _ context: ChannelHandlerContext) {
         guard !memory.holdIncomplete(byteCount, isProtected: isProtected) else { return }
         thread.reply.error(
-            "ERR large requests of other clients use up --client-buffers-mb; try again")
+            "ERR large requests from other clients have used up --max-memory-clients; try again")
         write(context)
         backlog = ByteBuffer()
         inbound.close()

@@ -132,7 +132,10 @@ extension RESPConnection {
         inbound.close()
         socket.discard()
         server.logger.notice(
-            "connection closed without a reply: the lease ended, or the write is not kept",
+            """
+            connection closed without a reply: the primary's lease ended, or the write could not \
+            be made durable
+            """,
             metadata: ["client": "\(info.address)"])
         context.close(promise: nil)
     }
@@ -155,7 +158,7 @@ extension RESPConnection {
         // Behind bytes that are not read, the end of the connection may never arrive.
         if blockedWaiter != nil, !mayReadAhead() {
             warnOfClose(
-                "connection closed: too many requests wait behind a blocked command",
+                "connection closed: too many requests are queued behind a blocking command",
                 ["held_request_bytes": backlog.readableBytes])
             return context.close(promise: nil)
         }
@@ -182,7 +185,7 @@ extension RESPConnection {
         guard let limit = memory.holdOutput(waiting, isProtected: isProtected) else { return false }
         inbound.close()
         warnOfClose(
-            "connection closed: more replies wait for the client than one may have",
+            "connection closed: the client's unread replies exceed the buffer limit",
             ["waiting_bytes": waiting, "limit_bytes": limit])
         context.close(promise: nil)
         return true

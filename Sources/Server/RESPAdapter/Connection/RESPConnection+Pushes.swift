@@ -148,7 +148,8 @@ extension RESPConnection {
         inbound.close()
         server.pushLimits.disconnections.wrappingAdd(1, ordering: .relaxed)
         warnOfClose(
-            "connection closed: the client does not read its messages", ["unread_bytes": unread])
+            "connection closed: the client is not reading its pub/sub or push messages",
+            ["unread_bytes": unread])
         // A command of this connection may be running.
         thread.eventLoop.execute { [channel = info.channel] in channel.close(promise: nil) }
     }

@@ -138,7 +138,7 @@ extension RESPConnection {
         let count = server.httpRequests.withLock { $0.happened(at: thread.gate.refreshedAt) }
         guard let count else { return }
         server.logger.warning(
-            "connection closed: it speaks HTTP, perhaps on behalf of a web page",
+            "connection closed: HTTP request on the Redis port, possibly an attack from a web page",
             metadata: ["client": "\(info.address)", "times": "\(count)"])
     }
 

@@ -59,7 +59,7 @@ extension Client {
         let receipt = server.broker.publish(message, within: &connection.publishBudgets)
         if connection.publishBudgets.hasSkippedPatterns, !hadSkipped {
             server.logger.warning(
-                "messages dropped: the patterns take too long",
+                "pub/sub messages dropped: pattern matching takes too long",
                 metadata: ["client": "\(connection.info.address)"])
         }
         return receipt

@@ -68,7 +68,8 @@ final class Broker: Sendable {
                 if receipt.isCongested { isCongested = true }
             }
             if budget.hasSkippedPatterns {
-                logger.warning("messages of other nodes dropped: the patterns take too long")
+                logger.warning(
+                    "pub/sub messages from other nodes dropped: pattern matching takes too long")
             }
             return !isCongested
         }
@@ -126,11 +127,14 @@ final class Broker: Sendable {
         let cost = topics.reduce(0) { $0 + $1.cost }
         let refusal = state.withLock { state -> String? in
             guard state.cost + cost <= Topic.totalCostLimit else {
-                return "ERR the subscriptions on this node take \(Topic.totalCostLimit >> 20) MiB"
+                return """
+                    ERR the subscriptions on this node have reached their memory limit of \
+                    \(Topic.totalCostLimit >> 20) MiB
+                    """
             }
             let patterns = topics.count { $0.kind == .pattern && state.subscribers[$0] == nil }
             guard state.subscribers.count(of: .pattern) + patterns <= Self.patternLimit else {
-                return "ERR a node takes at most \(Self.patternLimit) patterns"
+                return "ERR a node allows at most \(Self.patternLimit) subscribed patterns"
             }
             state.cost += cost
             for topic in topics where state.subscribers.add(subscriber, to: topic) {

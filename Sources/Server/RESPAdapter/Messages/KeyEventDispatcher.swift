@@ -121,7 +121,10 @@ final class KeyEventDispatcher: KeyEventSink {
             for invalidation in delivery.table.apply(events) { send(invalidation, in: server) }
             if events.droppedCount > 0 {
                 server.logger.warning(
-                    "keyspace notifications dropped and client caches flushed: too many at once",
+                    """
+                    keyspace notifications dropped and client caches flushed: too many keys \
+                    changed at once
+                    """,
                     metadata: ["events": "\(events.droppedCount)"])
             }
             events.removeAll()
@@ -162,7 +165,7 @@ final class KeyEventDispatcher: KeyEventSink {
             }
         }
         if budget.hasSkippedPatterns {
-            server.logger.warning("keyspace notifications dropped: the patterns take too long")
+            server.logger.warning("keyspace notifications dropped: pattern matching takes too long")
         }
     }
 

@@ -136,7 +136,11 @@ enum PubSubCommands {
         for position in 1..<request.count {
             let byteCount = request.frame[position].count
             guard byteCount <= Topic.nameByteLimit else {
-                throw .line("ERR a channel or pattern has at most \(Topic.nameByteLimit) bytes")
+                throw .line(
+                    """
+                    ERR a channel name or pattern cannot be longer than \(Topic.nameByteLimit) \
+                    bytes
+                    """)
             }
             cost += Topic.cost(ofNameWith: byteCount)
             guard cost <= Subscriber.costLimit else { throw Subscriber.limitError }
@@ -174,9 +178,9 @@ extension CommandID {
 }
 
 private let pubSubHelp = [
-    "CHANNELS [pattern]", "    The channels that have subscribers on this node.",
-    "NUMPAT", "    The number of patterns that have subscribers on this node.",
-    "NUMSUB [channel ...]", "    The number of subscribers of each channel on this node.",
-    "SHARDCHANNELS [pattern]", "    As CHANNELS, for sharded channels.",
-    "SHARDNUMSUB [channel ...]", "    As NUMSUB, for sharded channels.",
+    "CHANNELS [pattern]", "    Lists the channels that have subscribers on this node.",
+    "NUMPAT", "    Counts the patterns that have subscribers on this node.",
+    "NUMSUB [channel ...]", "    Counts the subscribers of each channel on this node.",
+    "SHARDCHANNELS [pattern]", "    Like CHANNELS, but for shard channels.",
+    "SHARDNUMSUB [channel ...]", "    Like NUMSUB, but for shard channels.",
 ]

@@ -97,9 +97,10 @@ extension ConfigParameter {
             if words[start] == "pubsub" {
                 found = [hard, soft, seconds]
             } else if hard != 0 || soft != 0 {
-                let other = words[start] == "normal" ? "client-buffers" : "replication-backlog"
+                let other =
+                    words[start] == "normal" ? "max-memory-clients" : "replication-backlog-size"
                 throw ParameterError(
-                    "the class \(words[start]) has no limit here; see --\(other)-mb")
+                    "limits for the class \(words[start]) are not supported; use --\(other)")
             }
         }
         return found

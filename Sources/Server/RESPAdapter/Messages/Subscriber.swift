@@ -61,7 +61,7 @@ struct Subscriber {
     /// The sum of the costs of one client's subscriptions. It leaves room for other clients.
     static let costLimit = Topic.totalCostLimit / 2
     static let limitError = CommandError.line(
-        "ERR the subscriptions of a client take at most \(costLimit >> 20) MiB")
+        "ERR the subscriptions of a client cannot use more than \(costLimit >> 20) MiB")
 
     /// Subscriptions of one kind that end before other clients have their turn. They take some
     /// milliseconds, and a client may have 650,000.
@@ -69,7 +69,10 @@ struct Subscriber {
     /// The same for the names of one request. It is parsed again in each turn, so these are more.
     static let namesPerTurn = 16 << 10
     private static let transactionError = CommandError.line(
-        "ERR more than \(namesPerTurn) subscriptions change; send this command outside of MULTI"
+        """
+        ERR a command in a transaction cannot change more than \(namesPerTurn) subscriptions; send \
+        this command outside of MULTI
+        """
     )
 
     private let connection: RESPConnection

@@ -106,7 +106,7 @@ extension Client: ScriptThread {
             case .warning: .warning
             }
         server.logger.log(
-            level: severity, "message of a script",
+            level: severity, "script log message",
             metadata: [
                 "text": "\(String(decoding: message, as: UTF8.self))", "user": "\(userName)",
             ])

@@ -100,7 +100,7 @@ enum ScriptCommands {
         guard request.has("yes", at: 2) || request.has("sync", at: 2) else {
             throw .line("ERR Use SCRIPT DEBUG YES/SYNC/NO")
         }
-        throw .line("ERR this server has no debugger for scripts; use redis.log")
+        throw .line("ERR script debugging is not supported; use redis.log instead")
     }
 
     /// `SCRIPT EXISTS sha1 [sha1 ...]`
@@ -179,8 +179,8 @@ enum ScriptCommands {
 
 private let scriptHelp = [
     "DEBUG NO", "    Does nothing: there is no debugger.",
-    "EXISTS <sha1> [<sha1> ...]", "    Whether this node has these scripts.",
+    "EXISTS <sha1> [<sha1> ...]", "    Checks which of the scripts are cached on this node.",
     "FLUSH [ASYNC|SYNC]", "    Removes all scripts from this node.",
-    "KILL", "    Stops a slow script that has not written.",
-    "LOAD <script>", "    Compiles a script, and keeps it for EVALSHA.",
+    "KILL", "    Stops a slow script, unless it has already written data.",
+    "LOAD <script>", "    Compiles a script and caches it for EVALSHA.",
 ]

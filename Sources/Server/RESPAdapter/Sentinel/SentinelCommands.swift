@@ -50,8 +50,10 @@ enum SentinelCommands {
         """.split(whereSeparator: \.isWhitespace).map { CommandID.named(String($0)) })
 
     static func refusal(of id: CommandID) -> String {
-        "ERR unknown command '\(ServerCommand.table[id].fullName)' at a Sentinel port; ask "
-            + "SENTINEL GET-MASTER-ADDR-BY-NAME for the address of the primary"
+        """
+        ERR unknown command '\(ServerCommand.table[id].fullName)' at a Sentinel port; use SENTINEL \
+        GET-MASTER-ADDR-BY-NAME to find the address of the primary
+        """
     }
 
     /// The row of a command that has another reply at this port; nil for all others.
@@ -74,7 +76,10 @@ enum SentinelCommands {
         throws(CommandError)
     {
         guard request.count - 2 <= specs.count else {
-            throw .line("ERR COMMAND INFO takes at most \(specs.count) names at this port")
+            throw .line(
+                """
+                ERR COMMAND INFO accepts at most \(specs.count) command names on the Sentinel port
+                """)
         }
         let named = (2..<max(2, request.count)).map { position in
             let name = request.text(at: position).lowercased()
@@ -93,7 +98,10 @@ enum SentinelCommands {
     /// `COMMAND LIST`
     private static func list(_ request: Request, into reply: inout ReplyWriter) throws(CommandError)
     {
-        guard request.count == 2 else { throw .line("ERR COMMAND LIST has no filter at this port") }
+        guard request.count == 2 else {
+            throw .line(
+                "ERR COMMAND LIST does not support FILTERBY on the Sentinel port")
+        }
         reply.array(specs.count)
         for spec in specs { reply.bulk(text: spec.fullName) }
     }
@@ -181,7 +189,10 @@ enum SentinelCommands {
         let view = try request.namedView()
         let usable = "\(view.usableCount) usable Sentinels."
         if !view.hasLeader {
-            throw .line("NOQUORUM \(usable) This node knows no leader, and a failover needs one")
+            throw .line(
+                """
+                NOQUORUM \(usable) This node sees no Raft leader, and a failover requires a leader
+                """)
         }
         _ = try view.requiredPrimary()
         reply.simple(text: "OK \(usable) The cluster has a leader, which decides failovers")
@@ -195,7 +206,7 @@ enum SentinelCommands {
             throw .syntax
         }
         let shard = try request.namedView().requiredPrimary().shard
-        let order = FailoverOrder(shard: shard.id, mode: .graceful)
+        let order = FailoverRequest(shard: shard.id, mode: .graceful)
         let author = request.author
         return .ok { service throws(ClusterError) in
             do throws(ClusterError) {
@@ -226,8 +237,10 @@ enum SentinelCommands {
             throw .line("ERR unknown subcommand '\(word)'. Try SENTINEL HELP.")
         }
         throw .line(
-            "ERR SENTINEL \(name.uppercased()) is not supported: this port only reports what the "
-                + "cluster has decided; inspect and change the cluster with emberctl")
+            """
+            ERR SENTINEL \(name.uppercased()) is not supported: the cluster manages failovers \
+            itself; inspect and change the cluster with emberctl
+            """)
     }
 }
 
@@ -282,13 +295,14 @@ extension ReplyWriter {
 }
 
 private let sentinelHelp = [
-    "CKQUORUM name", "    Whether the cluster has the leader that a failover needs.",
-    "FAILOVER name [COORDINATED]", "    Has the primary hand over to a replica. No write is lost.",
-    "GET-MASTER-ADDR-BY-NAME name", "    Host and port of the primary.",
-    "GET-PRIMARY-ADDR-BY-NAME name", "    The same.",
+    "CKQUORUM name", "    Checks that the cluster has a Raft leader, which a failover requires.",
+    "FAILOVER name [COORDINATED]",
+    "    Starts a planned failover to a replica. No writes are lost.",
+    "GET-MASTER-ADDR-BY-NAME name", "    Returns the host and port of the primary.",
+    "GET-PRIMARY-ADDR-BY-NAME name", "    The same as GET-MASTER-ADDR-BY-NAME.",
     "MASTER name", "    Describes the primary.",
-    "MASTERS", "    The same, as a list.",
-    "MYID", "    The id of this node.",
+    "MASTERS", "    Describes the primary, as a list with one entry.",
+    "MYID", "    Returns the ID of this node.",
     "PRIMARIES", "    The same as MASTERS.",
     "PRIMARY name", "    The same as MASTER.",
     "REPLICAS name", "    Describes the replicas.",

@@ -70,7 +70,7 @@ final class SentinelPort: Sendable {
     private func log(_ refusal: SentinelView.Absence?, to logger: Logger) {
         guard let refusal else { return logger.info("the Sentinel port accepts clients") }
         logger.notice(
-            "the Sentinel port closes connections, so that clients ask another node",
+            "closing Sentinel connections so that clients switch to another node",
             metadata: ["reason": "\(refusal.reason)"])
     }
 

@@ -24,9 +24,9 @@ struct SentinelView {
             case .slots:
                 "this cluster has the keyspace 'slots', where no single primary has all keys; "
                     + "use a cluster client, or form a cluster with the keyspace 'databases'"
-            case .notFormed: "this node is in no formed cluster yet"
-            case .noLeader: "this node knows no leader, so another node may be the primary by now"
-            case .unknown: "this node does not know yet where the primary is"
+            case .notFormed: "this node is not part of a formed cluster yet"
+            case .noLeader: "this node sees no Raft leader, so the primary may have changed"
+            case .unknown: "this node does not know the primary's address yet"
             }
         }
     }

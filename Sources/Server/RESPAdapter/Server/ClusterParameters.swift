@@ -32,9 +32,11 @@ final class ClusterParameters: Sendable {
             }
             let advice =
                 names.closest(to: name).map { "did you mean '\($0)'?" }
-                ?? "it takes \(names.joined(separator: ", "))"
+                ?? "valid parameters are \(names.joined(separator: ", "))"
             throw .invalidArgument(
-                pointer: pointer, message: "cannot have '\(name.prefix(64))'; \(advice)")
+                pointer: pointer,
+                message:
+                    "contains the unsupported parameter '\(name.prefix(64))'; \(advice)")
         }
         let canonical = "\(found.names[0])"
         guard let value else { return (canonical, nil) }
@@ -44,7 +46,7 @@ final class ClusterParameters: Sendable {
             if canonical == "client-output-buffer-limit",
                 !parsed.split(separator: " ").contains(where: { $0 == "pubsub" })
             {
-                throw ParameterError("must have the class pubsub")
+                throw ParameterError("must include the class pubsub")
             }
             return (canonical, parsed)
         } catch {
@@ -93,13 +95,15 @@ final class ClusterParameters: Sendable {
             let own = row?.value(server) ?? "unknown"
             // An earlier release may have logged a value that has another form here.
             if case .variable(let parse, _)? = row?.kind, (try? parse(value)) == own { return nil }
-            return own == value ? nil : "\(name) is '\(own)' here and '\(value)' in the cluster"
+            return own == value
+                ? nil : "\(name) is '\(own)' on this node but '\(value)' cluster-wide"
         }
         let message = differences.joined(separator: "; ")
         server.published.report(
             HostCondition(
                 .parameters, isWell: differences.isEmpty,
-                differences.isEmpty ? "the parameters are those of the cluster" : message))
+                differences.isEmpty
+                    ? "this node's parameters match the cluster-wide values" : message))
     }
 }
 

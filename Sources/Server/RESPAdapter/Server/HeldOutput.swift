@@ -7,8 +7,8 @@ import Synchronization
 /// which may leave; this type hands them to their connections.
 ///
 /// A reply that waits alone is delegated to the thread that will make its effects safe: the data
-/// thread, or that of the key log. That thread sends it, which saves waking this one. Several
-/// replies share the cost of a wake-up.
+/// thread, or that of the append-only log. That thread sends it, which saves waking this one.
+/// Several replies share the cost of a wake-up.
 ///
 /// Owner: the event loop (hence unchecked). Only ``wake()`` runs on other threads.
 final class HeldOutput: @unchecked Sendable {

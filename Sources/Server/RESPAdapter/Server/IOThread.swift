@@ -313,7 +313,7 @@ final class IOThread: @unchecked Sendable {
         if let persistence = server.persistence {
             timer.restart()
             persistence.commit()
-            server.latency.add(.keyLogWrite, nanoseconds: timer.lap())
+            server.latency.add(.appendOnlyLogWrite, nanoseconds: timer.lap())
         }
         held.writeReleased(on: self)
         // Two lists in turn: a connection that flushes may be called back and ask again.

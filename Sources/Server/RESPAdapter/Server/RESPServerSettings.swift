@@ -111,14 +111,17 @@ package struct RESPServerSettings: Sendable {
         let checks: [(Bool, String)] = [
             ((1...64).contains(threads), "RESP threads must be from 1 to 64"),
             (connectionLimit > 0, "the connection limit must be positive"),
-            (outputPauseBytes >= 1_024, "replies must wait from 1 KiB on, not earlier"),
+            (
+                outputPauseBytes >= 1_024,
+                "the backpressure threshold for replies must be at least 1 KiB"
+            ),
             (
                 outputByteLimit >= outputPauseBytes,
-                "the output limit must not be below the point where requests wait"
+                "the output limit must not be below the backpressure threshold"
             ),
             (
                 heldInputLimit >= 0 && totalHeldInputLimit >= heldInputLimit,
-                "requests of all clients must not be allowed less memory than those of one"
+                "--max-memory-clients must be at least --client-buffer-limit"
             ),
             ((1...65_535).contains(backlog), "the backlog must be from 1 to 65535"),
         ]

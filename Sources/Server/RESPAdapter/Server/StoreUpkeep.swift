@@ -63,7 +63,7 @@ final class StoreUpkeep: @unchecked Sendable {
         guard found.keys > 0 else { return }
         let delay = server.settings.outdatedKeyLifetime
         server.logger.notice(
-            "keys left behind: their slots are served by another shard now; they will be dropped",
+            "found orphaned keys in slots that another shard now serves; the keys will be dropped",
             metadata: [
                 "keys": "\(found.keys)", "slots": "\(found.slots)",
                 "after_ms": "\(delay.wholeMilliseconds)",
@@ -88,16 +88,18 @@ final class StoreUpkeep: @unchecked Sendable {
             HostCondition(
                 .memory, isWell: !isFull,
                 isFull
-                    ? "the keys take almost all of the \(limit) bytes of --max-memory; writes that "
-                        + "do not fit are refused"
-                    : "the keys take less than --max-memory allows, or can be evicted"))
+                    ? """
+                    keys use almost all of the \(limit) bytes that --max-memory allows; writes \
+                    that do not fit are refused
+                    """
+                    : "keys use less memory than --max-memory allows, or can be evicted"))
         if isFull {
             server.logger.warning(
                 "memory for keys is almost used up; writes that do not fit are refused",
                 metadata: ["used_bytes": "\(used)", "max_memory": "\(limit)"])
         } else if !isFirst {
             server.logger.notice(
-                "there is memory for keys again",
+                "memory for keys is available again",
                 metadata: ["used_bytes": "\(used)", "max_memory": "\(limit)"])
         }
     }

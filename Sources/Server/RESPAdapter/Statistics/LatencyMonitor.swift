@@ -12,7 +12,7 @@ final class LatencyMonitor: Sendable {
         case expireCycle = "expire-cycle"
         case evictionCycle = "eviction-cycle"
         /// Handing the writes of a turn to the kernel.
-        case keyLogWrite = "aof-write"
+        case appendOnlyLogWrite = "aof-write"
     }
 
     /// The longest event of one second.

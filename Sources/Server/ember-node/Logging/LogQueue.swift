@@ -92,7 +92,8 @@ final class LogQueue: Sendable {
             state.isWriting = !state.bytes.isEmpty
             guard state.isWriting else { return nil }
             if state.droppedCount > 0 {
-                state.bytes += notice("log lines dropped: nobody read them", state.droppedCount)
+                state.bytes += notice(
+                    "log lines dropped because the log output was blocked", state.droppedCount)
                 state.droppedCount = 0
             }
             defer { state.bytes = [] }
@@ -122,7 +123,7 @@ final class LogQueue: Sendable {
 
     private func logRepeats(_ state: inout State) {
         guard state.repeatCount > 0 else { return }
-        let line = notice("the line before was repeated", state.repeatCount)
+        let line = notice("last message repeated", state.repeatCount)
         recent.append(line)
         state.bytes += line
         state.repeatCount = 0

@@ -7,9 +7,9 @@ enum Help {
             "",
             "usage: ember-node --data-dir DIRECTORY [--port PORT] [OPTION ...]",
             "",
-            "Each option can stand on the command line (--port 7001), in the environment",
-            "(EMBER_PORT=7001) and in a file of 'port = 7001' lines; the first of them wins.",
-            "Quotes around a value are taken off.",
+            "Set options on the command line (--port 7001), in the environment (EMBER_PORT=7001)",
+            "or in a configuration file ('port = 7001'), in that order of precedence.",
+            "Quotes around a value are removed.",
             "",
             "The node logs to standard error.",
             "",
@@ -24,16 +24,18 @@ enum Help {
         }
         lines += [
             "  --export-set-aside ID",
-            "      print the commands that restore data which the node of --data-dir has set",
-            "      aside, for redis-cli --pipe, and stop; the node may be running",
+            "      print a set-aside entry (keys saved to files in --data-dir) as commands",
+            "      for redis-cli --pipe, then exit; works while the node is running",
             "  --force-new-configuration",
-            "      for disasters, offline: make the node of --data-dir the only voter, and stop;",
-            "      only on one node of a cluster",
+            "      disaster recovery: make the stopped node in --data-dir the only Raft voter,",
+            "      then exit; never run this on more than one node of a cluster",
             "  --repair-keys",
-            "      for one start: if the key files are damaged, go on with the keys before the",
-            "      damage, and set the rest aside",
+            "      if the append-only log is damaged, start with the data before the damage",
+            "      and save the rest to set-aside files; use for one start only",
         ]
-        lines += ["  --version", "      print the version", "  --help", "      print this", ""]
+        lines += [
+            "  --version", "      print the version", "  --help", "      print this help", "",
+        ]
         return lines.joined(separator: "\n")
     }
 }

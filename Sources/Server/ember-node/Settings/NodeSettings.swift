@@ -105,10 +105,10 @@ struct SettingsReader {
         }
         settings.repairsKeys = sources.wantsKeyRepair
         if settings.dataDirectory.isEmpty {
-            problems.append("no data directory; give --data-dir DIRECTORY")
+            problems.append("no data directory is set; use --data-dir DIRECTORY")
         }
         if settings.resp.totalHeldInputLimit < settings.resp.heldInputLimit {
-            problems.append("client-buffers-mb must not be below client-buffer-mb")
+            problems.append("max-memory-clients must not be below client-buffer-limit")
         }
         readCertificates()
         completePorts()
@@ -128,20 +128,26 @@ struct SettingsReader {
         let isSecure = settings.bootstrapTokenFile != nil && !settings.hasPlainPort
         if !isLocal, !isSecure, !settings.allowsInsecureBind {
             problems.append(
-                "\(origin("bind")): \(settings.bind) is not a loopback address, so it needs "
-                    + "--cluster-secret-file, --bootstrap-token-file, and --tls-cert-file with no "
-                    + "plain port; or add --insecure-bind yes if the network is trusted")
+                """
+                \(origin("bind")): \(settings.bind) is not a loopback address, so it requires \
+                --cluster-secret-file, --bootstrap-token-file, and --tls-cert-file with no \
+                plaintext port; on a trusted network, you can use --insecure-bind yes instead
+                """)
         }
         if settings.announceHost.isEmpty { settings.announceHost = settings.bind }
         if ["0.0.0.0", "::"].contains(settings.announceHost) {
             problems.append(
-                "others cannot reach \(settings.announceHost); give --announce-host HOST")
+                """
+                other nodes and clients cannot connect to \(settings.announceHost); set \
+                --announce-host HOST
+                """)
         }
         if NodeSettings.isLoopback(settings.announceHost), !isLocal {
             warnings.append(
-                "nodes and clients on other machines are told to find this node at "
-                    + "\(settings.announceHost), which is their own machine; give --announce-host "
-                    + "an address of this one")
+                """
+                this node announces the loopback address \(settings.announceHost), which other \
+                machines cannot reach; set --announce-host to a reachable address
+                """)
         }
     }
 
@@ -163,30 +169,41 @@ struct SettingsReader {
         var targets: [JoinTarget] = []
         for name in settings.founders {
             guard let target = name.target(own: own) else {
-                found.append("\(name) needs its ports; write HOST:PORT@BUSPORT")
+                found.append("cannot determine the ports of \(name); use HOST:PORT@BUSPORT")
                 continue
             }
             if targets.contains(where: { $0.resp == target.resp || $0.bus == target.bus }) {
-                found.append("\(name) is named twice")
+                found.append("\(name) is listed twice")
             }
             targets.append(target)
         }
         let count = settings.founders.count
         let size = settings.engine.forming.replicasPerShard + 1
         if count > FormationStep.founderLimit {
-            found.append("name at most \(FormationStep.founderLimit); further nodes join them")
+            found.append(
+                """
+                list at most \(FormationStep.founderLimit) founders; additional nodes can join \
+                later
+                """)
         }
         if hasDatabases {
             if count < size {
                 found.append(
-                    "\(count) nodes make no shard of \(size); name more, or lower "
-                        + "--replicas-per-shard")
+                    """
+                    \(count) nodes are too few for a shard of \(size); list more founders, or \
+                    lower --replicas-per-shard
+                    """)
             }
-            if count < 3 { warnings.append("fewer than three founders survive no failure") }
+            if count < 3 {
+                warnings.append(
+                    "a cluster of fewer than three founders cannot tolerate a node failure")
+            }
         } else if !count.isMultiple(of: size) {
             found.append(
-                "\(count) nodes make no whole shards of \(size); name a multiple of \(size), or "
-                    + "change --replicas-per-shard")
+                """
+                \(count) nodes cannot be divided into shards of \(size); list a multiple of \
+                \(size), or change --replicas-per-shard
+                """)
         }
         let origin = origin("founders")
         problems += found.map { "\(origin): \($0)" }
@@ -223,8 +240,10 @@ struct SettingsReader {
         require("sentinel-tls-port", for: "announce-sentinel-tls-port")
         if settings.sentinel.tlsPort != nil, settings.tlsPort == nil {
             problems.append(
-                "\(origin("sentinel-tls-port")): needs both --port and --tls-port; otherwise give "
-                    + "--sentinel-port, which speaks TLS if the port of Redis clients does")
+                """
+                \(origin("sentinel-tls-port")): requires both --port and --tls-port; otherwise \
+                use --sentinel-port, which uses TLS if the Redis client port does
+                """)
         }
         if settings.resp.sentinelName.isEmpty {
             problems.append("\(origin("sentinel-name")): must not be empty")
@@ -263,8 +282,10 @@ struct SettingsReader {
             require("tls-ca-cert-file", for: "tls-auth-clients")
         } else if settings.tls.userField != .off {
             problems.append(
-                "\(origin("tls-auth-clients-user")): needs --tls-ca-cert-file, and "
-                    + "--tls-auth-clients yes or optional")
+                """
+                \(origin("tls-auth-clients-user")): requires --tls-ca-cert-file, and \
+                --tls-auth-clients yes or optional
+                """)
         }
         guard problems.count == earlier else { return }
         do throws(TLSError) {
@@ -276,7 +297,7 @@ struct SettingsReader {
 
     private mutating func require(_ needed: String, for name: String) {
         guard let value = sources.values[name], sources.values[needed] == nil else { return }
-        problems.append("\(value.origin): needs --\(needed)")
+        problems.append("\(value.origin): requires --\(needed)")
     }
 
     private mutating func derive(
@@ -287,8 +308,10 @@ struct SettingsReader {
         let port = settings.port + offset
         if port > 65_535 {
             problems.append(
-                "port \(settings.port) leaves no room for the default \(name) \(port); "
-                    + "give --\(name) PORT")
+                """
+                with port \(settings.port), the default \(name) would be \(port), which is \
+                above 65535; set --\(name) PORT
+                """)
         }
         settings[keyPath: field] = port
     }
@@ -298,10 +321,12 @@ struct SettingsReader {
         guard let file = settings.secretFile else {
             guard settings.tls.certificateFile != nil else { return }
             return warnings.append(
-                "clients speak TLS, but keys travel between nodes in clear; give "
-                    + "--cluster-secret-file")
+                """
+                clients use TLS, but traffic between nodes is not encrypted; set \
+                --cluster-secret-file
+                """)
         }
-        do throws(SecretProblem) {
+        do throws(SecretError) {
             let ring = try SecretFile.read(file)
             settings.protection = BusProtection(ring: ring, phase: settings.secretPhase)
         } catch {
@@ -314,8 +339,10 @@ struct SettingsReader {
         let origin = origin("bootstrap-token-file")
         if settings.secretFile == nil || settings.secretPhase != .required {
             problems.append(
-                "\(origin): needs --cluster-secret-file, in the phase required; without it a "
-                    + "outsider can read all keys over the bus")
+                """
+                \(origin): requires --cluster-secret-file with --cluster-secret-phase \
+                required; otherwise anyone who can reach the cluster bus can read all keys
+                """)
         }
         do { _ = try BootstrapTokens.read(file) } catch { problems.append("\(origin): \(error)") }
     }
@@ -323,7 +350,7 @@ struct SettingsReader {
     private mutating func readArchive() {
         guard !settings.archive.url.isEmpty else {
             guard settings.archive.options.keyFile != nil else { return }
-            return warnings.append("\(origin("archive-key-file")): not used without --archive-url")
+            return warnings.append("\(origin("archive-key-file")): ignored without --archive-url")
         }
         settings.archive.options.environment = sources.awsVariables
         do throws(ArchiveError) {
@@ -352,12 +379,17 @@ struct SettingsReader {
         let lease = settings.engine.leaseLength.wholeMilliseconds
         if heartbeat * 3 > election {
             problems.append(
-                "election-timeout-ms \(election) must be at least three heartbeats of \(heartbeat)")
+                """
+                election-timeout-ms \(election) must be at least three times the heartbeat \
+                interval (\(heartbeat) ms)
+                """)
         }
         if lease < election * 3 {
             problems.append(
-                "lease-ms \(lease) must be at least three election timeouts of \(election), "
-                    + "or the loss of a leader stops writes")
+                """
+                lease-ms \(lease) must be at least three times the election timeout \
+                (\(election) ms); otherwise a leader failure interrupts writes
+                """)
         }
         problems += settings.engine.gossip.problems.map { "gossip: \($0)" }
     }

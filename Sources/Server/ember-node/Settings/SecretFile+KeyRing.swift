@@ -5,12 +5,12 @@ extension SecretFile {
     /// Reads the secrets of the bus.
     ///
     /// - Throws: Also when the file is not private; see ``isPrivate(mode:owner:)``.
-    static func read(_ file: String) throws(SecretProblem) -> KeyRing {
+    static func read(_ file: String) throws(SecretError) -> KeyRing {
         let text = try contents(of: file)
         do throws(SecretFileError) {
             return try KeyRing(secretFile: text)
         } catch {
-            throw SecretProblem("\(file): \(error)")
+            throw SecretError("\(file): \(error)")
         }
     }
 }

@@ -43,44 +43,54 @@ extension Setting {
         [
             Setting(
                 "archive-url", \.archive.url, .path("URL"), default: "none: no archive",
-                help: "where backups and writes are archived, the same for all nodes: "
-                    + "s3://BUCKET/PREFIX, or file:///DIRECTORY, which exists and is shared"),
+                help: """
+                    archive location for backups and writes: s3://BUCKET/PREFIX, or \
+                    file:///DIRECTORY for an existing shared directory; must be the same on \
+                    all nodes
+                    """),
             Setting(
                 "archive-endpoint", \.archive.options.endpoint, .optional(.path("URL")),
                 default: "AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or AWS",
-                help: "the server of the bucket, as https://HOST:PORT; no proxy is used"),
+                help: "S3 endpoint, as https://HOST:PORT; proxies are not used"),
             Setting(
                 "archive-region", \.archive.options.region, .optional(.path("REGION")),
-                default: "AWS_REGION, that of the profile, or us-east-1",
-                help: "the region of the bucket"),
+                default: "AWS_REGION, the AWS profile's region, or us-east-1",
+                help: "region of the S3 bucket"),
             Setting(
                 "archive-addressing", \.archive.options.addressing,
                 .optional(.cases(refusal: "is not auto, path or host")), default: "auto",
-                help: "where a request names the bucket; auto: in the host name at AWS, and in "
-                    + "the path elsewhere"),
+                help: """
+                    S3 addressing style; auto uses virtual-hosted style for AWS and path style \
+                    for other servers
+                    """),
             Setting(
                 "archive-ca-file", \.archive.options.caFile, .optional(.path("FILE")),
-                default: "AWS_CA_BUNDLE, or the system's",
-                help: "authorities that certify the server of the bucket, in PEM"),
+                default: "AWS_CA_BUNDLE, or the system CAs",
+                help: "CA certificates (PEM) for verifying the S3 endpoint"),
             Setting(
                 "archive-sse", \.archive.options.serverSideEncryption,
                 .optional(.cases(refusal: "is neither AES256 nor aws:kms")),
-                default: "that of the bucket",
+                default: "the bucket's default",
                 help: "the server-side encryption to request, if the bucket's policy requires it"),
             Setting(
                 "archive-sse-kms-key-id", \.archive.options.kmsKeyID, .optional(.path("KEY")),
-                default: "the key that the server manages",
-                help: "the id or ARN of the KMS key, with archive-sse aws:kms"),
+                default: "the S3 server's default key",
+                help: "ID or ARN of the KMS key; requires archive-sse aws:kms"),
             Setting(
                 "archive-key-file", \.archive.options.keyFile, .optional(.path("FILE")),
                 default: "none: objects are not encrypted",
-                help: "keys of 64 hexadecimal digits, one a line: the first encrypts, each "
-                    + "decrypts; a line 'none' accepts objects in clear; changes need no restart"),
+                help: """
+                    file of archive encryption keys (64 hexadecimal digits), one per line; the \
+                    first encrypts, and all can decrypt; a line 'none' allows unencrypted \
+                    objects; reloaded without a restart
+                    """),
             Setting(
                 "restore-memory", \.archive.settings.reader.scratchByteLimit,
                 .bytes(1 << 20...1 << 40),
-                help: "memory for the keys that a restore replays at a time, beside max-memory; "
-                    + "a larger slot or database also uses free memory"),
+                help: """
+                    working memory for a restore, in addition to max-memory; a slot or \
+                    database that is larger also uses free memory
+                    """),
         ]
     }
 }

@@ -8,21 +8,21 @@ extension Setting {
         [
             Setting(
                 "sentinel-port", \.sentinel.port, .optional(.port(from: 0)), default: "none",
-                help: "clients of Sentinel ask here for the primary of the keyspace databases; it "
-                    + "speaks TLS if port does"),
+                help:
+                    "port for Sentinel clients with --keyspace databases; uses TLS if --port does"),
             Setting(
                 "sentinel-tls-port", \.sentinel.tlsPort, .optional(.port(from: 0)), default: "none",
-                help: "the same with TLS, on a node that has both port and tls-port"),
+                help: "TLS port for Sentinel clients, on a node with both --port and --tls-port"),
             Setting(
                 "sentinel-name", \.resp.sentinelName, .label(of: "name"),
-                help: "the name by which they ask for the primary; the same on all nodes"),
+                help: "master name that Sentinel clients ask for; must be the same on all nodes"),
             Setting(
                 "announce-sentinel-port", \.sentinel.announcedPort, .optional(.port(from: 1)),
-                default: "the port in use", help: "Sentinel port that others use"),
+                default: "the port in use", help: "Sentinel port to advertise to clients"),
             Setting(
                 "announce-sentinel-tls-port", \.sentinel.announcedTLSPort,
                 .optional(.port(from: 1)), default: "the port in use",
-                help: "what others use for sentinel-tls-port"),
+                help: "Sentinel TLS port to advertise to clients"),
         ]
     }
 }

@@ -10,39 +10,43 @@ extension Setting {
             Setting(
                 "tls-cert-file", \.tls.certificateFile, .optional(.path("FILE")),
                 default: "none: no TLS",
-                help: "certificate with its intermediates, in PEM; port and http-port then speak "
-                    + "only TLS"),
+                help:
+                    "server certificate chain (PEM); makes --port and --http-port accept only TLS"),
             Setting(
                 "tls-key-file", \.tls.keyFile, .optional(.path("FILE")), default: "tls-cert-file",
-                help: "its key, in PEM and without a password"),
+                help: "private key of the server certificate (PEM, no passphrase)"),
             Setting(
                 "tls-ca-cert-file", \.tls.caFile, .optional(.path("FILE")), default: "none",
-                help: "authorities that certify clients, and servers that this node "
-                    + "connects to"),
+                help: """
+                    CA certificates for verifying clients and the servers that this node \
+                    connects to
+                    """),
             Setting(
                 "tls-auth-clients", \.tls.clientAuthentication,
                 .cases(refusal: "is not yes, optional or no"),
                 default: "yes with tls-ca-cert-file, else no",
-                help: "whether clients must show a certificate; probes never need one"),
+                help: "require client certificates; health probes are exempt"),
             Setting(
                 "tls-auth-clients-user", \.tls.userField, .cases(refusal: "is not off, CN or URI"),
-                help: "the field of a client's certificate that names its user"),
+                help: "client certificate field that contains the user name"),
             Setting(
                 "tls-client-cert-file", \.tls.clientCertificateFile, .optional(.path("FILE")),
                 default: "tls-cert-file",
-                help: "certificate that imports and MIGRATE show to servers"),
+                help: "client certificate for imports and MIGRATE"),
             Setting(
                 "tls-client-key-file", \.tls.clientKeyFile, .optional(.path("FILE")),
-                default: "tls-client-cert-file", help: "its key"),
+                default: "tls-client-cert-file", help: "private key of the client certificate"),
             Setting(
                 "tls-outgoing-ca-cert-file", \.tls.outgoingCAFile, .optional(.path("FILE")),
-                default: "none; the system's without tls-ca-cert-file",
-                help: "more authorities for the servers of imports and MIGRATE; they certify no "
-                    + "client"),
+                default: "none; the system CAs if tls-ca-cert-file is not set",
+                help: """
+                    additional CA certificates for verifying servers in imports and MIGRATE; \
+                    not used to verify clients
+                    """),
             Setting(
                 "tls-auto-reload-interval", \.tlsReloadSeconds,
                 .number(0...86_400, unit: "SECONDS"),
-                help: "how often these files are read again; 0: only on SIGHUP"),
+                help: "interval between reloads of the TLS files; 0 reloads only on SIGHUP"),
         ]
     }
 
@@ -50,16 +54,16 @@ extension Setting {
         [
             Setting(
                 "tls-port", \.tlsPort, .optional(.port(from: 0)), default: "port",
-                help: "Redis clients with TLS; if port is given too, that one stays plain"),
+                help: "TLS port for Redis clients; if --port is also set, it stays plaintext"),
             Setting(
                 "http-tls-port", \.httpTLSPort, .optional(.port(from: 0)), default: "http-port",
-                help: "the REST API with TLS; if http-port is given too, that one stays plain"),
+                help: "TLS port for the REST API; if --http-port is also set, it stays plaintext"),
             Setting(
                 "announce-tls-port", \.announceTLSPort, .optional(.port(from: 1)),
-                default: "the port in use", help: "RESP port with TLS that others use"),
+                default: "the port in use", help: "Redis TLS port to advertise"),
             Setting(
                 "announce-http-tls-port", \.announceHTTPTLSPort, .optional(.port(from: 1)),
-                default: "the port in use", help: "HTTP port with TLS that others use"),
+                default: "the port in use", help: "HTTPS port to advertise"),
         ]
     }
 }

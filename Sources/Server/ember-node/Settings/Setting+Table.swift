@@ -23,7 +23,8 @@ extension Setting {
             ("Storage", storage), ("Network", network), ("Forming", forming), ("TLS", tls),
             ("Sentinel", sentinel), ("Archive", archive), ("Clients", clients),
             ("Scripts", scripts),
-            ("Failures and elections", failures), ("Slow commands", slowCommands), ("Log", log),
+            ("Failures and elections", failures + placementAndRecovery),
+            ("Slow commands", slowCommands), ("Log", log),
         ]
     }
 
@@ -31,32 +32,43 @@ extension Setting {
         [
             Setting(
                 "data-dir", \.dataDirectory, .directory,
-                help: "where identity and log are kept; made if missing"),
+                help: "directory for the node's identity, Raft log and data; created if missing"),
             Setting(
                 "persistence", \.persistence,
                 .choice(
                     [("none", nil), ("everysec", .everysec), ("always", .always)],
                     refusal: "is not none, everysec or always"),
-                help: "keys on disk: not at all; flushed every second; flushed before each reply "
-                    + "to a write"),
+                help: """
+                    persistence of keys: none keeps them in memory only, everysec calls fsync \
+                    every second, always calls fsync before acknowledging a write
+                    """),
             // The tables of an empty store take a little more than 1 MiB.
             Setting(
                 "max-memory", \.resp.memoryLimit, .byteLimit(2 << 20...1 << 50),
                 default: "0: no limit",
-                help: "memory for keys and values; above it, keys are evicted, or commands that "
-                    + "need more are refused with -OOM"),
+                help: """
+                    memory limit for keys and values; at the limit, keys are evicted or \
+                    commands that need more memory fail with -OOM
+                    """),
             Setting(
                 "max-memory-policy", \.resp.evictionPolicy,
-                .cases(unit: "POLICY", refusal: "is no maxmemory-policy of Redis"),
-                help: "the keys that are evicted at max-memory: noeviction, allkeys-lru, "
-                    + "allkeys-lfu, allkeys-random, volatile-lru, volatile-lfu, volatile-random "
-                    + "or volatile-ttl"),
+                .cases(unit: "POLICY", refusal: "is not a valid eviction policy"),
+                help: """
+                    eviction policy at max-memory: noeviction, allkeys-lru, allkeys-lfu, \
+                    allkeys-random, volatile-lru, volatile-lfu, volatile-random or volatile-ttl
+                    """),
             Setting(
-                "replication-backlog-mb", \.backlogByteLimit, .mebibytes(1...65_536),
-                help: "the latest writes, kept for replicas that are slow or were away"),
+                "replication-backlog-size", \.backlogByteLimit, .bytes(1 << 20...64 << 30),
+                help: """
+                    size of the buffer of recent writes that lets replicas catch up without a \
+                    full sync
+                    """),
             Setting(
                 "outdated-keys-ms", \.resp.outdatedKeyLifetime, .milliseconds(0...86_400_000),
-                help: "how long keys are kept, unserved, whose slot was given to another shard"),
+                help: """
+                    how long to keep keys, without serving them, after their slot is \
+                    reassigned to another shard
+                    """),
         ]
     }
 
@@ -64,100 +76,120 @@ extension Setting {
         [
             Setting(
                 "port", \.port, .port(from: 0),
-                help: "Redis clients connect here; 0 takes any free port"),
+                help: "port for Redis clients; 0 picks a free port"),
             Setting(
                 "http-port", \.httpPort, .port(from: 0),
                 default: "port + \(NodeSettings.httpPortOffset)",
-                help: "the REST API listens here; 0 takes any free port"),
+                help: "port for the REST API; 0 picks a free port"),
             Setting(
                 "bus-port", \.busPort, .port(from: 0),
                 default: "port + \(JoinTarget.busPortOffset)",
-                help: "gossip (UDP) and Raft (TCP) between nodes; 0 takes any free port"),
+                help: "cluster bus port, for gossip (UDP) and Raft (TCP); 0 picks a free port"),
             Setting("bind", \.bind, .host, help: "address that all listeners bind to"),
             Setting(
                 "insecure-bind", \.allowsInsecureBind, .flag,
                 onlyIf: { !NodeSettings.isLoopback($0.bind) },
-                help: "allow a bind address that is not loopback, without credentials"),
+                help: "allow a non-loopback bind address without authentication and encryption"),
             Setting(
                 "cluster-secret-file", \.secretFile, .optional(.path("FILE")),
-                default: "none: the bus is in clear",
-                help: "secrets that protect the bus, one a line: the first seals, each opens; read "
-                    + "again on SIGHUP"),
+                default: "none: the cluster bus is not encrypted",
+                help: """
+                    file of cluster bus secrets, one per line; the first encrypts, and all can \
+                    decrypt; reloaded on SIGHUP
+                    """),
             Setting(
                 "cluster-secret-phase", \.secretPhase,
-                .cases(refusal: "is none of accepting, sending, required"),
+                .cases(refusal: "is not accepting, sending or required"),
                 onlyIf: { $0.secretFile != nil },
-                help: "the steps that give a running cluster a secret: sends in clear and takes "
-                    + "both, seals and takes both, takes only what is sealed"),
+                help: """
+                    rollout phase for encrypting a running cluster: 'accepting' sends \
+                    plaintext and 'sending' encrypts, while both accept either; 'required' \
+                    rejects plaintext
+                    """),
             Setting(
                 "bootstrap-token-file", \.bootstrapTokenFile, .optional(.path("FILE")),
-                default: "none: clients need no credentials until the user default is turned off",
-                help: "admin tokens of this node, one a line, valid while they are there; even an "
-                    + "empty file turns the user default off"),
+                default: "none: no authentication until the user 'default' is disabled",
+                help: """
+                    file of admin tokens for this node, one per line; remove a line to revoke \
+                    its token; even an empty file disables the user 'default'
+                    """),
             Setting(
                 "public-metrics", \.hasPublicMetrics, .flag,
-                help: "show /metrics and the checks of /readyz to clients without a token"),
+                help: "serve /metrics and the details of /readyz without authentication"),
             Setting(
                 "announce-host", \.announceHost, .host, default: "bind address",
                 help: "host that other nodes and clients use to reach this node"),
             Setting(
                 "announce-port", \.announcePort, .optional(.port(from: 1)),
                 default: "the port in use",
-                help: "RESP port that others use, behind a port mapping"),
+                help: "Redis port to advertise, for use behind a port mapping"),
             Setting(
                 "announce-http-port", \.announceHTTPPort, .optional(.port(from: 1)),
-                default: "the port in use", help: "HTTP port that others use"),
+                default: "the port in use", help: "HTTP port to advertise"),
             Setting(
                 "announce-bus-port", \.announceBusPort, .optional(.port(from: 1)),
-                default: "the port in use", help: "bus port that others use"),
+                default: "the port in use", help: "cluster bus port to advertise"),
         ]
     }
 
     private static var forming: [Setting] {
         [
             Setting(
-                "founders", \.founders, .founders, default: "none: an operator forms the cluster",
-                help: "the nodes that form the cluster by themselves, the same on all nodes; "
-                    + "other nodes join them. Without a port, this node's own ports count; a bus "
-                    + "port follows as @PORT"),
+                "founders", \.founders, .founders, default: "none: form the cluster manually",
+                help: """
+                    nodes that form the cluster automatically, and that other nodes join; must \
+                    be the same on all nodes. Ports default to this node's ports; append @PORT \
+                    to set a bus port
+                    """),
             Setting(
                 "replicas-per-shard", \.engine.forming.replicasPerShard,
                 .number(0...FormationStep.founderLimit - 1),
-                help: "replicas of each shard that the founders make, and of their spec; without "
-                    + "a spec, later nodes fill shards up to this number. With --keyspace "
-                    + "databases the default is all other founders"),
+                help: """
+                    replicas per shard in the new cluster and its spec; without a spec, nodes \
+                    that join later become replicas up to this number. With --keyspace \
+                    databases, the default is all other founders
+                    """),
             Setting(
                 "keyspace", \.engine.forming.keyspace,
                 .choice(
                     KeyspaceKind.allCases.map { ("\($0)", $0) },
                     refusal: "is not slots or databases"),
-                help: "what the founders make: shards for clients of Redis Cluster, or one shard "
-                    + "with databases for all other clients; the same on all nodes"),
+                help: """
+                    kind of cluster that the founders create: 'slots' is sharded, for Redis \
+                    Cluster clients; 'databases' is one shard with numbered databases, for \
+                    other clients; must be the same on all nodes
+                    """),
             Setting(
                 "write-spec", \.engine.forming.writesSpec, .flag,
-                help: "the founders give their new cluster a spec, so that it repairs itself from "
-                    + "spares; the same on all founders"),
+                help: """
+                    create the cluster with a spec, so that the autopilot replaces failed \
+                    nodes with spares; must be the same on all founders
+                    """),
         ]
     }
 
     private static var scripts: [Setting] {
         [
             Setting(
-                "scripts", \.resp.scripts.isEnabled,
-                .choice([("on", true), ("off", false)], refusal: "is neither on nor off"),
-                help: "off refuses EVAL, FCALL and all else that compiles or runs Lua"),
+                "scripts", \.resp.scripts.isEnabled, .flag,
+                help: """
+                    enable Lua; 'no' rejects EVAL, FCALL and all other commands that compile \
+                    or run Lua
+                    """),
             Setting(
                 "busy-reply-threshold-ms", \.resp.scripts.busyMilliseconds,
                 .number(0...3_600_000, unit: "MILLISECONDS"),
-                help: "how long a script runs before other clients get BUSY and can kill it; 0 for "
-                    + "never"),
+                help: """
+                    how long a script can run before other clients get BUSY and can kill it; 0 \
+                    disables this
+                    """),
             Setting(
                 "script-time-limit-ms", \.resp.scripts.limitMilliseconds,
                 .number(ScriptSettings.limitRange, unit: "MILLISECONDS"),
-                help: "how long a script runs before it is stopped, and has no effect"),
+                help: "how long a script can run before it is stopped and rolled back"),
             Setting(
-                "script-memory-mb", \.resp.scripts.memoryLimit, .mebibytes(8...16_384),
-                help: "memory of one Lua state; a script that needs more ends with an error"),
+                "script-memory", \.resp.scripts.memoryLimit, .bytes(8 << 20...16 << 30),
+                help: "memory limit per Lua interpreter; a script that exceeds it fails"),
         ]
     }
 
@@ -165,34 +197,48 @@ extension Setting {
         [
             Setting(
                 "io-threads", \.resp.threads, .number(1...64),
-                help: "threads that serve Redis clients"),
+                help: "number of threads that serve Redis clients"),
             Setting(
                 "max-clients", \.resp.connectionLimit, .number(1...1_000_000),
-                help: "Redis connections at a time; fewer where open files are limited"),
+                help: """
+                    maximum number of Redis connections; reduced if the open file limit is too \
+                    low
+                    """),
             Setting(
-                "client-buffer-mb", \.resp.heldInputLimit, .mebibytes(0...1_024),
-                help: "requests kept in memory for a client that writes a whole pipeline before it "
-                    + "reads; also the size of a reply with several values, if max-memory is not "
-                    + "less"),
+                "client-buffer-limit", \.resp.heldInputLimit, .bytes(0...1 << 30),
+                help: """
+                    maximum size of buffered commands for a client that sends a whole pipeline \
+                    before reading; also limits the size of a multi-value reply, unless \
+                    max-memory is lower
+                    """),
             Setting(
-                "client-buffers-mb", \.resp.totalHeldInputLimit, .mebibytes(0...1_048_576),
-                help: "the same for all clients together; at least client-buffer-mb"),
+                "max-memory-clients", \.resp.totalHeldInputLimit, .bytes(0...1 << 40),
+                help: """
+                    maximum size of buffered commands for all clients together; at least \
+                    client-buffer-limit
+                    """),
             Setting(
                 "max-http-connections", \.http.connectionLimit, .number(8...100_000),
-                help: "HTTP connections at a time"),
+                help: "maximum number of HTTP connections"),
             Setting(
                 "http-hosts", \.httpHosts, .hosts, default: "none",
-                help: "names under which the API answers, beside addresses, localhost and "
-                    + "announced names; web pages of these hosts may make changes"),
+                help: """
+                    host names that the API accepts in addition to IP addresses, localhost and \
+                    announced names; web pages from these hosts may make changes
+                    """),
             Setting(
                 "require-full-coverage", \.requiresFullCoverage, .flag,
-                help: "serve only while every slot of the cluster is served; CONFIG SET "
-                    + "cluster-require-full-coverage changes it until the next start"),
+                help: """
+                    stop serving keys while any slot is unavailable; CONFIG SET \
+                    cluster-require-full-coverage changes it until the next start
+                    """),
             Setting(
                 "allow-reads-when-down", \.allowsReadsWhenDown, .flag,
-                help: "answer reads also while the cluster does not let this primary serve; they "
-                    + "may be old; CONFIG SET cluster-allow-reads-when-down changes it until the "
-                    + "next start"),
+                help: """
+                    serve reads, which may be stale, even while this primary considers the \
+                    cluster down; CONFIG SET cluster-allow-reads-when-down changes it until \
+                    the next start
+                    """),
         ]
     }
 
@@ -200,7 +246,10 @@ extension Setting {
         [
             Setting(
                 "witness", \.hasWitness, .flag,
-                help: "a second, tiny process notifies the cluster at once when this one has died"),
+                help: """
+                    run the witness process, a small watchdog that notifies the cluster \
+                    immediately if this node crashes
+                    """),
             Setting(
                 "heartbeat-interval-ms", \.engine.raft.heartbeatInterval, .milliseconds(5...10_000),
                 default: byLease(\.heartbeatInterval),
@@ -208,75 +257,105 @@ extension Setting {
             Setting(
                 "election-timeout-ms", \.engine.raft.electionTimeout, .milliseconds(50...60_000),
                 default: byLease(\.electionTimeout),
-                help: "silence of the leader after which a new one is elected (up to twice); at "
-                    + "least three heartbeat intervals"),
+                help: """
+                    time without contact with the Raft leader before an election starts \
+                    (randomized up to twice this value); at least three heartbeat intervals
+                    """),
             Setting(
                 "lease-ms", \.engine.leaseLength, .milliseconds(200...120_000),
-                help: "the first lease_ms of a cluster that this node founds; at least three "
-                    + "election timeouts, so 450 unless these are set"),
+                help: """
+                    initial lease_ms of a cluster that this node creates; at least three \
+                    election timeouts, which is 450 ms with the default timeout
+                    """),
             Setting(
                 "thread-timeout-ms", \.engine.threadTimeout, .milliseconds(500...3_600_000),
-                help: "how long a thread of the data path may be stuck before the probes fail and "
-                    + "a replica takes over"),
+                help: """
+                    how long a data thread can be stuck before health probes fail and a \
+                    replica is promoted
+                    """),
             // The profile stands before the probes, because it replaces their values.
             Setting(
                 "gossip-profile", \.gossipProfile, .cases(refusal: "is not lan, wan or local"),
-                help: "timing of failure detection: one data centre, regions apart, or one "
-                    + "machine"),
+                help: """
+                    failure detection timing: lan for one data center, wan for several \
+                    regions, local for one machine
+                    """),
             Setting(
                 "probe-interval-ms", \.engine.gossip.probeInterval, .milliseconds(20...60_000),
                 default: byProfile(\.probeInterval),
-                help: "how often gossip probes a member; a lease_ms above 1500 raises it, unless "
-                    + "this or probe-timeout-ms is set"),
+                help: """
+                    interval between gossip probes; grows with a lease_ms above 1500, unless \
+                    this option or probe-timeout-ms is set
+                    """),
             Setting(
                 "probe-timeout-ms", \.engine.gossip.probeTimeout, .milliseconds(5...30_000),
                 default: byProfile(\.probeTimeout),
-                help: "how long a direct probe waits for its answer; it follows lease_ms as the "
-                    + "interval does"),
+                help:
+                    "timeout of a direct gossip probe; grows with lease_ms like the interval"),
+        ]
+    }
+
+    private static var placementAndRecovery: [Setting] {
+        [
             Setting(
                 "zone", \.engine.zone, .label(of: "zone"), default: "no label",
-                help: "where the node stands (rack, room, zone); Raft voters are spread over "
-                    + "zones"),
+                help:
+                    "availability zone or rack of this node; Raft voters are spread across zones"),
             Setting(
                 "host-label", \.engine.hostLabel, .label(of: "host label"),
                 default: "the announced host",
-                help: "the machine that the node runs on, if its address does not say that; the "
-                    + "cluster's spec spreads copies and primaries over hosts"),
+                help: """
+                    name of the machine that runs this node, if the address does not identify \
+                    it; the autopilot spreads shard members and primaries across hosts
+                    """),
             Setting(
-                "stabilization-ms", \.engine.autopilot.stabilizationTime,
+                "stabilization-ms", \.engine.voterControl.stabilizationTime,
                 .milliseconds(0...3_600_000),
                 help: "how long a node must be alive before it replaces a Raft voter"),
             Setting(
-                "dead-voter-ms", \.engine.autopilot.deadVoterTimeout, .milliseconds(0...3_600_000),
+                "dead-voter-ms", \.engine.voterControl.deadVoterTimeout,
+                .milliseconds(0...3_600_000),
                 help: "how long a Raft voter must be dead before it is replaced"),
             Setting(
                 "restart-wait-ms", \.engine.restartWait, .milliseconds(0...86_400_000),
-                help: "after all nodes of a shard have stopped, how long it waits for those that "
-                    + "may have more keys; the longest of the shard's nodes and the leader counts"),
+                help: """
+                    how long a shard waits, after all its nodes have stopped, for nodes that \
+                    may have newer data; the highest value among the shard's nodes and the \
+                    leader applies
+                    """),
         ]
     }
 
     private static var slowCommands: [Setting] {
         [
             Setting(
-                "slowlog-slower-than-us", \.resp.slowLogMicroseconds,
+                "slowlog-log-slower-than-us", \.resp.slowLogMicroseconds,
                 .number(0...3_600_000_000, unit: "MICROSECONDS"),
-                help: "commands that take so long enter SLOWLOG; CONFIG SET "
-                    + "slowlog-log-slower-than changes it until the next start"),
+                help: """
+                    execution time at which a command is recorded in SLOWLOG; CONFIG SET \
+                    slowlog-log-slower-than changes it until the next start
+                    """),
             Setting(
                 "slowlog-max-len", \.resp.slowLogLimit,
                 .number(0...RESPServerSettings.slowLogLimitMax),
-                help: "entries that SLOWLOG keeps; CONFIG SET slowlog-max-len changes it until the "
-                    + "next start"),
+                help: """
+                    maximum number of SLOWLOG entries; CONFIG SET slowlog-max-len changes it \
+                    until the next start
+                    """),
             Setting(
                 "latency-monitor-threshold-ms", \.resp.latencyThreshold,
                 .milliseconds(0...3_600_000),
-                help: "LATENCY records what keeps an I/O thread for so long, and nothing with 0; "
-                    + "CONFIG SET latency-monitor-threshold changes it until the next start"),
+                help: """
+                    record events that block an I/O thread for this long in LATENCY; 0 \
+                    disables this; CONFIG SET latency-monitor-threshold changes it until the \
+                    next start
+                    """),
             Setting(
                 "measure-partition-holds", \.resp.measuresPartitionHolds, .flag,
-                help: "INFO stats shows partition_hold_max_usec, the most processor time that one "
-                    + "step has used under a lock of the store; commands become slower"),
+                help: """
+                    report the longest CPU time spent holding a keyspace lock as \
+                    partition_hold_max_usec in INFO stats; slows down commands
+                    """),
         ]
     }
 
@@ -284,10 +363,10 @@ extension Setting {
         [
             Setting(
                 "log-level", \.logLevel, .cases(unit: "LEVEL", refusal: "is not a log level"),
-                help: "the least severe lines that are logged"),
+                help: "minimum severity of log messages"),
             Setting(
                 "log-format", \.logFormat, .cases(refusal: "is neither text nor json"),
-                help: "key=value lines, or one JSON object a line"),
+                help: "log format: key=value text, or one JSON object per line"),
         ]
     }
 

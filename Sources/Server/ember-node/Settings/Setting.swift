@@ -126,29 +126,27 @@ extension SettingType<Int> {
     static func bytes(_ range: ClosedRange<Int>) -> Self {
         let limits = "\(range.lowerBound >> 20)mb to \(range.upperBound >> 30)gb"
         return simple("BYTES", limits: limits, refusal: "is not a size from \(limits)") {
-            "\($0 >> 20)mb"
+            $0.isMultiple(of: 1 << 20) ? "\($0 >> 20)mb" : "\($0)"
         } parse: { text in
             Int(byteCount: text).flatMap { range.contains($0) ? $0 : nil }
         }
-    }
-
-    /// The field holds bytes.
-    static func mebibytes(_ range: ClosedRange<Int>) -> Self {
-        scaled("MEBIBYTES", range, value: { $0 << 20 }, number: { $0 >> 20 })
     }
 }
 
 extension SettingType<Int?> {
     /// 0 means no limit, which the field holds as nil.
     static func byteLimit(_ range: ClosedRange<Int>) -> Self {
-        let limits = "0, or \(range.lowerBound) to \(range.upperBound); also as 512mb or 4gb"
+        let limits =
+            "0, or \(range.lowerBound) to \(range.upperBound); accepts units, such as 512mb or 4gb"
         return Self(unit: "BYTES", limits: limits, show: { $0.map { "\($0)" } }) { text, problems in
             let digits = Int(byteCount: text).map { "\($0)" } ?? text
             let limit = SettingType<Int>.number(0...range.upperBound).parse(digits, &problems) ?? 0
             if limit > 0, limit < range.lowerBound {
                 problems.append(
-                    "\(limit) bytes are too few for any key; give at least \(range.lowerBound), "
-                        + "or 0 for no limit")
+                    """
+                    a limit of \(limit) bytes is too small; use at least \(range.lowerBound), \
+                    or 0 for no limit
+                    """)
             }
             return .some(limit > 0 ? limit : nil)
         }
@@ -172,14 +170,14 @@ extension SettingType<String> {
     static var directory: Self {
         Self(unit: "DIRECTORY", show: { $0.isEmpty ? nil : $0 }) { text, problems in
             guard text.contains("://") else { return text }
-            problems.append("expected a local directory, but got a URL; give a path")
+            problems.append("expected the path of a local directory, but got a URL")
             return nil
         }
     }
 
     static var host: Self {
         simple(
-            "HOST", refusal: "is not a host; write a name or an address, without a port",
+            "HOST", refusal: "is not a valid host; use a host name or IP address without a port",
             show: { $0 }, parse: { NodeAddress.host($0) })
     }
 
@@ -200,8 +198,10 @@ extension SettingType<[String]> {
             text.split { $0 == "," || $0 == " " }.compactMap { name in
                 if let host = NodeAddress.host(String(name)) { return host }
                 problems.append(
-                    "'\(name)' is not a host; write whole names without scheme and port, "
-                        + "separated by commas")
+                    """
+                    '\(name)' is not a valid host; use full host names without scheme or port, \
+                    separated by commas
+                    """)
                 return nil
             }
         }

@@ -84,13 +84,13 @@ struct SettingSources {
                 || table.contains(where: { $0.name == name })
         else {
             let guess = table.map(\.name).closest(to: name).map { "did you mean --\($0)?" }
-            problems.append("unknown option --\(name); \(guess ?? "ember-node --help lists all")")
+            problems.append("unknown option --\(name); \(guess ?? "see ember-node --help")")
             // Its value, if it has one, is not another problem.
             if parts.count == 1, rest.first?.hasPrefix("--") == false { rest.removeFirst() }
             return nil
         }
         guard let text = parts.count == 2 ? String(parts[1]) : rest.popFirst() else {
-            problems.append("--\(name) needs a value")
+            problems.append("--\(name) requires a value")
             return nil
         }
         return (name, text)
@@ -119,14 +119,16 @@ struct SettingSources {
                 found[setting.name] = Value(text: Self.unquoted(text), origin: name)
             } else if !Self.clientVariables.contains(name) {
                 // Other programs may use variables with this prefix, so this is only a warning.
-                warnings.append("unknown variable \(name); ember-node --help lists all")
+                warnings.append("unknown environment variable \(name); see ember-node --help")
             }
         }
         if let first = serviceLinks.first {
             let others = serviceLinks.count > 1 ? " and \(serviceLinks.count - 1) more" : ""
             warnings.append(
-                "ignored \(first)\(others): Kubernetes sets them for a service of that name; "
-                    + "'enableServiceLinks: false' in the pod's spec keeps them away")
+                """
+                ignored \(first)\(others): Kubernetes sets such variables for a Service of \
+                that name; to disable them, set 'enableServiceLinks: false' in the pod spec
+                """)
         }
         return found
     }
@@ -165,7 +167,7 @@ struct SettingSources {
         var bytes = [UInt8](repeating: 0, count: Self.fileByteLimit + 1)
         let count = fread(&bytes, 1, bytes.count, file)
         guard count <= Self.fileByteLimit else {
-            problems.append("\(path) is larger than a configuration can be")
+            problems.append("\(path) is too large for a configuration file")
             return
         }
         let text = String(decoding: bytes[..<count], as: UTF8.self)
@@ -192,7 +194,7 @@ struct SettingSources {
         if rest.first == "=" { rest = rest.dropFirst().drop(while: Self.isBlank) }
         guard let text = Self.value(at: rest) else {
             problems.append(
-                "\(origin): write '\(name) = value', with quotes around a value that has spaces")
+                "\(origin): expected '\(name) = value'; quote a value that contains spaces")
             return
         }
         values[String(name)] = Value(text: text, origin: origin)

@@ -38,7 +38,8 @@ struct ArchiveAudit {
         }
         let shards = watched.indices.flatMap { halves(of: $0, at: reading.cuts) }
             .map(\.cut.shard)
-        // The manual: after "clocks that were all ahead", "times may have older keys".
+        // The manual: "If all clocks were ahead for a long time, a restore may return older data
+        // than you requested".
         let end = catalog.recordedWindow.last?.end ?? 0
         if !TimeMark.isSetback(from: end, to: world.wallMilliseconds) {
             for cut in reading.cuts where shards.contains(cut.shard) { check(cut, isLastAt: time) }
@@ -149,7 +150,7 @@ struct ArchiveAudit {
         else { return world.fail("B2", "\(time) is cut at \(cut.text), which is no earlier mark") }
         let path = recorder.survivingPath(of: cut.shard)
         let isLost = !path.contains { $0.history == cut.history && $0.offset >= cut.offset }
-        // The manual, about a clock that is wrong: "The shard's marks are as wrong".
+        // The manual, about a clock that is wrong: "its timestamps are wrong by the same amount".
         let leap = path.flatMap { recorder.stream(of: $0.history)?.marks.map(\.cut) ?? [] }
             .filter { $0.offset > cut.offset && TimeMark.isSetback(from: $0.mark.time, to: time) }
             .map(\.offset).min()
@@ -175,8 +176,9 @@ struct ArchiveAudit {
         guard let run = world.storage.archive, let savedAt = run.savedAt,
             reading.time >= savedAt + skew
         else { return }
-        // The manual: a restore "takes each shard as it was at its last mark before that time". So
-        // only a flush or a loss before that mark excuses a key. A backup has no marks.
+        // The manual: a restore "returns each shard to its last timestamp before the requested
+        // time". So only a flush or a loss before that timestamp (a mark) excuses a key. A backup
+        // has no marks.
         let lastMark = reading.cuts.map(\.mark.time).max() ?? world.wallMilliseconds
         if let removal = run.removalTimes.first, removal <= lastMark + skew { return }
         for (index, name) in SavedKeys.other.names(in: world.plan.keyspace).enumerated()

@@ -5,7 +5,7 @@ import KeyArchive
 import ShardReplication
 
 /// The events of a run that may give the restorable window a gap. All quotations are from
-/// `archive.md`.
+/// `reference/backups.md`.
 ///
 /// A cause belongs to one shard or to one node, and it counts only until the archive has that
 /// shard's stream beyond it. Otherwise one early fault would excuse every later gap. Times are true
@@ -15,7 +15,7 @@ struct GapCauses {
     private struct Primary {
         let node: Int
         let beganEmpty: Bool
-        /// It had taken a full copy, so its key log began after the end of the archive.
+        /// It had taken a full copy, so its append-only log began after the end of the archive.
         let wasAheadOfArchive: Bool
     }
 
@@ -94,7 +94,8 @@ struct GapCauses {
             copyEnds[node.index] = store.completeData(of: shard)?.position.offset ?? .max
         }
         guard let space = node.volume.keys.space(), let disk = process.keyDisk else { return }
-        // Old key logs may take a quarter of what the reserves and the next rewrite leave free.
+        // Old append-only logs may take a quarter of what the reserves and the next rewrite leave
+        // free.
         let spare = space.available - 2 * (space.reserve + disk.keyByteCount)
         if node.volume.keys.byteCount > spare / 4 { shortOfRoomAt[node.index] = time }
     }
@@ -139,12 +140,12 @@ struct GapCauses {
 
     // MARK: Queries
 
-    /// "`continuous_archive=false` keeps only backups", and "`emberctl archive reset` goes on with
-    /// whatever the location has, after a gap". One manifest may have been on its way by then.
+    /// "`continuous_archive` was turned off", or "The archive was reset". One manifest may have
+    /// been on its way by then.
     func closesStreams(_ catalog: Catalog) -> Bool { catalog.number <= suspendedManifest + 2 }
 
-    /// "A shard that is dissolved or dies right after its last slots have left can leave a gap of
-    /// some seconds too".
+    /// "A shard that is removed or fails right after giving up its last slots can also leave a gap
+    /// of a few seconds".
     var lacksEndOfFormerOwner: Bool { !formerOwners.isEmpty }
 
     /// Whether the archive may lack the stream between the shard's last listed run and this one.
@@ -156,29 +157,30 @@ struct GapCauses {
         if suspendedAt + Self.noticeLimit >= shard.archivedThrough, shard.archived != nil {
             return true
         }
-        // "A primary's clock has leapt by more than a minute", or "Keys have left an open slot for
-        // a primary whose clock is more than a minute ahead".
+        // "A primary's clock jumped by more than a minute", or "Keys were migrated to a primary
+        // whose clock was more than a minute ahead".
         if let time = shard.leaptAt, time >= shard.archivedThrough { return true }
-        // "The nodes keep their key logs for it, as far as their disks have room to spare".
+        // "The archive was unavailable for longer than the nodes could keep their append-only
+        // logs".
         if let time = shortOfRoomAt[primary.node], time + Self.noticeLimit >= shard.archivedThrough
         {
             return true
         }
         // All other causes come with a new primary.
         guard shard.archived?.history != run.history else { return false }
-        // "A replica became the primary before the archive had passed its whole copy."
+        // "A replica was promoted before the archive had caught up with its full sync".
         if primary.wasAheadOfArchive { return true }
         let path = recorder.path(to: HistoryPosition(history: run.history, offset: .max))
         guard let archived = shard.archived,
             let fork = path.first(where: { $0.history == archived.history })?.offset
         else {
-            // There were "two failovers of which the replica has missed the first", or the shard
-            // "came back without its keys". That "needs a backup only if a client writes before
-            // the first mark".
+            // There were "two failovers of which the replica missed the first", or the shard
+            // "restarted without its keys". That "needs a backup only if a client writes before the
+            // shard's first timestamp".
             return !primary.beganEmpty
         }
-        // "A primary came back with other keys than the archive can explain, as after damaged
-        // files, a forced failover". Nor can it explain keys from within its last gap.
+        // "A primary's data no longer matches the archive, for example after file damage, a forced
+        // failover". Nor can it explain keys from within its last gap.
         let wasLossy = shard.lossyFailovers.contains {
             archived.history.since < $0 && $0 <= run.history.since
         }

@@ -131,11 +131,11 @@ extension World {
 
     private func addMoments(to archive: ArchiveRun) {
         spawn(on: nodes[0]) { [self] api in
-            for _ in 0..<20 where await addPoint(named: "before", through: api) {
+            for _ in 0..<20 where await createPoint(named: "before", through: api) {
                 storage.archive?.moments.append(.point("before"))
                 break
             }
-            let job = await start(.backup(BackupOrder()), through: api, waiting: .seconds(30))
+            let job = await start(.backup(BackupRequest()), through: api, waiting: .seconds(30))
             if let job, job.status == .succeeded {
                 storage.archive?.moments.append(.backup(job.id))
             }
@@ -153,7 +153,7 @@ extension World {
                 && state.archive.trouble == nil
         }
         guard !isDone, let state = reference?.state else { return }
-        let jobs = state.archiveJobs.map { "\($0.id) \($0.job.phase) \($0.job.obstacles)" }
+        let jobs = state.archiveJobs.map { "\($0.id) \($0.job.phase) \($0.job.blockers)" }
         fail("B6", "the window does not reach \(end): \(state.archive), jobs \(jobs)")
     }
 

@@ -77,7 +77,7 @@ extension Plan {
         plan.addFaults(families, count: random.below(7), &random)
         plan.addHandovers(&random)
         plan.addAbsences(&random)
-        plan.addOrders(&random)
+        plan.addRequests(&random)
 
         plan.nodeCount = shardCount
         plan.spareCount = all - shardCount
@@ -125,10 +125,10 @@ extension Plan {
         }
     }
 
-    private mutating func addOrders(_ random: inout SplitMix64) {
+    private mutating func addRequests(_ random: inout SplitMix64) {
         for _ in 0..<random.below(6) {
             var at = drawMoment(&random)
-            func add(_ order: OperatorOrder, _ value: Int, after milliseconds: Int = 0) {
+            func add(_ order: OperatorRequest, _ value: Int, after milliseconds: Int = 0) {
                 at += Self.time(milliseconds)
                 schedule.add(Fault(at: at, .order(order, value)))
             }

@@ -8,8 +8,8 @@ struct SpecCensus {
     private struct Difference {
         let text: String
         /// Nil if a step could reduce the difference.
-        var blocker: ClusterPlan.Obstacle.Code?
-        /// The cluster counts as in shape with it: it lacks a failure domain, or this is advice.
+        var blocker: ClusterPlan.Blocker.Code?
+        /// The cluster counts as converged with it: it lacks a failure domain, or this is advice.
         var isTolerated = false
     }
 
@@ -44,7 +44,8 @@ struct SpecCensus {
             && state.impairments[node.id] == nil
     }
 
-    /// "A dead node stays a member if the cluster would have fewer voters without it" (`spec.md`).
+    /// "The autopilot removes a dead member after replacing it, unless the cluster would then have
+    /// fewer voters" (`autopilot.md`).
     private func isKeptAsVoter(_ node: ClusterNode) -> Bool {
         [3, 5].contains(state.nodes.count) && state.isSpare(node.id) && isLost(node)
     }
@@ -62,7 +63,7 @@ struct SpecCensus {
         }
     }
 
-    /// "The autopilot takes no step that needs a cut link" (`spec.md`).
+    /// "The autopilot takes no step that needs a cut link" (`autopilot.md`).
     func needsCutLink(_ step: Job.Kind) -> Bool {
         func isCut(_ node: NodeID?, from shard: ShardID) -> Bool {
             guard let node, let primary = state.shards[shard]?.primary else { return false }
@@ -70,7 +71,8 @@ struct SpecCensus {
         }
         switch step {
         case .failover(let order):
-            // "If the primary takes no writes, any replica in sync that it reaches will do."
+            // "if the primary accepts no writes, it may hand over to any in-sync replica that it
+            // reaches."
             if state.shards[order.shard].flatMap(state.outage) != nil {
                 return isCut(order.successor, from: order.shard)
             }
@@ -157,7 +159,7 @@ struct SpecCensus {
     /// The spares that would give the shard another failure domain.
     func separatingSpares(for shard: Shard) -> [ClusterNode] {
         let taken = staying(in: shard).map(domain)
-        // "A spare that was impaired or has kept failing comes last" (`spec.md`).
+        // "A spare that was impaired or has kept failing comes last" (`autopilot.md`).
         return spares.filter {
             !isOnProbation($0.id) || state.failures[$0.id]?.hasShownDefect != true
         }
@@ -166,28 +168,28 @@ struct SpecCensus {
 
     // MARK: Differences
 
-    var isInShape: Bool { differences.isEmpty && !state.nodes.contains { isUnreliable($0.id) } }
+    var isConverged: Bool { differences.isEmpty && !state.nodes.contains { isUnreliable($0.id) } }
 
     /// The differences that are left without a reason, and the errors of the cluster's own plan.
     func objections(to plan: ClusterPlan) -> [String] {
         let differences = differences
-        let claimed = plan.blockers.map(\.code)
+        let claimed = plan.lastingBlockers.map(\.code)
         if isMassFailure {
             return claimed.contains(.tooManyDown) ? [] : ["\(downCount) nodes down block nothing"]
         }
         // A step waits if it would make keys "expire at least 10 s early" (`spec.md`).
-        if claimed.contains(.harmful), !state.clockSkews.isEmpty { return [] }
-        // "The autopilot takes no step that needs a cut link" (`spec.md`).
-        let cutBlockers = plan.blockers.filter { $0.code == .linkCut }.map(\.message)
+        if claimed.contains(.risky), !state.clockSkews.isEmpty { return [] }
+        // "The autopilot takes no step that needs a cut link" (`autopilot.md`).
+        let cutBlockers = plan.lastingBlockers.filter { $0.code == .linkCut }.map(\.message)
         if !cutBlockers.isEmpty {
             return cutBlockers.filter { !namesCutLink($0) }.map { "it is not true that \($0)" }
         }
         var found = differences.filter { $0.blocker == nil }.map(\.text)
-        if plan.isInShape != differences.allSatisfy(\.isTolerated) {
+        if plan.isConverged != differences.allSatisfy(\.isTolerated) {
             found.append("the plan has \(plan.differences.map(\.message))")
             found.append("the cluster has \(differences.map(\.text))")
         }
-        if claimed.isEmpty, !plan.isInShape { found.append("the plan has no blocker") }
+        if claimed.isEmpty, !plan.isConverged { found.append("the plan has no blocker") }
         for code in claimed where !differences.contains(where: { $0.blocker == code }) {
             found.append("the blocker \(code.rawValue) is not true")
         }
@@ -219,7 +221,7 @@ struct SpecCensus {
         let members = members(of: shard)
         let staying = staying(in: shard)
         var found: [Difference] = []
-        func add(_ text: String, _ blocker: ClusterPlan.Obstacle.Code? = nil) {
+        func add(_ text: String, _ blocker: ClusterPlan.Blocker.Code? = nil) {
             found.append(Difference(text: "shard \(shard.id.short) \(text)", blocker: blocker))
         }
         if staying.count < copyCount {
@@ -257,7 +259,8 @@ struct SpecCensus {
                     blocker: isBlocked ? .noCandidate : nil,
                     isTolerated: isBlocked && (isPostponed || spec.primariesMode == .advise)))
         }
-        // "The spread waits while a replica is on probation" (`spec.md`).
+        // "The autopilot postpones spreading primaries while a replica is on probation"
+        // (`autopilot.md`).
         let replicas = serving.flatMap { members(of: $0).dropFirst() }
         if replicas.contains(where: { isOnProbation($0.id) && !isLost($0) }) { return found }
         if canSpreadBetter(over: \.zone, allowing: { _, _ in true }) {

@@ -105,7 +105,7 @@ extension World {
             service.view.state.jobs.contains(where: \.isMigration),
             let shown = service.latestPlan(in: service.view)
         else { return false }
-        return shown.steps.isEmpty && shown.obstacles.allSatisfy { $0.code == .hotSlot }
+        return shown.steps.isEmpty && shown.blockers.allSatisfy { $0.code == .hotSlot }
     }
 }
 

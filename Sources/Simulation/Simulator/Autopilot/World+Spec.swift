@@ -118,8 +118,8 @@ extension World {
         var found = [differences].filter { !$0.isEmpty } + openWork + misjudgedNodes(in: census)
         found += ready.map { "a step is ready: \($0.reason)" } + census.objections(to: shown)
         guard !found.isEmpty else { return [] }
-        let obstacles = shown.obstacles.map { "\($0.code.rawValue): \($0.message)" }
-        return found + ["the plan has the obstacles \(obstacles)", census.layout(in: self)]
+        let blockers = shown.blockers.map { "\($0.code.rawValue): \($0.message)" }
+        return found + ["the plan has the blockers \(blockers)", census.layout(in: self)]
     }
 
     /// Each node that runs is a member again, and the leader has given up each one that does not.

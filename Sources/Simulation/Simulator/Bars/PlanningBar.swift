@@ -46,7 +46,7 @@ package struct PlanningBar {
             damaged.reports[id] = MemberReport(id: id, health: .dead, since: .zero)
         }
         return [
-            measure("in shape"),
+            measure("converged"),
             measure("a quarter of the shards have lost a replica", of: damaged),
             measure("a tenth more shards") { $0.shardCount = shardCount * 11 / 10 },
             measure("half as many shards") { $0.shardCount = shardCount / 2 },

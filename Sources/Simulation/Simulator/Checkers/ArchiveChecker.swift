@@ -33,7 +33,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
 
     /// Marks follow writes within 100 ms, if the data thread runs. In nanoseconds.
     private static let markDelayLimit: Int64 = 500_000_000
-    /// A key log measures its room every second. A pause of its process may come between.
+    /// An append-only log measures its room every second. A pause of its process may come between.
     private static let releaseLimit: Int64 = 8_000_000_000
 
     /// A primary learns within this time that the archive is on again, or it has no lease.
@@ -46,7 +46,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     private var writes: [Write] = []
     /// By the number of the node: when its first write without a mark could have got one.
     private var unmarkedSince: [Int: Int64] = [:]
-    /// By the number of the node: since when its key log has had kept files, and no room.
+    /// By the number of the node: since when its append-only log has had kept files, and no room.
     private var heldUpSince: [Int: Int64] = [:]
     /// The end of the last slow work of any thread.
     private var busyUntil: Int64 = 0
@@ -193,8 +193,8 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         world.spawn { [self] in
             do throws(ArchiveError) {
                 guard let last = try await location.catalog(of: state.id) else { return }
-                // The manual: "To free a full location, delete backups or shorten
-                // `archive_window_ms`. Both work while nothing can be written."
+                // The manual: "If the archive's storage is full, delete backups or shorten
+                // `archive_window_ms`. Both work even while nothing can be written there."
                 let catalog = last.applyingRemovals(of: state)
                 if isRepaired { try await checkObjects(of: catalog, at: location) }
                 try await body(catalog, location)

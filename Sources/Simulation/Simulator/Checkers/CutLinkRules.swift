@@ -62,7 +62,7 @@ struct CutLinkRules {
         }
         let lacksReplica = shard.replicas.isEmpty && census.state.settings.requiresReplicas
         if isConnected, !lacksReplica, !census.isServed(shard) {
-            // "After the repair, it can take 12 s to follow its primary again" (`failover.md`).
+            // "a replica can take 12 s to resume after the link is repaired" (`autopilot.md`).
             let awaitsReplica =
                 census.state.settings.requiresReplicas
                 && shard.replicas.allSatisfy { census.wasEverCut($0, shard.primary) }

@@ -3,7 +3,7 @@ import EmberCluster
 import KeyArchive
 
 /// Compares what the archive says about itself with the faults of the run (DESIGN D33). The
-/// quotations are from "A damaged object" in `archive.md`.
+/// quotations are from "Damaged objects" in `reference/backups.md`.
 ///
 /// - B11: no manifest calls anything damaged that never was. After the faults, the scrubber finds
 ///   all damage, which leads to a finding and a new backup. Objects that are back count again.
@@ -97,17 +97,18 @@ extension Catalog {
         if let error = recorded.maintenanceError { return "the log still says that \(error)" }
         if (window.last?.end ?? .min) < end { return "the window \(window) does not reach \(end)" }
         guard let foundAfter = damage.map(\.manifest).max() else {
-            // "If you put the object or its key back, its times return with the next check". But
-            // if an operation has failed on a backup, "it stays so until a verification succeeds".
+            // "If you put the object or its encryption key back, the affected times return with the
+            // next check". But if an operation has failed on a backup, "that backup stays marked as
+            // `damaged` until a verification succeeds".
             if window != recordedWindow, !backups.contains(where: \.isDamaged) {
                 return "the window \(window) lacks times of \(recordedWindow)"
             }
             return recorded.damage.map { "the log still says that \($0)" }
         }
-        // "The cluster then makes a new backup, and raises the finding `archive_damaged`."
+        // The cluster "reports `archive_damaged`, and takes a new backup".
         let later = backups.filter { !$0.isDamaged && $0.manifest >= foundAfter }
         if later.isEmpty { return "no backup has followed the damage" }
-        // That does not end the finding. "The next backup on request or by a schedule does."
+        // Even so, "the finding remains until the next manual or scheduled backup".
         let isAnswered = later.contains { $0.origin != .archive }
         if isAnswered { return recorded.damage.map { "the log still says that \($0)" } }
         return recorded.damage == nil ? "the damage has no finding" : nil

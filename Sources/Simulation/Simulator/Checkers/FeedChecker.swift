@@ -65,7 +65,7 @@ final class FeedChecker: Checker {
 
     func ended(_ node: SimNode, in world: World) {
         heirs[node.index] = nil
-        // The manual: "The network stops the last packets of the dead process for 50 ms". The
+        // The manual: "The network delays the last packets of the crashed process for 50 ms". The
         // replica's clock may run a little fast.
         let timeout: Int64 = 45_000_000
         for follower in followers.removeValue(forKey: node.index) ?? [] {

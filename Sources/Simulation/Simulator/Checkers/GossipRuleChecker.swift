@@ -55,8 +55,8 @@ final class GossipRuleChecker: Checker {
         forgetRemoved(at: node)
     }
 
-    /// Gossip forgets a removed member without an event. One that rejoins begins as alive:
-    /// "A removed member that comes back joins as a spare" (`spec.md`).
+    /// Gossip forgets a removed member without an event. One that rejoins begins as alive: "A
+    /// removed member that comes back joins as a spare" (`autopilot.md`).
     private func forgetRemoved(at node: SimNode) {
         guard let accused = beliefs[node.index]?.keys else { return }
         for id in accused where node.process?.published.view.state.nodes[id] == nil {

@@ -171,7 +171,7 @@ final class KeyFileChecker: Checker {
         var files = Files()
         var histories: HistoryChain?
         var offset: UInt64 = 0
-        _ = try? KeyLog.recover(on: disk, acceptsLoss: true) {
+        _ = try? AppendOnlyLog.recover(on: disk, acceptsLoss: true) {
             kind, body throws(LinkEnd) in
             if kind == .effects { offset += UInt64(body.count) }
             guard kind != .effects, kind != .copy else { return }

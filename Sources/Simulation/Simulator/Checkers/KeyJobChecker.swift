@@ -30,11 +30,11 @@ final class KeyJobChecker: Checker {
             guard let job = state.jobs[record.id], job.status == .succeeded,
                 state.shards.allSatisfy({ $0.primarySince < job.revision }),
                 let keys = JobKeys.allCases.first(where: {
-                    $0.order.pattern == job.kind.keyJobOrder?.pattern
+                    $0.order.pattern == job.kind.keyJobRequest?.pattern
                 }), checked.insert(Check(job: job.id, node: node.index)).inserted
             else { continue }
             let names = keys.names(in: world.plan).filter {
-                state.slots.owner(of: keySlot($0, in: job.kind.keyJobOrder?.database)) == shard.id
+                state.slots.owner(of: keySlot($0, in: job.kind.keyJobRequest?.database)) == shard.id
             }
             checkSpared(names, record, at: node, in: world)
             check(keys, names, record, at: node, in: world)
@@ -76,7 +76,7 @@ final class KeyJobChecker: Checker {
     }
 
     func finished(in world: World) {
-        for job in world.reference?.state.jobs.filter({ $0.kind.keyJobOrder != nil }) ?? []
+        for job in world.reference?.state.jobs.filter({ $0.kind.keyJobRequest != nil }) ?? []
         where job.status != .succeeded {
             world.fail("J1", "job \(job.id) has ended as \(job.status)")
         }

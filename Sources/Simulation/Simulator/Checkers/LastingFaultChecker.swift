@@ -98,7 +98,7 @@ final class LastingFaultChecker: Checker {
             add("H9", "has a primary that \(census.world.describe(node)) does not name")
         }
         // "If the successor gets the same impairment within about 15 minutes, the plan reports
-        // `fault_persists`, and no third node is tried" (`spec.md`).
+        // `impairment_persists`, and no third node is tried" (`autopilot.md`).
         let causes = faultyMembers[shard.id, default: []].compactMap(census.sickness)
         let mayAct = !census.isMassFailure && Set(causes).count == causes.count
         let good = census.copies(of: shard).filter(census.isHealthy)
@@ -112,7 +112,7 @@ final class LastingFaultChecker: Checker {
         }
         guard mayAct, let spec = census.state.automation.spec else { return found }
         // "If the shard would then refuse writes for lack of a replica, the handover waits for a
-        // spare" (`spec.md`).
+        // spare" (`autopilot.md`).
         let waitsForSpare = census.sickness(of: shard.primary) == .fsyncOverdue && !couldServe
         if census.sickness(of: shard.primary) != nil, !good.isEmpty, !waitsForSpare {
             add("H3", "keeps its sick primary \(census.world.describe(shard.primary))")
@@ -141,8 +141,8 @@ final class LastingFaultChecker: Checker {
         }
         var found = shards.filter { !census.isServed($0) }
             .map { "shard \($0.id.short) takes no writes, and the cluster is not failing" }
-        // "A node that writes nothing does not notice that its disk is slow" (`failover.md`), so
-        // a sick spare does not count. Nor does a dead node that the autopilot has removed.
+        // "A node that writes nothing does not notice that its disk is slow" (`autopilot.md`), so a
+        // sick spare does not count. Nor does a dead node that the autopilot has removed.
         let hasVisibleFault =
             census.state.nodes.contains { census.conditions[$0.id] == .dead }
             || shards.contains { shard in
@@ -170,7 +170,7 @@ final class LastingFaultChecker: Checker {
         else { return nil }
         let truth = census.sickness(of: node.id)
         guard let cause = census.state.impairments[node.id]?.cause else {
-            // "A node that writes nothing does not notice that its disk is slow" (`failover.md`).
+            // "A node that writes nothing does not notice that its disk is slow" (`autopilot.md`).
             let isIdle = truth == .diskSlow && census.state.writeRefusal(of: shard) != nil
             let isVisible = truth != nil && census.state.holdsKeys(shard.id) && !isIdle
             return isVisible ? "is sick, and not impaired" : nil
@@ -197,7 +197,7 @@ final class LastingFaultChecker: Checker {
             let target = world.network.node(at: address, from: node.index),
             !world.network.wasEverBlocked(node.index, target)
         else { return }
-        // "A relay can also be used for a moment after a node has restarted" (`failover.md`).
+        // "A relay can also be used for a moment after a node has restarted" (`autopilot.md`).
         guard node.bootCount == world.nodes[target].bootCount else { return }
         world.fail("H13", "n\(node.index) relays a request to n\(target) although their link works")
     }
@@ -206,8 +206,8 @@ final class LastingFaultChecker: Checker {
         guard case .failover(let order) = step.kind, let successor = order.successor,
             let view = node.process?.published.view, let shard = view.state.shards[order.shard]
         else { return }
-        // "If the primary takes no writes, any replica in sync that it reaches will do"
-        // (`spec.md`).
+        // "if the primary accepts no writes, it may hand over to any in-sync replica that it
+        // reaches" (`autopilot.md`).
         let takesWrites = view.state.outage(of: shard) == nil
         let partners = [shard.primary] + (takesWrites ? [view.selfID] + shard.replicas : [])
         guard partners.contains(where: { view.state.isCut(successor, from: $0) }) else { return }

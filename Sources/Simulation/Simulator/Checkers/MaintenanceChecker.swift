@@ -31,8 +31,9 @@ final class MaintenanceChecker: Checker {
         let wallTime: Int64
     }
 
-    /// The manual: "Just before the grant, the leader asks each node that it relies on." It asks
-    /// for links and then for processes, and waits up to a second for each. In nanoseconds.
+    /// The manual: "Just before granting a window, the leader contacts each node that it relies
+    /// on". It asks for links and then for processes, and waits up to a second for each. In
+    /// nanoseconds.
     private static let answerAgeLimit: Int64 = 2_500_000_000
     /// No clock of the simulator is faster than this, in percent of the true one.
     private static let clockRateLimit: Int64 = 105
@@ -66,8 +67,9 @@ final class MaintenanceChecker: Checker {
         checkService(in: world)
     }
 
-    /// The manual: "A grant is no promise against failures." A replica may fail or fall behind
-    /// while the grant is being committed, so N2 counts the replicas at the moment of the proposal.
+    /// The manual: "A window does not protect you from other failures." A replica may fail or fall
+    /// behind while the grant is being committed, so N2 counts the replicas at the moment of the
+    /// proposal.
     func proposed(_ command: ClusterCommand, by process: SimProcess) {
         guard case .updateJob(let id, .maintenance(.grant(_, let time))) = command.action else {
             return
@@ -82,7 +84,7 @@ final class MaintenanceChecker: Checker {
     func ended(_ node: SimNode, in world: World) { checkService(in: world) }
 
     /// A script has heard that waiting cannot help.
-    func refused(_ order: MaintenanceOrder, _ blockers: [Blocker], in world: World) {
+    func refused(_ order: MaintenanceRequest, _ blockers: [Blocker], in world: World) {
         guard world.autopilotRun.hasOnlyMaintenances, case .nodes(let ids) = order.scope,
             ids.count == 1, let spec = world.plan.autopilot?.spec,
             spec.replicasPerShard >= (world.storage.hasPromises ? 2 : 1)
@@ -135,8 +137,8 @@ final class MaintenanceChecker: Checker {
             else { continue }
             if covered[shard.primary] != nil { fail("N2", "and its primary is covered") }
             if state.runningFailover(of: shard.id) != nil { fail("N2", "during a handover") }
-            // The manual: with `sync`, a shard "has a second one that is connected to the primary,
-            // so that it takes writes". A shard without slots takes no writes.
+            // The manual: with `sync`, a shard "has a second in-sync member that is connected to
+            // the primary, so that it accepts writes". A shard without slots takes no writes.
             if tolerance == .none, state.settings.requiresReplicas, state.hasSlots(shard),
                 !shard.replicas.contains(where: {
                     reliable?.contains($0) == true && covered[$0] == nil

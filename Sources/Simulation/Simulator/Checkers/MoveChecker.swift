@@ -116,7 +116,7 @@ final class MoveChecker: Checker {
     ) {
         let end = histories.former.last { $0.history == claim.history }?.end ?? 0
         // The manual: "A node without replicas whose `keys/` is missing starts empty", and a
-        // replica "never serves a part of a copy".
+        // replica "never serves a partial copy".
         let record = process.engine.state.failovers[histories.current.since]
         let candidates = record?.account.candidates ?? []
         let startsEmpty =

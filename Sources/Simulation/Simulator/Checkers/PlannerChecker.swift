@@ -17,7 +17,7 @@ import RaftConsensus
 ///   while more than a third of the nodes are down.
 /// - P4: a primary that an operator has chosen stays for the hold.
 /// - P5: a repair takes a spare in a failure domain that the shard lacks, if there is one.
-/// - P6: a cluster that is in shape, or at rest, takes no step.
+/// - P6: a cluster that is converged, or at rest, takes no step.
 final class PlannerChecker: Checker {
     private typealias Objection = (rule: String, text: String)
 
@@ -156,8 +156,8 @@ final class PlannerChecker: Checker {
             let isAllowed = order.mode == .forced && failedCount >= 2 && isRelief(order, in: state)
             return isAllowed ? nil : ("P1", "may lose writes")
         case .failover(let order) where goal == .primaries:
-            // "An impaired primary hands its shard over at once to a healthy replica in sync"
-            // (`spec.md`).
+            // "An impaired primary immediately hands its shard over to a healthy replica that is in
+            // sync" (`spec.md`).
             if isRelief(order, in: state) { return nil }
             // The manual: "A hold is measured by the clocks of the nodes, so it can end early if
             // the leader's clock is wrong at its start, or jumps later."
@@ -175,7 +175,7 @@ final class PlannerChecker: Checker {
         }
     }
 
-    private func isRelief(_ order: FailoverOrder, in state: ClusterState) -> Bool {
+    private func isRelief(_ order: FailoverRequest, in state: ClusterState) -> Bool {
         order.expectedPrimary.flatMap { state.impairments[$0] } != nil
     }
 
@@ -186,17 +186,18 @@ final class PlannerChecker: Checker {
         to step: Job, _ goal: ClusterSpec.Goal, by census: SpecCensus
     ) -> Objection? {
         let running = census.state.jobs.filter { $0.status == .running }
-        let applying = Job.Kind.plan(PlanOrder(specRevision: census.state.automation.specRevision))
+        let applying = Job.Kind.plan(
+            PlanRequest(specRevision: census.state.automation.specRevision))
         let mode = census.spec.mode(of: goal)
         if mode == .off || mode == .advise && !running.contains(where: { $0.kind == applying }) {
             return ("P3", "is taken in the mode \(mode)")
         }
         if census.isMassFailure { return ("P3", "is taken with \(census.downCount) nodes down") }
         if census.needsCutLink(step.kind) { return ("P1", "needs a link that is cut") }
-        // "Slots move when a shard is so many percent above the mean" (`spec.md`).
-        // The census knows no load; `World.balanceLoad()` judges these steps.
-        if goal != .load, running.allSatisfy({ $0.kind == applying }), census.isInShape {
-            return ("P6", "changes a cluster that is in shape")
+        // "Slots move when a shard is this many percent above the mean" (`autopilot.md`). The
+        // census knows no load; `World.balanceLoad()` judges these steps.
+        if goal != .load, running.allSatisfy({ $0.kind == applying }), census.isConverged {
+            return ("P6", "changes a cluster that is converged")
         }
         switch step.kind {
         case .membership(let change): return objection(to: change, goal, by: census)
@@ -230,12 +231,12 @@ final class PlannerChecker: Checker {
             let count = census.copies(of: shard).count { $0 != node.id }
             return count < census.copyCount ? ("P1", "leaves \(count) copies") : nil
         }
-        // For a maintenance, "the autopilot first makes a spare another replica of the shard"
-        // (`maintenance.md`).
+        // For a maintenance, "the autopilot makes the spare an extra replica" (`maintenance.md`).
         guard goal == .copies, !census.lacksCopyForMaintenance(shard) else { return nil }
-        // "An impaired replica is replaced after the `--repair-wait`", and "if a replica never
-        // stays healthy for a whole repair wait, its failures add up, and it is replaced when they
-        // reach the wait" (`spec.md`). Only unit tests check the length of these two waits.
+        // "An impaired replica is replaced after the `--repair-wait`" (`spec.md`), and "if a
+        // replica never stays healthy for a whole repair wait, its downtime adds up, and it is
+        // replaced when the total reaches the repair wait" (`autopilot.md`). Only unit tests check
+        // the length of these two waits.
         func lack(_ shard: Shard) -> Int {
             let reliable = census.staying(in: shard).count {
                 $0.id == shard.primary || !census.isUnreliable($0.id)
@@ -244,7 +245,7 @@ final class PlannerChecker: Checker {
         }
         if lack(shard) == 0 { return ("P2", "replaces a member that was not down for the wait") }
         // "A replica that is being replaced does not count for the failure domains of its shard"
-        // (`spec.md`), and the census does not know whether its wait is over.
+        // (`autopilot.md`), and the census does not know whether its wait is over.
         if shard.replicas.contains(where: census.isUnreliable) { return nil }
         // Steps that are not ready yet may have taken the better spares.
         let better = census.separatingSpares(for: shard).map(\.id)

@@ -329,7 +329,7 @@ final class RaftRuleChecker: Checker {
         nextQuorumCheck[node.index] = sample.at.advanced(by: .milliseconds(20))
         let status = process.engine.raftStatus
         var limit = process.engine.settings.raft.electionTimeout * 2
-        // The silence may have begun under a longer lease. `failover.md` says of the timings: "The
+        // The silence may have begun under a longer lease. `autopilot.md` says of the timings: "The
         // others follow it on every node".
         if world.plan.followsLease { limit = world.plan.longestElectionTimeout * 2 }
         for half in [status.configuration.voters, status.configuration.outgoingVoters] {

@@ -19,7 +19,7 @@ final class RestoreChecker: Checker {
 
     private var log = LogReplay()
     /// The restore that has succeeded; nil before.
-    private var restored: (order: RestoreOrder, revision: Revision)?
+    private var restored: (order: RestoreRequest, revision: Revision)?
     /// The slots whose restored keys a failover may have lost since.
     private var lostSlots: Set<HashSlot> = []
     private var checked: Set<Check> = []
@@ -88,8 +88,7 @@ final class RestoreChecker: Checker {
                 {
                     continue
                 }
-                // The manual: an object "that is missing, cut, changed or encrypted with another
-                // key stops it, by name".
+                // The manual: a restore "stops with the name of any unreadable object".
                 if let name = error.damagedObject, world.storage.archive?.hasDamaged(name) == true {
                     continue
                 }
@@ -100,7 +99,7 @@ final class RestoreChecker: Checker {
     }
 
     private func check(
-        _ keys: [DumpedKey], of index: Int, after order: RestoreOrder, at node: SimNode,
+        _ keys: [DumpedKey], of index: Int, after order: RestoreRequest, at node: SimNode,
         in world: World
     ) {
         let (saved, mistaken) = versions[index]

@@ -23,7 +23,7 @@ final class WatchdogChecker: Checker {
     func ended(_ node: SimNode, in world: World) { stalls[node.index] = nil }
 
     /// "A thread counts as stuck only if it has neither finished a command nor used the CPU for
-    /// `--thread-timeout-ms`" (`failover.md`).
+    /// `--thread-timeout-ms`" (`autopilot.md`).
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard case .log(.threadStuck) = action,
             node.process?.isInLongCommand(at: world.time) == true

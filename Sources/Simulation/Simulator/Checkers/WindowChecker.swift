@@ -3,8 +3,8 @@ import EmberCluster
 import KeyArchive
 import RaftConsensus
 
-/// B7: the archive loses only what `archive.md` says that it may lose. Each manifest is compared
-/// with the one before it. Damage only hides times, so it excuses nothing here.
+/// B7: the archive loses only what `reference/backups.md` says that it may lose. Each manifest is
+/// compared with the one before it. Damage only hides times, so it excuses nothing here.
 ///
 /// - Each gap has a cause of its own; see ``GapCauses``.
 /// - Retention drops no time within `archive_window_ms`, and no backup that must stay.
@@ -69,7 +69,7 @@ final class WindowChecker: Checker, @unchecked Sendable {
         for pending in entry.after.archive.pending {
             // Jobs go by these requests before a manifest has them.
             switch pending.request {
-            case .removeBackup(let id):
+            case .deleteBackup(let id):
                 deletedBackups.insert(id)
                 droppedBackups.insert(id)
             case .expire(let id, let keepsBackup) where pending.index == entry.index.rawValue:
@@ -104,8 +104,8 @@ final class WindowChecker: Checker, @unchecked Sendable {
             return
         }
         let runs = next.runs(since: last, withOrigin: .gap)
-        // The manual: "A shard whose clock was more than a minute ahead has lost or given away all
-        // its slots before the window had begun again."
+        // The manual: "A shard whose clock was more than a minute ahead lost all its slots before
+        // the window had resumed."
         if runs.isEmpty, last.isSpanOpen, let span = last.spans.last,
             span.end < span.start - 60_000,
             last.streams.contains(where: {
@@ -131,7 +131,7 @@ final class WindowChecker: Checker, @unchecked Sendable {
         guard last.isSpanOpen, let span = last.spans.last else { return }
         let hasNewSpan = next.spans.dropLast().contains { $0.end >= max(span.start, span.end) }
         guard hasNewSpan || !next.isSpanOpen else { return }
-        // The manual: "A shard came back without its keys. That gap is short."
+        // The manual: "A shard restarted without its keys. This gap is short".
         guard next.runs(since: last, withOrigin: .empty).isEmpty else { return }
         if causes.closesStreams(next) || causes.lacksEndOfFormerOwner { return }
         // The manual: if all nodes of a shard are lost, "the window ends at the last write that
@@ -155,7 +155,8 @@ final class WindowChecker: Checker, @unchecked Sendable {
         let fastest = now + (now - timeBeforeLeap) + 2 * Int64(ArchivePlan.skewLimit)
         let horizon = min(max(next.time, expiredAt), fastest) - length
         for span in last.recordedWindow where span.end >= horizon {
-            // The manual: "times that are still in the future go when the clocks are back".
+            // The manual: "When the clock is corrected, times that are still in the future leave
+            // the window".
             if TimeMark.isSetback(from: span.end, to: now) { continue }
             var start = max(span.start, horizon)
             // The manual: the window "begins with a backup". So it loses the times between a

@@ -118,7 +118,7 @@ package struct Fault: Hashable, Sendable {
         /// is down for the duration.
         case install(Int, level: Int)
         /// An operator changes the spec, or steers the planner.
-        case order(OperatorOrder, Int)
+        case order(OperatorRequest, Int)
         /// A script asks for a maintenance. The nodes that it kills are down for the duration.
         case maintain(Int, ScriptScope, ScriptEnding)
         /// The location of the archive does not work well for the duration.
@@ -254,7 +254,7 @@ extension Fault.Action: CustomStringConvertible {
             guard let failure = CopyFailure(rawValue: arguments[0]) else { return nil }
             self = .interrupt(failure)
         case ("order", 2, 0, 1):
-            guard let order = OperatorOrder(rawValue: arguments[0]) else { return nil }
+            guard let order = OperatorRequest(rawValue: arguments[0]) else { return nil }
             self = .order(order, numbers[0])
         case ("bucket", 1, 0, 0):
             guard let failure = BucketFailure(rawValue: arguments[0]) else { return nil }

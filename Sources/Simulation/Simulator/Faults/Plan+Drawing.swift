@@ -332,7 +332,7 @@ extension Plan {
     /// so the level cannot rise before. Spare nodes join at any time; some of them stay old.
     mutating func addVersions(_ random: inout SplitMix64) {
         startsOld = true
-        settings.levelDelay = .milliseconds(400 + random.below(1_600))
+        clients.finalizeInterval = Int64(100 + random.below(400)) * 1_000_000
         let old = FeatureLevel.oldest.number
         let new = FeatureLevel.upcoming.number
         let last = random.below(nodeCount)

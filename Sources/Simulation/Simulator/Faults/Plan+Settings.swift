@@ -24,7 +24,7 @@ extension Plan {
     }
 
     /// Gossip takes up to so many times as long as usual, because its probes follow the lease.
-    /// `failover.md` says of the timings: "The others follow it on every node".
+    /// `autopilot.md` says of the timings: "The others follow it on every node".
     var gossipSlowdown: Int64 { followsLease ? 3 : 1 }
 
     /// Leases are raised and lowered, and nodes are cut off just after that.
@@ -68,10 +68,12 @@ extension Plan {
         }
     }
 
-    /// All binaries are upgraded when the faults begin. The level rises some time later, or never.
+    /// All binaries are upgraded when the faults begin. An operator may raise the level later.
     private mutating func addUpgrade(_ random: inout SplitMix64) {
         startsOld = true
-        if random.chance(700) { settings.levelDelay = .milliseconds(400 + random.below(4_000)) }
+        if random.chance(700) {
+            clients.finalizeInterval = Int64(400 + random.below(4_000)) * 1_000_000
+        }
         let installs = (0..<nodeCount + spareCount).map {
             Fault(at: 0, .install($0, level: FeatureLevel.upcoming.number), for: 50_000_000)
         }
@@ -101,8 +103,8 @@ extension Plan {
         }
         settings.threadTimeout = .seconds(random.pick([2, 5]))
         settings.restartWait = .seconds(random.pick([0, 1, 10]))
-        settings.autopilot.stabilizationTime = .seconds(random.pick([1, 10]))
-        settings.autopilot.deadVoterTimeout = .seconds(random.pick([1, 5]))
+        settings.voterControl.stabilizationTime = .seconds(random.pick([1, 10]))
+        settings.voterControl.deadVoterTimeout = .seconds(random.pick([1, 5]))
         backlogByteLimit = random.pick([1, 100_000, 1 << 20])
     }
 }

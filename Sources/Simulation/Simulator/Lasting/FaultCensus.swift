@@ -155,15 +155,15 @@ extension FaultCensus: CustomStringConvertible {
         return words.joined(separator: " ")
     }
 
-    /// The steps and the obstacles that an operator would see. No rule depends on them.
+    /// The steps and the blockers that an operator would see. No rule depends on them.
     var shownPlan: String {
         guard let spec = state.automation.spec, let index = index(of: view.selfID) else {
             return ""
         }
         let plan = ClusterPlan(
             for: spec, in: view, at: world.nodes[index].clock.now(at: world.time))
-        let obstacles = plan.obstacles.map { "\($0.code.rawValue): \($0.message)" }
-        return "steps \(plan.steps.map(\.reason)), obstacles \(obstacles)"
+        let blockers = plan.blockers.map { "\($0.code.rawValue): \($0.message)" }
+        return "steps \(plan.steps.map(\.reason)), blockers \(blockers)"
     }
 }
 

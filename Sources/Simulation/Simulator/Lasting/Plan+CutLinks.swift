@@ -15,7 +15,7 @@ extension Plan {
     ]
 
     static func cutLinks(_ random: inout SplitMix64) -> Plan {
-        var plan = inShape(random.pick(cutLayouts), .cutLinks, &random)
+        var plan = converged(random.pick(cutLayouts), .cutLinks, &random)
         // A segment that is lost twice looks like a cut link.
         plan.network.loss = 0
         plan.network.corruption = 0

@@ -1,4 +1,4 @@
-// The plans of runs whose faults last to the end (DESIGN D34). The cluster is in shape when they
+// The plans of runs whose faults last to the end (DESIGN D34). The cluster is converged when they
 // begin, and no operator helps it.
 
 import ClusterEngine
@@ -27,14 +27,14 @@ extension Plan {
     ]
 
     static func lastingFaults(_ mode: LastingMode, _ random: inout SplitMix64) -> Plan {
-        var plan = inShape(random.pick(lastingLayouts), mode, &random)
+        var plan = converged(random.pick(lastingLayouts), mode, &random)
         plan.addLastingFaults(&random)
         return plan
     }
 
     /// A cluster without faults yet. The primaries are the first nodes. The spares follow, and then
     /// the replicas.
-    static func inShape(
+    static func converged(
         _ layout: (shards: Int, replicas: Int, spares: Int), _ mode: LastingMode,
         _ random: inout SplitMix64
     ) -> Plan {

@@ -1,5 +1,5 @@
 // Short runs with a fixed sequence of faults that random schedules almost never produce. As with
-// lasting faults, the cluster begins in shape, and nothing else disturbs or helps it.
+// lasting faults, the cluster begins converged, and nothing else disturbs or helps it.
 
 import ClusterEngine
 import EmberCluster
@@ -10,7 +10,7 @@ extension Plan {
     /// releases it from its shard, and with four it removes it from the cluster.
     static func lateReturn(_ random: inout SplitMix64) -> Plan {
         let spareCount = 1 + random.below(2)
-        var plan = inShape((shards: 1, replicas: 1, spares: spareCount), .judged, &random)
+        var plan = converged((shards: 1, replicas: 1, spares: spareCount), .judged, &random)
         plan.promisingShare = 0
         plan.keepingShare = 1_000
         plan.clients.thinkTime = 50_000_000
@@ -30,7 +30,7 @@ extension Plan {
     /// A primary executes one command for several timeouts, and must keep its shard. Later one of
     /// its threads is stuck, and it must lose the shard (DESIGN D5).
     static func longCommand(_ random: inout SplitMix64) -> Plan {
-        var plan = inShape((shards: 1, replicas: 2, spares: 0), .judged, &random)
+        var plan = converged((shards: 1, replicas: 2, spares: 0), .judged, &random)
         plan.settings.threadTimeout = .seconds(2)
         let stall: Fault.Action = random.pick([.stall(0), .stallData(0)])
         plan.schedule = Schedule([

@@ -44,8 +44,9 @@ extension World {
         log.sink?("\(seconds(time)) census: \(summary) | \(census.shownPlan)")
     }
 
-    /// Copies beyond the spec do not count. Nor do those on a disk that hangs: "A node whose fsync
-    /// hangs cannot record its new role, so it is no copy after the handover" (`spec.md`).
+    /// Copies beyond the spec do not count. Nor do those on a disk that hangs: "A primary whose
+    /// fsync hangs cannot record its new role, so it does not count as a replica after a handover"
+    /// (`autopilot.md`).
     private func countRedundancy(in census: FaultCensus) {
         var record = autopilotRun.service
         record.voterCount = max(record.voterCount, census.voterCount)
@@ -60,7 +61,7 @@ extension World {
 
     /// Both runs are over. With the autopilot, the cluster has no fewer voters (A1) and no fewer
     /// copies (A2), and no slot was unserved for more than 5 s longer (A3).
-    func expectNoHarm(comparedWith baseline: World) {
+    func expectNoRisk(comparedWith baseline: World) {
         if let found = baseline.violation {
             return fail(
                 found.rule, "without the autopilot, at \(seconds(found.time)): \(found.message)")

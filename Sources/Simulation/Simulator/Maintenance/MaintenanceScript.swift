@@ -34,7 +34,7 @@ final class MaintenanceScript: @unchecked Sendable {
     private static let attemptLimit = 20
 
     private unowned let world: World
-    private let order: MaintenanceOrder
+    private let order: MaintenanceRequest
     private let ending: ScriptEnding
     /// For how long the nodes stay down.
     private let absence: Int64
@@ -42,11 +42,11 @@ final class MaintenanceScript: @unchecked Sendable {
     private var renewedAt: Int64 = 0
 
     init(
-        _ scope: MaintenanceOrder.Scope, _ ending: ScriptEnding, absence: Int64, number: Int,
+        _ scope: MaintenanceRequest.Scope, _ ending: ScriptEnding, absence: Int64, number: Int,
         in world: World
     ) {
         var random = world.streams.stream("script \(number)")
-        var order = MaintenanceOrder(scope)
+        var order = MaintenanceRequest(scope)
         order.owner = "script \(number)"
         order.timeToLive = .milliseconds([.expire, .abandon].contains(ending) ? 1_500 : 6_000)
         order.endsOnRestart = ending == .restart || random.chance(300)
@@ -116,7 +116,7 @@ final class MaintenanceScript: @unchecked Sendable {
     }
 
     /// Keeps the maintenance from expiring, while it is open and the condition holds.
-    private func renew(_ id: JobID, while isNeeded: (Maintenance.Status) -> Bool) async {
+    private func renew(_ id: JobID, while isNeeded: (Maintenance.State) -> Bool) async {
         while !isStopped {
             let service = drawContact()
             if let known = service?.view.state.maintenance(id) {

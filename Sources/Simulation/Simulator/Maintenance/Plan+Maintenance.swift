@@ -7,7 +7,7 @@ import EmberCluster
 enum MaintenanceMode: Sendable {
     /// They meet all faults, and a spec that changes.
     case amongFaults
-    /// They are all that goes wrong, in a cluster that is in shape.
+    /// They are all that goes wrong, in a cluster that is converged.
     case alone
     /// The same, after an operator has removed the spec.
     case aloneWithoutSpec
@@ -37,8 +37,8 @@ extension Plan {
         plan.hasWitness = random.chance(400)
         plan.clients.thinkTime = 150_000_000
         plan.workload.hasLargeBatches = true
-        plan.settings.autopilot.stabilizationTime = .seconds(1)
-        plan.settings.autopilot.deadVoterTimeout = .seconds(random.pick([1, 5]))
+        plan.settings.voterControl.stabilizationTime = .seconds(1)
+        plan.settings.voterControl.deadVoterTimeout = .seconds(random.pick([1, 5]))
         plan.faultDuration = 5_000_000_000
 
         var spec = ClusterSpec(

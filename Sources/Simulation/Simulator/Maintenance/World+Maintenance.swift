@@ -16,13 +16,13 @@ extension World {
         spawn(on: node) { api in await api.service.runMaintenances() }
     }
 
-    /// Where maintenances are all that goes wrong, they begin in a cluster that is in shape.
+    /// Where maintenances are all that goes wrong, they begin in a cluster that is converged.
     func prepareMaintenances() {
         guard plan.hasOnlyMaintenances, violation == nil else { return }
         enter("take shape")
         let end = time + 60_000_000_000
         while violation == nil, case let open = reviewPlan(), !open.isEmpty {
-            guard time < end else { return fail("L0", "not in shape within 60 s: \(open)") }
+            guard time < end else { return fail("L0", "not converged within 60 s: \(open)") }
             run(for: 300_000_000)
         }
         if plan.maintenances == .aloneWithoutSpec {
@@ -36,7 +36,7 @@ extension World {
     ) {
         guard let autopilot = plan.autopilot else { return }
         let named = scope == .pair ? [node, nodes[(node.index + 1) % nodes.count]] : [node]
-        let wanted: MaintenanceOrder.Scope =
+        let wanted: MaintenanceRequest.Scope =
             switch scope {
             case .node, .pair: .nodes(named.compactMap(\.identity?.node))
             case .host: .host(autopilot.hosts[node.index])
@@ -68,7 +68,7 @@ extension World {
             queue = open
             if time - changedAt > Self.queueTimeout {
                 let all = open.map { "\($0.status) \($0.nodes.map { describe($0) })" }
-                fail("N8", "for 30 s the queue has been \(all): \(open.first?.job.obstacles ?? [])")
+                fail("N8", "for 30 s the queue has been \(all): \(open.first?.job.blockers ?? [])")
             } else if time - changedAt > 3_000_000_000, let first = open.first, let leader,
                 first.status == .waiting, view?.couldGrant(first) == false
             {

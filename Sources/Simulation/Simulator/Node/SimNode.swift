@@ -175,7 +175,7 @@ package final class SimProcess {
     /// Takes the effects in runs that only pretend to have replicas.
     var replicas: SimReplicas?
     /// Nil when the keys are in memory only.
-    let keyDisk: SimKeyLogThread?
+    let keyDisk: SimAppendOnlyLogThread?
     var dispatcher = AssignmentDispatcher()
     let foundKeys: FoundKeys
     /// `--max-memory`, in bytes.
@@ -201,8 +201,8 @@ package final class SimProcess {
     init(
         _ stored: StoredIdentity, engine: ClusterEngine, store: NodeStore<SimVolume>, seed: UInt64,
         plan: Plan, dataThread: SimDataThread,
-        keep: (SimStore) throws(KeyLogError) -> SimKeyLogThread?
-    ) throws(KeyLogError) {
+        keep: (SimStore) throws(AppendOnlyLogError) -> SimAppendOnlyLogThread?
+    ) throws(AppendOnlyLogError) {
         var engine = engine
         published = PublishedState(view: engine.makeView())
         gate = ServingGate(published.serving)

@@ -43,13 +43,13 @@ extension World {
             let process = try SimProcess(
                 stored, engine: engine, store: store, seed: node.random.next(),
                 plan: plan, dataThread: SimDataThread(of: node, in: self)
-            ) { keys throws(KeyLogError) in
+            ) { keys throws(AppendOnlyLogError) in
                 guard var persistence = storage.persistence else { return nil }
                 if plan.hasOwnSettings {
                     persistence = node.settingsRandom.pick(PersistenceStatus.Flushing.allCases)
                 }
                 node.volume.keys.capacity = plan.keyDiskByteCount
-                return try SimKeyLogThread(persistence, for: keys, of: node, in: self)
+                return try SimAppendOnlyLogThread(persistence, for: keys, of: node, in: self)
             }
             if plan.clients.users > 0 { process.published.access.configure(hasClusterSecret: true) }
             if storage.isSynchronous { attachReplicas(to: process) }
@@ -103,7 +103,7 @@ extension World {
     private func couldNotStart(_ node: SimNode, _ error: any Error) {
         trace(.stopped, node, 1) { "could not start: \(error)" }
         var cause = error as? LogError
-        switch error as? KeyLogError {
+        switch error as? AppendOnlyLogError {
         case .disk(let inner): cause = inner
         case .damaged where node.hadKeyDamage, .missing where node.hadKeyDamage:
             // The operator reads the message.

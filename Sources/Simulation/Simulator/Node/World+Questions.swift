@@ -41,12 +41,12 @@ struct SimReports: ShardReplicas, KeyImports, @unchecked Sendable {
     // The rest is as on a node without replication and without a network.
     func wait(for _: Int, until _: Instant) async -> Int { 0 }
     func compare() async -> ReplicaComparison? { nil }
-    func begin(_: JobID, _: ImportOrder, _: ImportCredentials, reportingTo _: ClusterService) {}
+    func begin(_: JobID, _: ImportRequest, _: ImportCredentials, reportingTo _: ClusterService) {}
     func upload(_: [UInt8], at _: Int, to _: JobID) async {}
-    func resume(_: JobID, _: ImportOrder, reportingTo _: ClusterService) {}
+    func resume(_: JobID, _: ImportRequest, reportingTo _: ClusterService) {}
     func fence(_: ImportRoutes) async {}
 
-    func survey(_: ImportOrder, _: ImportCredentials, _: ImportRoutes) async -> ImportSurvey {
+    func survey(_: ImportRequest, _: ImportCredentials, _: ImportRoutes) async -> ImportSurvey {
         ImportSurvey(sources: [])
     }
 

@@ -1,4 +1,5 @@
-// The way from the archive's tasks to the data thread and the key log of a simulated process.
+// The way from the archive's tasks to the data thread and the append-only log of a simulated
+// process.
 
 import ClusterService
 import EmberCluster
@@ -25,19 +26,21 @@ struct SimArchiveCalls {
 }
 
 extension World {
-    /// The time that the archiver's thread needs for one read of the key log.
+    /// The time that the archiver's thread needs for one read of the append-only log.
     private static let streamReadTime: Int64 = 50_000
 
     /// It answers as a node that is no primary once the process has ended.
     func primaryStream(of process: SimProcess, on node: SimNode) -> DriverStream {
         let id = process.dataThread.id
         let index = node.index
-        let reader: DriverStream.KeyLogReader = { [unowned self] history, offset, byteLimit in
+        let reader: DriverStream.AppendOnlyLogReader = {
+            [unowned self] history, offset, byteLimit in
             await sleep(Self.streamReadTime, in: id)
             return self.process(id)?.keyDisk?
                 .readStream(of: history, from: offset, byteLimit: byteLimit)
         }
-        return DriverStream(keyLog: process.keyDisk == nil ? nil : reader) { [unowned self] task in
+        return DriverStream(appendOnlyLog: process.keyDisk == nil ? nil : reader) {
+            [unowned self] task in
             guard let process = self.process(id) else { return task.dismiss() }
             let number = process.dataThread.archiveCalls.add(task)
             let call = task.answering { [unowned self] in

@@ -64,8 +64,8 @@ extension World {
         if !found.isEmpty { fail("D12", "not like its primary: \(found.joined(separator: ", "))") }
     }
 
-    /// The manual: "A replica whose disk is too small stops following, and keeps its files", until
-    /// "a copy of the shard's keys fits beside its files". So the operator enlarges such volumes.
+    /// The manual: "A replica with a full disk stops replicating, and keeps its files", until "a
+    /// copy of the shard's keys fits beside its files". So the operator enlarges such volumes.
     ///
     /// - Returns: Whether there were any.
     private func enlargeFullDisks() -> Bool {

@@ -16,15 +16,15 @@ enum JobKeys: String, CaseIterable {
         plan.keyspace == .databases ? (Database(3), Database(7)) : (nil, nil)
     }
 
-    var order: KeyJobOrder {
-        let action: KeyJobOrder.Action =
+    var order: KeyJobRequest {
+        let action: KeyJobRequest.Action =
             switch self {
             case .deleted: .delete
             // No jump of a clock reaches a week.
             case .expiring: .expire(milliseconds: 7 * 86_400_000, .ifNone)
             case .counted: .count
             }
-        return KeyJobOrder(action, matching: Array("*}\(rawValue):*".utf8))
+        return KeyJobRequest(action, matching: Array("*}\(rawValue):*".utf8))
     }
 
     /// Migrations take ranges around the watched slots, so these slots lie near them.

@@ -79,7 +79,7 @@ final class SurveyClient: @unchecked Sendable {
         var random = world.streams.stream("import")
         let runner = world.nodes[random.below(world.plan.nodeCount)]
         guard let view = runner.process?.published.view else { return }
-        let order = ImportOrder(from: .file("dump.rdb"), by: view.selfID, boot: view.boot)
+        let order = ImportRequest(from: .file("dump.rdb"), by: view.selfID, boot: view.boot)
         let wanted = world.makeJob(.keyImport(order), at: runner, using: &random)
         await poll(for: .importStatus) { node, api in
             let state = api.service.view.state

@@ -87,6 +87,9 @@ package struct ClientMix: Sendable {
     package var scans = 0
     /// Whether an operator asks for the reports that nodes fetch from each other.
     package var hasSurveys = false
+    /// Pause between an operator's attempts to raise the feature level, in nanoseconds. Nil if
+    /// nobody raises it.
+    package var finalizeInterval: Int64?
     /// Whether operators delete, expire and count keys by pattern.
     package var hasKeyJobs = false
     /// Whether clients subscribe and publish.

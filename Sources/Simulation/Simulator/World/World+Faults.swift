@@ -293,7 +293,7 @@ extension World {
         spawn(on: contact) { [operatorName] api in
             let state = api.service.view.state
             guard let shard = state.nodes[id]?.shard else { return }
-            let order = FailoverOrder(
+            let order = FailoverRequest(
                 shard: shard, successor: state.role(of: id) == .replica ? id : nil, mode: mode)
             _ = try? await api.service.startFailover(
                 order, createdBy: operatorName, idempotencyKey: nil)

@@ -103,6 +103,7 @@ extension World {
         startMessageClients()
         startScanClients()
         startSurveyClient()
+        startUpgradeClient()
         runSchedule()
     }
 
@@ -291,7 +292,7 @@ extension World {
         {
             found.append("something to commit")
         }
-        if isRising(reference.state) { found.append("the feature level has not risen") }
+        if isLevelDue { found.append("the feature level has not risen") }
         let hash = reference.state.hash64
         for (index, engine) in present {
             if engine.applied != reference.commitIndex {
@@ -311,13 +312,6 @@ extension World {
             found.append("n\(node.index) is down")
         }
         return found.joined(separator: ", ")
-    }
-
-    /// Whether every member's binary knows a higher feature level, and the leader does not wait for
-    /// longer than the run.
-    private func isRising(_ state: ClusterState) -> Bool {
-        plan.settings.levelDelay < .seconds(5)
-            && members.allSatisfy { $0.highestLevel > state.featureLevel }
     }
 
     /// A node that has sealed its own cluster for this one asks until it is let in.

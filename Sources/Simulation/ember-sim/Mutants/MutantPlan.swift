@@ -119,7 +119,8 @@ enum MutantPlan {
             ["scripts"]
         case .earlySourceTaken, .lostTailReplayed, .baseOffsetIgnored, .newestOwnerTaken,
             .gapIgnored, .windowAhead, .expiredKeysLeaveBase, .importedHalfIgnored,
-            .retentionBreaksWindow, .unlistedSegmentsSwept, .flushNotReplayed, .keyLogNotKept,
+            .retentionBreaksWindow, .unlistedSegmentsSwept, .flushNotReplayed,
+            .appendOnlyLogNotKept,
             .windowPrunedEarly, .writesAwaitArchive, .mergedObjectRemoved:
             ["archive"]
         case .scrubberTrustsListing, .damagedTimesStay: ["damaged-archive"]

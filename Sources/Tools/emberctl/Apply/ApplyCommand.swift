@@ -12,8 +12,8 @@ struct FileOptions: ParsableArguments {
 
     @Flag(
         help: """
-            What the file leaves out is deleted, or gets its default. Passwords and your own \
-            access stay.
+            Deletes or resets everything that the file omits. Passwords and your own access are \
+            kept.
             """)
     var prune = false
 
@@ -23,7 +23,7 @@ struct FileOptions: ParsableArguments {
 
     func validate() throws {
         guard files.count == 1 else {
-            throw ValidationError("Give --file once, and put all sections into that file.")
+            throw ValidationError("--file can be used only once. Put all sections into one file.")
         }
     }
 }
@@ -32,7 +32,9 @@ struct ApplyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apply",
         abstract: "Applies the spec, settings, users, functions and schedules of a YAML file.",
-        discussion: "What the file leaves out stays as it is. 'emberctl export' writes such a file."
+        discussion: """
+            Anything that the file omits is left unchanged. 'emberctl export' generates such a file.
+            """
     )
 
     @OptionGroup var source: FileOptions
@@ -55,15 +57,15 @@ struct ApplyCommand: ParsableCommand {
         do {
             try apply(file, with: options.client(), &progress)
         } catch var error as CommandError where !progress.made.isEmpty {
-            error.details += progress.made.map { "done before: \($0)" }
-            error.hint = error.hint ?? "apply the file again for the rest"
+            error.details += progress.made.map { "already applied: \($0)" }
+            error.hint = error.hint ?? "run the command again to apply the remaining changes"
             throw error
         }
         guard let document = progress.document else { return }
         try options.output.print(document) { ["Applied. \(FileOptions.noDrift)"] }
         warnOfPendingNodes(
             progress.pendingNodeIDs.sorted(),
-            "A node has the former users and libraries until it hears of this.")
+            "These nodes use the old users and libraries until they receive the change.")
     }
 
     /// Like ``Change/apply(with:_:output:)``, but with one question for several requests.
@@ -77,7 +79,7 @@ struct ApplyCommand: ParsableCommand {
             let isConfirmed = changes.isSubset(of: progress.confirmed)
             if progress.document == nil || !isConfirmed || !plan.document.blockers.isEmpty {
                 if progress.document != nil {
-                    options.output.say("The cluster has changed, and so has the plan.")
+                    options.output.say("The cluster state changed, so the plan was updated.")
                 }
                 guard try review(plan) else { return }
                 progress.confirmed = changes
@@ -92,8 +94,8 @@ struct ApplyCommand: ParsableCommand {
             }
         }
         throw CommandError(
-            "the cluster changes faster than this can be planned",
-            hint: "wait for what runs; 'emberctl operation list' shows it")
+            "cannot apply the plan because the cluster state keeps changing",
+            hint: "retry when the running operations have finished; see 'emberctl operation list'")
     }
 
     private func review(_ plan: FilePlan) throws -> Bool {
@@ -109,7 +111,7 @@ struct ApplyCommand: ParsableCommand {
             let reply = try Interrupt.catching { try client.send(request) }
             progress.made.append(step.change.title)
             // Only replies about users and libraries have this field.
-            let result = try? reply.decode(RevocationDocument.self)
+            let result = try? reply.decode(ChangeResultDocument.self)
             progress.pendingNodeIDs.formUnion(result?.pending_node_ids ?? [])
         }
     }
@@ -118,7 +120,7 @@ struct ApplyCommand: ParsableCommand {
 struct DiffCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "diff", abstract: "Shows what 'apply' would change.",
-        discussion: "It exits with 0 if the cluster matches the file, and with 8 if it does not.")
+        discussion: "Exits with 0 if the cluster matches the file, and with 8 if it does not.")
 
     @OptionGroup var source: FileOptions
     @OptionGroup var options: GlobalOptions
@@ -140,7 +142,10 @@ struct ExportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "export",
         abstract: "Prints the spec, settings, users, functions and schedules for 'apply'.",
-        discussion: "It has no passwords and no tokens. For the keys, see 'emberctl backup create'."
+        discussion: """
+            The output contains no passwords or tokens. To back up keys, see 'emberctl backup \
+            create'.
+            """
     )
 
     @OptionGroup var options: GlobalOptions

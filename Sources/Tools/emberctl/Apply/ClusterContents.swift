@@ -57,6 +57,7 @@ extension APIClient {
         where isWanted(section) {
             guard let reply = try find(path, query: latest) else { continue }
             contents.root[[section]] = try reply.decode(FileValue.self)
+            contents.root[[section, "object"]] = nil
             contents.tags[[section]] = reply.headers["etag"]
         }
         if isWanted("users") {

@@ -71,8 +71,8 @@ struct ClusterFile {
         // A node may take the role from `default` when a change names none. No plan would show it.
         if user.last == User.defaultName, root[user + ["role"]] == nil {
             throw error(
-                at: user, "needs a role, because clients without credentials get it",
-                hint: "add 'role: none', or the role that they should have")
+                at: user, "needs a role, because unauthenticated clients act as this user",
+                hint: "add 'role: none', or the role for unauthenticated clients")
         }
         guard let sources = root[user + ["passwords"]]?.items else { return }
         let passwords = try sources.enumerated().map { index, source -> FileValue in
@@ -83,7 +83,9 @@ struct ClusterFile {
             guard let password = variables(name) else {
                 throw error(
                     at: path, "the variable \(name) is not set, or is empty",
-                    hint: "set it, or leave 'passwords' out to keep those that the user has")
+                    hint: """
+                        set the variable, or omit 'passwords' to keep the user's current passwords
+                        """)
             }
             return .text(password)
         }
@@ -127,7 +129,7 @@ struct ClusterFile {
         } catch let failure as CommandError {
             throw error(
                 at: location, failure.message,
-                hint: "a relative path begins at the directory of the YAML file")
+                hint: "relative paths are resolved from the directory of the YAML file")
         }
     }
 }

@@ -63,7 +63,9 @@ extension ResourceChange.Field {
         if path == ["code"], let code = new.text?.utf8 {
             guard let former = old?.text?.utf8 else { return "code: \(Format.bytes(code.count))" }
             let common = zip(code, former).prefix { $0 == $1 }
-            return "code: differs from line \(common.count { $0.0 == UInt8(ascii: "\n") } + 1) on"
+            return """
+                code: first difference at line \(common.count { $0.0 == UInt8(ascii: "\n") } + 1)
+                """
         }
         let before = old.map { YAMLWriter.inline($0) + " -> " } ?? ""
         return "\(path.joined(separator: ".")): \(before)\(YAMLWriter.inline(new))"
@@ -111,8 +113,10 @@ struct FileDiff {
         }
         guard locksOut else { return nil }
         let message =
-            "the change of your own user \(caller.user) would lock you out; "
-            + "apply it with the token of another admin"
+            """
+            changing your own user \(caller.user) would lock you out; apply the file with another \
+            admin's token
+            """
         return BlockerDocument(code: "locks_out", subject: "user:\(caller.user)", message: message)
     }
 
@@ -172,7 +176,11 @@ struct FileDiff {
         }
         for name in omitted(from: "users") where name != User.defaultName {
             guard name != cluster.caller?.user else {
-                warnings.append("the user \(name) is not in the file, but stays: it is yours")
+                warnings.append(
+                    """
+                    the user \(name) is not in the file, but is kept because you are authenticated \
+                    as that user
+                    """)
                 continue
             }
             let tokens = cluster.tokens.filter { $0.user == name }
@@ -185,14 +193,14 @@ struct FileDiff {
     private mutating func compareSchedules() throws {
         let section = "backup_schedules"
         for name in omitted(from: section) {
-            delete("delete the schedule \(name); its backups stay", [section, name])
+            delete("delete the schedule \(name); its backups are kept", [section, name])
         }
         for name in file.names(in: section) {
             let path = [section, name]
             guard let named = file.root[path] else { continue }
             let present = cluster.root[path]
             guard named[["cron"]] != nil || present != nil && !prunes else {
-                throw file.error(at: path, "needs cron", hint: "add it; it has no default")
+                throw file.error(at: path, "needs cron", hint: "add this required field")
             }
             let wanted = ((prunes ? nil : present) ?? Self.scheduleDefaults).merging(named)
             let verb = present == nil ? "create" : "change"
@@ -205,11 +213,11 @@ struct FileDiff {
         let present = cluster.root[path]
         guard let named = file.root[path] else {
             guard prunes, present != nil else { return }
-            return delete("delete the spec; dead nodes are no longer replaced", path)
+            return delete("delete the spec; dead nodes will no longer be replaced", path)
         }
         guard named[["replicas_per_shard"]] != nil || present != nil && !prunes else {
             throw file.error(
-                at: path, "needs replicas_per_shard", hint: "add it; it has no default")
+                at: path, "needs replicas_per_shard", hint: "add this required field")
         }
         guard let present else { return add("set the spec", "PUT", path, named, body: named) }
         let defaults = SpecDocument(ClusterSpec(shardCount: nil, replicasPerShard: 0))

@@ -123,8 +123,8 @@ struct SchemaReader {
         }
         let hint =
             keys.closest(to: key).map { "did you mean '\($0)'?" }
-            ?? "there are: \(keys.joined(separator: ", "))"
-        throw fault("has no key '\(key)'", at: path, line, hint: hint)
+            ?? "valid names: \(keys.joined(separator: ", "))"
+        throw fault("contains the unknown key '\(key)'", at: path, line, hint: hint)
     }
 
     private static func fault(
@@ -138,11 +138,14 @@ struct SchemaReader {
 extension FileSchema {
     fileprivate var expectation: (message: String, hint: String) {
         switch self {
-        case .flag: ("must be true or false", "write one of these two words, without quotes")
+        case .flag: ("must be true or false", "write true or false without quotes")
         case .number: ("must be a whole number", "write digits only, without quotes or a unit")
-        case .text: ("must be a text", "put it in quotes")
+        case .text: ("must be a string", "put the text in quotes")
         case .secret:
-            ("must name a secret, and not contain it", "write 'env: VARIABLE' or 'file: PATH'")
+            (
+                "must refer to a secret instead of containing it",
+                "write 'env: VARIABLE' or 'file: PATH'"
+            )
         case .nullable(let inner): inner.expectation
         case .list: ("must be a list", #"write ["a", "b"], or [] for none"#)
         case .fields, .named: ("must be a mapping", "write a line 'key: value' for each entry")

@@ -13,9 +13,10 @@ enum FileValue: Codable, Equatable {
     case list([FileValue])
     case object([String: FileValue])
 
-    /// The JSON of a document.
+    /// The JSON of a document, without the field `object`, which a file does not have.
     init(encoding document: some Encodable) throws {
         self = try JSONReader.read(Self.self, from: try JSONWriter.write(document).array)
+        self[["object"]] = nil
     }
 
     init(from decoder: any Decoder) throws {

@@ -75,7 +75,8 @@ private final class YAMLParser {
         _ = try next()
         guard try next().type == YAML_DOCUMENT_START_EVENT else {
             throw FileError(
-                line: 1, message: "the file is empty", hint: "'emberctl export' writes one")
+                line: 1, message: "the file is empty",
+                hint: "generate a file with 'emberctl export'")
         }
         let root = try node(try next(), depth: 1)
         // The end of the document.
@@ -83,7 +84,7 @@ private final class YAMLParser {
         let last = try next()
         guard last.type == YAML_STREAM_END_EVENT else {
             throw FileError(
-                line: last.line, message: "a second document begins here",
+                line: last.line, message: "multiple YAML documents are not supported",
                 hint: "remove the line '---', and put all sections into one document")
         }
         return root
@@ -92,7 +93,8 @@ private final class YAMLParser {
     private func node(_ event: Event, depth: Int) throws(FileError) -> YAMLNode {
         guard depth <= Self.depthLimit else {
             throw FileError(
-                line: event.line, message: "this is nested deeper than \(Self.depthLimit) levels",
+                line: event.line,
+                message: "the value is nested deeper than \(Self.depthLimit) levels",
                 hint: "check the brackets and the indentation")
         }
         guard event.tag == nil else {
@@ -114,16 +116,16 @@ private final class YAMLParser {
     private func alias(_ event: Event) throws(FileError) -> YAMLNode {
         guard let target = anchors[event.anchor ?? ""] else {
             throw FileError(
-                line: event.line, message: "this alias has no anchor before it",
-                hint: "define the anchor with '&', or put a text that begins with '*' in quotes")
+                line: event.line, message: "the alias refers to an undefined anchor",
+                hint: "define the anchor with '&', or quote a string that begins with '*'")
         }
         size += target.size
         aliasSize += target.size
         guard aliasSize <= Self.aliasSizeLimit else {
             throw FileError(
                 line: event.line,
-                message: "the aliases stand for more than \(Self.aliasSizeLimit >> 20) MiB",
-                hint: "use fewer aliases, and none inside of what another one stands for")
+                message: "the aliases expand to more than \(Self.aliasSizeLimit >> 20) MiB",
+                hint: "use fewer aliases, and do not nest them")
         }
         return target.node
     }
@@ -143,16 +145,18 @@ private final class YAMLParser {
             let content = try node(event, depth: depth + 1).content
             guard case .scalar(let key, let isPlain) = content else {
                 throw FileError(
-                    line: event.line, message: "a key must be a text", hint: "put it in quotes")
+                    line: event.line, message: "a key must be a string",
+                    hint: "put the text in quotes")
             }
             if key == "<<", isPlain {
                 throw FileError(
                     line: event.line, message: "the merge key '<<' is not supported",
-                    hint: "mappings are not merged; give each key an alias of its own")
+                    hint: "use a separate alias for each key")
             }
             if let first = lines.updateValue(event.line, forKey: key) {
                 throw FileError(
-                    line: event.line, message: "the key '\(key)' is also in line \(first)",
+                    line: event.line,
+                    message: "duplicate key '\(key)', first defined on line \(first)",
                     hint: "remove one of the two")
             }
             entries.append((key, event.line, try node(try next(), depth: depth + 1)))
@@ -190,7 +194,8 @@ private final class YAMLParser {
 
     private var syntaxError: FileError {
         let state = parser.pointee
-        var message = state.problem.map { String(cString: $0) } ?? "libyaml has no memory"
+        var message =
+            state.problem.map { String(cString: $0) } ?? "the YAML parser ran out of memory"
         // A bad character is found before the lines are counted.
         guard state.error != YAML_READER_ERROR else {
             let line = input.prefix(state.problem_offset).count { $0 == UInt8(ascii: "\n") }
@@ -201,6 +206,6 @@ private final class YAMLParser {
         }
         return FileError(
             line: state.problem_mark.line + 1, message: message,
-            hint: #"indent with spaces, and put texts with signs in quotes, as in "&*""#)
+            hint: #"indent with spaces, and put special characters in quotes, as in "&*""#)
     }
 }

@@ -4,13 +4,13 @@ import Glibc
 
 struct ArchiveCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "archive", abstract: "Shows the times that can be restored.",
+        commandName: "archive", abstract: "Shows and resets the backup archive.",
         subcommands: [Status.self, Reset.self], defaultSubcommand: Status.self)
 
     struct Status: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows the location, its state, and a timeline of what it has.",
-            discussion: "It exits with 3 if the archive is unavailable or has diverged.")
+            abstract: "Shows the archive's location and state, and the times that can be restored.",
+            discussion: "Exits with 3 if the archive is unavailable or has diverged.")
 
         @OptionGroup var source: SourceCluster
         @OptionGroup var options: GlobalOptions
@@ -35,8 +35,9 @@ struct ArchiveCommand: ParsableCommand {
 
     struct Reset: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Goes on with what the location has, after the archive has diverged.",
-            discussion: "If the nodes have no --archive-url any more, it turns the archive off.")
+            abstract: "Resumes archiving from the stored data after the archive has diverged.",
+            discussion:
+                "If the nodes no longer have --archive-url set, this turns the archive off.")
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
@@ -46,7 +47,8 @@ struct ArchiveCommand: ParsableCommand {
             var reset = Change(
                 inArchive: APIRequest("POST", "/v1/archive/reset"),
                 try client.archive().location == nil
-                    ? "turn the archive off" : "go on with what the location has")
+                    ? "turn the archive off"
+                    : "resume archiving from the data at the archive location")
             reset.whenEmpty = "Nothing to do: the archive is off."
             guard try reset.apply(with: client, change, output: options.output) != nil else {
                 return

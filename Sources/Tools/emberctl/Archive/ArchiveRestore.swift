@@ -28,7 +28,7 @@ struct ArchiveRestore: ParsableArguments {
                 self = .time(time)
             } else {
                 throw ValidationError(
-                    "write a time with its zone, as in 2026-10-02T09:14:05Z, '10m ago' or latest")
+                    "expected a time with a time zone (2026-10-02T09:14:05Z), '10m ago' or latest")
             }
         }
 
@@ -41,17 +41,19 @@ struct ArchiveRestore: ParsableArguments {
         }
     }
 
-    @Option(help: ArgumentHelp("Restores this backup of the archive.", valueName: "id"))
+    @Option(help: ArgumentHelp("The ID of the archived backup to restore.", valueName: "id"))
     var backup: String?
 
     @Option(
         help: ArgumentHelp(
-            "Restores this moment: 2026-10-02T09:14:05Z, '10m ago' or latest. With "
-                + "latest-per-shard, each shard goes as far as its own data.", valueName: "time"),
+            """
+            The point in time to restore: 2026-10-02T09:14:05Z, '10m ago' or latest. \
+            latest-per-shard restores each shard up to its own last archived write.
+            """, valueName: "time"),
         transform: { try Moment($0, now: NodeClock.wallMilliseconds()) })
     var at: Moment?
 
-    @Option(help: ArgumentHelp("Restores the moment of this restore point.", valueName: "name"))
+    @Option(help: ArgumentHelp("The name of the restore point to restore.", valueName: "name"))
     var point: String?
 
     @OptionGroup var source: SourceCluster
@@ -147,7 +149,7 @@ extension RestoreRequestDocument {
         guard let preview else { return lines }
         lines += (preview.shardLines + preview.lines).map { "  \($0)" }
         if let parts = preview.with {
-            lines.append("restore the \(parts.joined(separator: ", ")) of that moment")
+            lines.append("restore the \(parts.joined(separator: ", ")) as of that time")
         }
         return lines + RestorePlan.keptLines(beside: preview.with ?? [])
     }
@@ -166,14 +168,14 @@ extension RestorePreviewDocument {
         var lines: [StyledText] = [
             "create \(Format.count(keys_created, "key"))",
             "replace \(Format.count(keys_replaced, "key"))",
-            "keep \(Format.count(keys_kept, "key")) that the cluster has",
+            "keep \(Format.count(keys_kept, "key")) already in the cluster",
         ]
         if keys_expired > 0 {
-            lines.append("leave out \(Format.count(keys_expired, "key")) that expired since")
+            lines.append("skip \(Format.count(keys_expired, "key")) that expired since then")
         }
         if !is_complete {
             lines.append(
-                "and more: the plan has counted only \(Format.count(slots_counted, "slot"))")
+                "these counts are partial: they cover only \(Format.count(slots_counted, "slot"))")
         }
         return lines
     }
@@ -198,7 +200,7 @@ extension ArchiveOperationDocument: OperationText {
 
     func fields(of operation: OperationDocument, in topology: TopologyDocument) -> [Field] {
         let all = [
-            ("Backup", backup_id), ("Origin", origin), ("Of cluster", source_cluster_id),
+            ("Backup", backup_id), ("Origin", origin), ("Source cluster", source_cluster_id),
             ("Moment", at), ("Pattern", pattern), ("On conflict", on_conflict),
         ]
         return all.compactMap { name, value in value.map { (name, StyledText($0)) } }

@@ -38,7 +38,9 @@ struct ArchiveStatus {
         }
         let rest: [StyledText] =
             others.isEmpty
-            ? [] : ["The location also has these, for --from-cluster:"] + others.map { "  \($0)" }
+            ? []
+            : ["Other clusters at this archive location (select one with --from-cluster):"]
+                + others.map { "  \($0)" }
         let parts = [fields, advice, timeline(width: min(width, 100)), events, undo, rest]
         return Array(parts.filter { !$0.isEmpty }.joined(separator: [""]))
     }
@@ -123,7 +125,7 @@ struct ArchiveStatus {
             table.add(plain: [event[0], event[1], Format.cut(event[2], to: 44)])
         }
         let hidden = all.count - Self.eventLimit
-        return all.isEmpty ? [] : table.lines + (hidden > 0 ? ["and \(hidden) older ones"] : [])
+        return all.isEmpty ? [] : table.lines + (hidden > 0 ? ["and \(hidden) older entries"] : [])
     }
 
     /// The latest flushes that one restore undoes: at most one of each shard, soon after the first.
@@ -142,7 +144,7 @@ struct ArchiveStatus {
         guard let first = round.first, !round.contains(where: \.is_undone) else { return [] }
         let source = fromCluster.map { " --from-cluster \($0)" } ?? ""
         return [
-            "To bring back the keys of the last flush, and keep newer ones:",
+            "To restore the keys deleted by the last flush without overwriting newer keys:",
             "  emberctl restore --at \(first.occurred_at) --on-conflict keep\(source)",
         ]
     }

@@ -6,7 +6,7 @@ import ArgumentParser
 extension Backup {
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lists the backups in the archive, the newest first.")
+            abstract: "Lists the backups in the archive, newest first.")
 
         @OptionGroup var source: SourceCluster
         @OptionGroup var options: GlobalOptions
@@ -35,7 +35,7 @@ extension Backup {
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Shows a backup of the archive.")
 
-        @Argument(help: "Its id, or a unique beginning or end of that.") var id: String
+        @Argument(help: "The backup ID, or a unique prefix or suffix of it.") var id: String
         @OptionGroup var source: SourceCluster
         @OptionGroup var options: GlobalOptions
 
@@ -64,10 +64,10 @@ extension Backup {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Deletes a backup of the archive.",
-            discussion: "The plan is blocked if the restorable window needs the backup.")
+            abstract: "Deletes a backup from the archive.",
+            discussion: "The plan is blocked if point-in-time restore still depends on the backup.")
 
-        @Argument(help: "Its id, or a unique beginning or end of that.") var id: String
+        @Argument(help: "The backup ID, or a unique prefix or suffix of it.") var id: String
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
 
@@ -88,7 +88,7 @@ extension Backup {
 
 struct ScheduleCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "schedule", abstract: "Lets the cluster make backups by itself.",
+        commandName: "schedule", abstract: "Manages scheduled backups.",
         subcommands: [List.self, Set.self, Delete.self], defaultSubcommand: List.self)
 
     static let path = "/v1/backup_schedules"
@@ -119,18 +119,24 @@ struct ScheduleCommand: ParsableCommand {
 
     struct Set: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Makes a schedule, or replaces the one with its name.")
+            abstract: "Creates or replaces a backup schedule.")
 
-        @Argument(help: "Letters, digits, '.', '-' and '_'.") var name: String
+        @Argument(help: "The name, made of letters, digits, '.', '-' and '_'.") var name: String
 
-        @Argument(help: "Times in UTC, as in '0 3 * * *' or @daily. Quote them for the shell.")
+        @Argument(
+            help:
+                "A cron expression in UTC, such as '0 3 * * *' or @daily. Quote it for the shell.")
         var cron: String
 
-        @Option(help: ArgumentHelp("So many of its newest backups stay.", valueName: "count"))
+        @Option(
+            help: ArgumentHelp(
+                "The number of most recent backups to keep.", valueName: "count"))
         var keep = 7
 
         @Option(
-            help: ArgumentHelp("Older ones stay for so long, as in 30d.", valueName: "duration"))
+            help: ArgumentHelp(
+                "Also keeps backups younger than this duration, such as 30d.",
+                valueName: "duration"))
         var keepFor: TimeSpan?
 
         @OptionGroup var change: ChangeOptions
@@ -140,11 +146,11 @@ struct ScheduleCommand: ParsableCommand {
             let body = BackupScheduleRequestDocument(
                 cron: cron, keep_count: keep,
                 keep_ms: keepFor.map { Int64($0.duration.milliseconds) })
-            let older = keepFor.map { ", and all of the last \(Format.duration($0.duration))" }
+            let older = keepFor.map { ", and all from the last \(Format.duration($0.duration))" }
             var put = Change(
                 inArchive: try APIRequest("PUT", ScheduleCommand.path(of: name), json: body),
                 "back up at '\(cron)' (UTC); keep the newest \(keep)\(older ?? "")")
-            put.whenEmpty = "Nothing to do: the schedule \(name) is like that already."
+            put.whenEmpty = "Nothing to do: the schedule \(name) is unchanged."
             let reply = try put.apply(with: options.client(), change, output: options.output)
             guard let schedule = try reply?.decode(BackupScheduleDocument.self) else { return }
             try options.output.print(schedule) {
@@ -155,7 +161,7 @@ struct ScheduleCommand: ParsableCommand {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Deletes a schedule. Its backups stay.")
+            abstract: "Deletes a schedule. Its backups are kept.")
 
         @Argument(help: "The schedule's name.") var name: String
         @OptionGroup var change: ChangeOptions
@@ -164,7 +170,7 @@ struct ScheduleCommand: ParsableCommand {
         func run() throws {
             try Change(
                 inArchive: APIRequest("DELETE", ScheduleCommand.path(of: name)),
-                "delete the schedule \(name); its backups stay"
+                "delete the schedule \(name); its backups are kept"
             )
             .remove(
                 ["name": name], saying: "Deleted the schedule \(name).", with: options.client(),

@@ -3,14 +3,15 @@ import ArgumentParser
 
 struct RestorePointCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restore-point", abstract: "Names moments that can be restored exactly.",
+        commandName: "restore-point",
+        abstract: "Manages named points in time that can be restored exactly.",
         subcommands: [List.self, Create.self, Delete.self], defaultSubcommand: List.self)
 
     static let path = "/v1/restore_points"
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lists the restore points, the newest first.")
+            abstract: "Lists the restore points, newest first.")
 
         @OptionGroup var source: SourceCluster
         @OptionGroup var options: GlobalOptions
@@ -31,10 +32,11 @@ struct RestorePointCommand: ParsableCommand {
 
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Names the present moment of the whole cluster.",
-            discussion: "Writes wait for a moment. It returns when the archive can restore it.")
+            abstract: "Creates a restore point for the whole cluster.",
+            discussion:
+                "Writes pause briefly. The command returns once the restore point is archived.")
 
-        @Argument(help: "Letters, digits, '.', '-' and '_'.") var name: String
+        @Argument(help: "The name, made of letters, digits, '.', '-' and '_'.") var name: String
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
 
@@ -42,7 +44,7 @@ struct RestorePointCommand: ParsableCommand {
             let body = RestorePointRequestDocument(name: name)
             let reply = try Change(
                 inArchive: APIRequest("POST", RestorePointCommand.path, json: body),
-                "name the present moment \(name)"
+                "create the restore point \(name)"
             )
             .apply(with: options.client(), change, output: options.output)
             guard let point = try reply?.decode(RestorePointDocument.self) else { return }
@@ -53,7 +55,7 @@ struct RestorePointCommand: ParsableCommand {
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Deletes a restore point.")
 
-        @Argument(help: "Its name.") var name: String
+        @Argument(help: "The restore point's name.") var name: String
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
 

@@ -20,8 +20,8 @@ struct SourceCluster: ParsableArguments {
         guard ids.count != 1 else { return ids[0] }
         throw CommandError(
             ids.isEmpty
-                ? "the location has no archive of cluster '\(name)'"
-                : "'\(name)' fits \(ids.count) clusters",
+                ? "no archive of cluster '\(name)' was found at the archive location"
+                : "'\(name)' is ambiguous: it matches \(ids.count) clusters",
             details: archive.message.map { [$0] }
                 ?? Self.summaries(of: archive.otherClusters, client)
         )
@@ -60,7 +60,7 @@ struct SourceCluster: ParsableArguments {
         var error = error
         error.details += Self.summaries(of: others, client)
         let id = others.count == 1 ? Format.id(others[0]) : "ID"
-        error.hint = "for the archive of another cluster, add --from-cluster \(id)"
+        error.hint = "to use the archive of another cluster, add --from-cluster \(id)"
         return error
     }
 
@@ -86,7 +86,7 @@ struct SourceCluster: ParsableArguments {
             "keyspace \(backup.keyspace ?? "slots"), \(Format.count(backup.key_count, "key")) in "
             + "its last backup, \(Format.bytes(archive.byte_count)) with all archived writes"
         guard let first = archive.windows.first, let last = archive.windows.last else {
-            return "has no window, but a backup of \(backup.started_at) (\(contents))"
+            return "has no restorable window, only a backup from \(backup.started_at) (\(contents))"
         }
         return "can be restored from \(first.start_at) to \(last.end_at) (\(contents))"
     }
@@ -114,8 +114,9 @@ extension APIClient {
         guard found.count != 1 else { return found[0] }
         throw CommandError(
             found.isEmpty
-                ? "the archive has no backup '\(name)'" : "'\(name)' fits \(found.count) backups",
-            hint: "'emberctl backup list' shows the ids")
+                ? "the archive has no backup '\(name)'"
+                : "'\(name)' is ambiguous: it matches \(found.count) backups",
+            hint: "'emberctl backup list' shows the IDs")
     }
 }
 

@@ -11,17 +11,20 @@ extension Backup {
         static let functionsName = "functions.dump"
 
         static let configuration = CommandConfiguration(
-            abstract: "Turns a backup into RDB files. It needs no cluster.",
+            abstract: "Converts a backup to RDB files. Works without a running cluster.",
             discussion: """
-                redis-server loads each file. The files are not encrypted. For an id it reads the \
-                location of the archive, with the AWS_ variables and files that a node uses.
+                The files are not encrypted, and redis-server can load them. With a backup ID, the \
+                command reads the archive directly, using the same AWS_ variables and credential \
+                files as a node.
                 """)
 
-        @Argument(help: "Its id in the archive, or its directory.", completion: .directory)
+        @Argument(
+            help: "The ID of an archived backup, or a backup directory.", completion: .directory)
         var backup: String
 
         @Argument(
-            help: "It is made if need be, and must not hold a backup.", completion: .directory)
+            help: "The output directory. It is created if missing, and must not contain a backup.",
+            completion: .directory)
         var directory: String
 
         @OptionGroup var archive: LocationArguments

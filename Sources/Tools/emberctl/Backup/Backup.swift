@@ -7,7 +7,7 @@ import KeyArchive
 
 struct Backup: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Saves the whole cluster in a directory or in its archive.",
+        abstract: "Creates and manages backups, in a directory or in the archive.",
         subcommands: [
             Create.self, List.self, Show.self, Verify.self, Delete.self, Export.self,
             ScheduleCommand.self,
@@ -17,7 +17,7 @@ struct Backup: ParsableCommand {
     func run() throws {
         throw CommandError(
             "'emberctl backup' needs a subcommand",
-            hint: "'emberctl backup create' makes a backup; see 'emberctl backup --help'",
+            hint: "'emberctl backup create' creates a backup; see 'emberctl backup --help'",
             status: .usage)
     }
 
@@ -28,27 +28,28 @@ struct Backup: ParsableCommand {
 
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Makes a backup.",
+            abstract: "Creates a backup of the whole cluster.",
             discussion: """
-                With a directory, emberctl fetches the keys, from replicas where they are in sync. \
-                Without one, the nodes write the backup to the cluster's archive. Slots may move \
-                and nodes may fail meanwhile. It needs the role admin.
+                With a directory, emberctl downloads the keys, preferring replicas that are in \
+                sync. Without a directory, the nodes write the backup to the archive. The backup \
+                tolerates slot migrations and node failures. Requires the admin role.
                 """)
 
         @Argument(
-            help: "It is made if need be, and must not hold a backup.", completion: .directory)
+            help: "The output directory. It is created if missing, and must not contain a backup.",
+            completion: .directory)
         var directory: String?
 
-        @Option(help: ArgumentHelp("How many shards are read at a time.", valueName: "count"))
+        @Option(help: ArgumentHelp("The number of shards to read in parallel.", valueName: "count"))
         var parallel = 8
 
         @Option(
             help: ArgumentHelp(
-                "Gives up when no node has sent the missing slots for so long.",
+                "Fails if no node sends the remaining slots within this duration.",
                 valueName: "duration"))
         var stallTimeout = TimeSpan(.seconds(60))
 
-        @Flag(help: "Makes the backup although some slots have no owner.")
+        @Flag(help: "Creates the backup even if some slots are unassigned.")
         var allowUnassigned = false
 
         @OptionGroup var keys: KeyFileOption
@@ -61,7 +62,11 @@ struct Backup: ParsableCommand {
                 throw ValidationError("--parallel must be from 1 to 256.")
             }
             guard directory != nil || keys.archiveKeyFile == nil else {
-                throw ValidationError("Without a directory, the nodes use their own key file.")
+                throw ValidationError(
+                    """
+                    --archive-key-file requires a directory. For a backup to the archive, the \
+                    nodes use their own key file.
+                    """)
             }
             guard directory == nil || !change.dryRun && !follow.noWait && follow.timeout == nil
             else {
@@ -86,7 +91,10 @@ struct Backup: ParsableCommand {
             try BackupSummary(backup.manifest, in: directory).show(as: options.output, "Backed up")
             if let path = keys.path, keys.archiveKeyFile == nil {
                 Terminal.note(
-                    "It is encrypted as \(path) says, which EMBER_ARCHIVE_KEY_FILE names.")
+                    """
+                    The backup was encrypted using the key file \(path) (from \
+                    EMBER_ARCHIVE_KEY_FILE).
+                    """)
             }
         }
 
@@ -142,7 +150,7 @@ struct Backup: ParsableCommand {
             guard topology.slots_assigned > 0 else {
                 throw CommandError(
                     "the cluster serves no slots",
-                    hint: "check that --endpoints names a node of the cluster that you mean")
+                    hint: "check that --endpoints points to the right cluster")
             }
             guard topology.unassigned_slots.isEmpty || allowUnassigned else {
                 throw CommandError(
@@ -154,20 +162,22 @@ struct Backup: ParsableCommand {
 
     struct Verify: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Checks that a backup is whole, or that a moment can be restored.",
-            discussion: "A directory needs no cluster. The nodes read a backup of the archive.")
+            abstract: "Checks that a backup is intact, or that a point in time can be restored.",
+            discussion:
+                "A directory is verified locally. An archived backup is verified by the nodes.")
 
-        @Argument(help: "Its id in the archive, or its directory.", completion: .directory)
+        @Argument(
+            help: "The ID of an archived backup, or a backup directory.", completion: .directory)
         var backup: String?
 
         @Option(
             help: ArgumentHelp(
-                "Replays this moment of the archive, as in 'restore --at'. No key is written.",
+                "The point in time to verify, as in 'restore --at'. No keys are written.",
                 valueName: "time"),
             transform: { try ArchiveRestore.Moment($0, now: NodeClock.wallMilliseconds()) })
         var at: ArchiveRestore.Moment?
 
-        @Option(help: ArgumentHelp("Replays the moment of this restore point.", valueName: "name"))
+        @Option(help: ArgumentHelp("The name of the restore point to verify.", valueName: "name"))
         var point: String?
 
         @OptionGroup var keys: KeyFileOption
@@ -177,7 +187,7 @@ struct Backup: ParsableCommand {
 
         func validate() throws {
             guard [backup, at?.text, point].count(where: { $0 != nil }) == 1 else {
-                throw ValidationError("Give one of a backup, --at and --point.")
+                throw ValidationError("Specify exactly one of a backup, --at or --point.")
             }
         }
 
@@ -241,7 +251,7 @@ struct BackupSummary: Encodable {
         cluster_id = manifest.cluster_id
         revision = manifest.revision
         started_at = manifest.started_at
-        ended_at = manifest.finished_at
+        ended_at = manifest.ended_at
         key_count = manifest.key_count
         byte_count = manifest.byte_count
         users = manifest.users
@@ -271,7 +281,7 @@ struct BackupSummary: Encodable {
         lines.append(
             "\(verb, .green) \(content), \(Format.count(users.count, "user")) and the settings.")
         lines.append(
-            "\(directory) has cluster \(Format.id(cluster_id)) as of \(started_at).")
+            "\(directory) contains cluster \(Format.id(cluster_id)) as of \(started_at).")
         if let keyspace { lines.append("Its keyspace is \(keyspace).") }
         if !unassigned_slots.isEmpty {
             lines.append(

@@ -30,7 +30,7 @@ struct BackupManifest: Codable, Hashable, Sendable {
     var revision: UInt64
     /// RFC 3339, by the clock of the machine that has made the backup.
     var started_at: String
-    var finished_at: String
+    var ended_at: String
     /// Of all files.
     var key_count: Int
     var byte_count: Int

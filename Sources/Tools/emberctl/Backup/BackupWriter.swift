@@ -17,7 +17,7 @@ enum BackupWriter {
     /// the body. After an error or Ctrl-C nothing is left.
     static func write<Value>(to path: String, _ body: () throws -> Value) throws -> Value {
         guard !path.isEmpty else {
-            throw CommandError("the directory needs a name", status: .usage)
+            throw CommandError("the directory name must not be empty", status: .usage)
         }
         // A limit on the size of files is then an error like a full disk.
         signal(SIGXFSZ, SIG_IGN)
@@ -40,7 +40,7 @@ enum BackupWriter {
                 try? removeLeftovers(in: path)
                 if isNew { rmdir(path) }
                 guard Interrupt.isPending else { throw error }
-                throw CommandError("interrupted, so there is no backup", status: .interrupted)
+                throw CommandError("interrupted; no backup was created", status: .interrupted)
             }
         }
     }
@@ -89,8 +89,10 @@ enum BackupWriter {
             where: names.contains)
         guard !isWhole, !found.isEmpty || keys.isEmpty else {
             throw CommandError(
-                "\(path) holds a backup already",
-                hint: "choose a new directory, and remove the old one when the new backup is whole")
+                "\(path) already contains a backup",
+                hint: """
+                    choose a new directory, and remove the old one when the new backup is complete
+                    """)
         }
         for name in keys + found where unlink("\(path)/\(name)") != 0 {
             throw error("remove", "\(path)/\(name)")

@@ -33,6 +33,9 @@ private final class BlockingCall<Value>: @unchecked Sendable {
 extension CommandError {
     init(_ error: ArchiveError) {
         self.init(error.description)
-        if case .wrongKey = error { hint = "--archive-key-file names the key file" }
+        if case .wrongKey = error {
+            hint =
+                "specify the backup's encryption key file with --archive-key-file"
+        }
     }
 }

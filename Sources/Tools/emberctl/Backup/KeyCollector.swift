@@ -132,11 +132,15 @@ struct KeyCollector {
             NodeID(hex: id).flatMap { failures[$0] }.map { "\(topology.name(ofNode: id)): \($0)" }
         }
         return CommandError(
-            "no node has sent the slots \(Format.slots(plan.missing.documents)) within "
-                + "\(Format.duration(timeout)), so there is no backup",
+            """
+            the backup failed: no node sent the slots \(Format.slots(plan.missing.documents)) \
+            within \(Format.duration(timeout))
+            """,
             details: causes,
-            hint: "'emberctl status' shows whether they are served; emberctl must also reach "
-                + "the nodes at the addresses that they announce",
+            hint: """
+                check with 'emberctl status' that the slots are served, and that this machine can \
+                reach the nodes at their announced addresses
+                """,
             status: .unavailable)
     }
 

@@ -10,7 +10,10 @@ struct KeyFileOption: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Has the keys of encrypted backups, as for a node. [EMBER_ARCHIVE_KEY_FILE]",
+            """
+            The file with the backup encryption keys, in the same format as on a node. \
+            [EMBER_ARCHIVE_KEY_FILE]
+            """,
             valueName: "file"), completion: .file())
     var archiveKeyFile: String?
 
@@ -20,8 +23,10 @@ struct KeyFileOption: ParsableArguments {
     func location(of directory: String) throws -> ArchiveLocation {
         try Directory.requireLocal(
             directory,
-            hint: "give a path on this machine; to keep backups in a bucket, start the nodes with "
-                + "--archive-url")
+            hint: """
+                specify a path on this machine; to keep backups in a bucket, start the nodes with \
+                --archive-url
+                """)
         var sizes = ObjectSizes()
         sizes.partByteCount = Self.partByteCount
         do {
@@ -37,23 +42,29 @@ struct KeyFileOption: ParsableArguments {
 struct LocationArguments: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "For an id: s3://BUCKET/PREFIX or file:///DIRECTORY. [EMBER_ARCHIVE_URL]",
+            """
+            The archive to read a backup ID from: s3://BUCKET/PREFIX or file:///DIRECTORY. \
+            [EMBER_ARCHIVE_URL]
+            """,
             valueName: "url"))
     var archiveUrl: String?
 
     @Option(help: ArgumentHelp("The S3 server. [EMBER_ARCHIVE_ENDPOINT]", valueName: "url"))
     var archiveEndpoint: String?
 
-    @Option(help: ArgumentHelp("Its region. [EMBER_ARCHIVE_REGION]", valueName: "name"))
+    @Option(help: ArgumentHelp("The S3 region. [EMBER_ARCHIVE_REGION]", valueName: "name"))
     var archiveRegion: String?
 
     @Option(
-        help: ArgumentHelp("auto, path or host. [EMBER_ARCHIVE_ADDRESSING]", valueName: "style"),
+        help: ArgumentHelp(
+            "The S3 addressing style: auto, path or host. [EMBER_ARCHIVE_ADDRESSING]",
+            valueName: "style"),
         completion: .list(LocationOptions.Addressing.allCases.map(\.rawValue)))
     var archiveAddressing: String?
 
     @Option(
-        help: ArgumentHelp("Its authority. [EMBER_ARCHIVE_CA_FILE]", valueName: "file"),
+        help: ArgumentHelp(
+            "The CA certificate of the S3 server. [EMBER_ARCHIVE_CA_FILE]", valueName: "file"),
         completion: .file())
     var archiveCaFile: String?
 
@@ -65,8 +76,8 @@ struct LocationArguments: ParsableArguments {
         }
         guard let url = value(archiveUrl, "URL") else {
             throw CommandError(
-                "a backup with an id is read from the location of the archive",
-                hint: "name it with --archive-url; 'emberctl archive status' shows it",
+                "the archive location is required to read a backup by ID",
+                hint: "add --archive-url; 'emberctl archive status' shows the location",
                 status: .usage)
         }
         var options = LocationOptions(

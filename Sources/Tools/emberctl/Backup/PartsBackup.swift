@@ -40,7 +40,7 @@ struct PartsBackup: SavedBackup {
         var manifest = BackupManifest(
             cluster_id: index.cluster.description, revision: state.revision,
             started_at: RFC3339.string(milliseconds: index.startedAt),
-            finished_at: RFC3339.string(milliseconds: index.finishedAt),
+            ended_at: RFC3339.string(milliseconds: index.finishedAt),
             key_count: files.reduce(0) { $0 + $1.key_count }, byte_count: index.byteCount,
             files: files, unassigned_slots: SlotSet.all.subtracting(index.slots).documents,
             settings: ClusterConfigDocument(state.settings, at: state.featureLevel),
@@ -77,9 +77,9 @@ struct PartsBackup: SavedBackup {
             if let failure, found.isEmpty { throw failure }
             throw CommandError(
                 found.isEmpty
-                    ? "the location has no backup '\(name)'"
-                    : "'\(name)' fits \(found.count) backups",
-                hint: "'emberctl backup list' shows the ids")
+                    ? "the archive location has no backup '\(name)'"
+                    : "'\(name)' is ambiguous: it matches \(found.count) backups",
+                hint: "'emberctl backup list' shows the IDs")
         }
         let index = try blocking { try await location.index(of: backup, in: catalog) }
         return try PartsBackup(

@@ -82,7 +82,7 @@ extension KeyFileOption {
         }
         guard !names.contains(BackupManifest.fileName) else {
             throw CommandError(
-                "\(path) holds RDB files, so it is an export or a backup in an outdated format",
+                "\(path) contains RDB files, so it is an export or a backup in an outdated format",
                 hint: "use a directory that 'emberctl backup create' has written, or copy each RDB "
                     + "file into the node's data directory and run "
                     + "'emberctl import --merge --file NAME'"
@@ -90,7 +90,7 @@ extension KeyFileOption {
         }
         let reason =
             names.contains(BackupWriter.markerName)
-            ? "it was interrupted, or still runs" : "it has no file 'backup'"
+            ? "the backup was interrupted or is still running" : "the file 'backup' is missing"
         throw CommandError(noBackupIn: path, [reason])
     }
 }
@@ -98,8 +98,8 @@ extension KeyFileOption {
 extension CommandError {
     init(noBackupIn name: String, _ faults: [String]) {
         self.init(
-            "\(name) is no whole backup", details: faults,
-            hint: "copy it again from where it was made, or use another backup")
+            "\(name) is not a complete backup", details: faults,
+            hint: "copy the backup again from its source, or use another backup")
     }
 }
 

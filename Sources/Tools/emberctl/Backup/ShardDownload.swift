@@ -91,7 +91,7 @@ final class ShardDownload: Sendable {
         }
         try client.download(request, receive: receive)
         guard stream.isWhole else {
-            throw CommandError("the stream has ended early", status: .unavailable)
+            throw CommandError("the download ended unexpectedly", status: .unavailable)
         }
     }
 

@@ -3,13 +3,15 @@ import ArgumentParser
 
 /// The options of every command that changes the cluster.
 struct ChangeOptions: ParsableArguments {
-    @Flag(name: [.short, .long], help: "Does not ask.")
+    @Flag(name: [.short, .long], help: "Skips the confirmation prompt.")
     var yes = false
 
-    @Flag(help: "Shows the plan, and changes nothing.")
+    @Flag(help: "Shows the plan without changing anything.")
     var dryRun = false
 
-    @Option(help: ArgumentHelp("Why the change is made, for the audit.", valueName: "text"))
+    @Option(
+        help: ArgumentHelp(
+            "The reason for the change, recorded in the audit log.", valueName: "text"))
     var reason: String?
 
     @Option(
@@ -72,7 +74,7 @@ struct Change {
             let topology = try client.topology()
             guard clusterID == nil || clusterID == topology.cluster_id else {
                 throw CommandError(
-                    "\(client.endpoint) has left the cluster meanwhile",
+                    "\(client.endpoint) left the cluster while the command was running",
                     hint: "check the outcome at another node, with 'emberctl status -e HOST:PORT'")
             }
             clusterID = topology.cluster_id
@@ -87,7 +89,10 @@ struct Change {
             let lines = try self.lines(of: plan, in: topology)
             let slots = plan.plan.map(\.slots)
             if lines != confirmed || slots != confirmedSlots {
-                if confirmed != nil { output.say("The cluster has changed, and so has the plan.") }
+                if confirmed != nil {
+                    output.say(
+                        "The cluster state changed, so the plan was updated.")
+                }
                 guard try review(plan, as: lines, options, output) else { return nil }
                 confirmed = lines
                 confirmedSlots = slots
@@ -105,8 +110,8 @@ struct Change {
             }
         }
         throw CommandError(
-            "the cluster changes faster than this can be planned",
-            hint: "wait for what runs; 'emberctl operation list' shows it")
+            "cannot apply the plan because the cluster state keeps changing",
+            hint: "retry when the running operations have finished; see 'emberctl operation list'")
     }
 
     /// Applies the deletion of a user, a token or a library, and prints its result.
@@ -114,7 +119,7 @@ struct Change {
         saying done: StyledText, pendingNote: String? = nil, with client: APIClient,
         _ options: ChangeOptions, output: OutputFormat
     ) throws {
-        var result = RevocationDocument(pending_node_ids: [])
+        var result = ChangeResultDocument(pending_node_ids: [])
         do {
             guard let reply = try apply(with: client, options, output: output) else { return }
             result = try reply.decode()
@@ -184,9 +189,10 @@ extension PlanStepDocument {
             case .addNode?: "add \(name) to the cluster"
             case .removeNode?: "remove \(name) from the cluster"
             case .assignSlots?: "assign \(ranges) to \(name)"
-            case .unassignSlots?: "take \(ranges) from \(name)"
+            case .unassignSlots?: "unassign \(ranges) from \(name)"
             case .moveSlots?: "move \(ranges) to \(name)"
-            case .addReplica? where subject.hasPrefix("shard:"): "give \(name) a spare as a replica"
+            case .addReplica? where subject.hasPrefix("shard:"):
+                "add a spare to \(name) as a replica"
             case .addReplica?: "make \(name) a replica of \(shard)"
             case .replicate?:
                 "make \(name) a replica\(primary_address.map { " of \($0)" } ?? "")"

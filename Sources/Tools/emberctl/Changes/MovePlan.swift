@@ -59,7 +59,7 @@ final class MovePlan {
 extension MigrationOptionsDocument {
     var summary: String {
         let rate = bytes_per_second.map {
-            $0 == 0 ? "no limit of its rate" : "at most \(Format.bytes($0))/s"
+            $0 == 0 ? "no rate limit" : "at most \(Format.bytes($0))/s"
         }
         return [rate, priority.map { "priority \($0)" }, cutover.map { "\($0) cut-over" }]
             .compactMap { $0 }.joined(separator: ", ")

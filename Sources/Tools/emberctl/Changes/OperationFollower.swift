@@ -4,12 +4,13 @@ import Glibc
 
 /// The options of every command that starts an operation.
 struct FollowOptions: ParsableArguments {
-    @Flag(help: "Returns when the operation has begun, and does not follow it.")
+    @Flag(help: "Returns once the operation has started, without waiting for it to finish.")
     var noWait = false
 
     @Option(
         help: ArgumentHelp(
-            "Stops following after this time. The operation goes on.", valueName: "duration"))
+            "Stops waiting after this duration. The operation keeps running.",
+            valueName: "duration"))
     var timeout: TimeSpan?
 }
 
@@ -31,10 +32,10 @@ struct OperationFollower {
         } catch var error as CommandError {
             let wayBack = "follow it with 'emberctl operation wait \(operation.id)'"
             guard error.status == .interrupted else {
-                error.hint = "the \(operation.noun) goes on; \(wayBack)"
+                error.hint = "the \(operation.noun) is still running; \(wayBack)"
                 throw error
             }
-            Terminal.note("The \(operation.noun) goes on in the cluster.")
+            Terminal.note("The \(operation.noun) is still running in the cluster.")
             Terminal.note("  Follow it:  emberctl operation wait \(operation.id)")
             Terminal.note("  Cancel it:  emberctl operation cancel \(operation.id)")
             throw error
@@ -43,11 +44,11 @@ struct OperationFollower {
 
     private var roleOfNewNode: StyledText {
         if let spec = try? client.spec(), spec.document.modes?.shape != "off" {
-            return "It is a spare. 'emberctl spec plan' shows what follows."
+            return "The node is a spare. 'emberctl spec plan' shows the autopilot's next steps."
         }
         let cluster = try? client.get("/v1/cluster", as: ClusterDocument.self)
         return cluster?.hasOneShard == true
-            ? "It is a spare. 'emberctl node replicate' makes it a replica."
+            ? "The node is a spare. 'emberctl node replicate' makes it a replica."
             : "'emberctl rebalance' gives the new shard its share of the slots."
     }
 
@@ -68,7 +69,7 @@ struct OperationFollower {
                 : "the \(operation.noun) has failed: \(detail)",
             details: operation.blockers.map(\.message).filter { !detail.contains($0) },
             hint: operation.blockers.lazy.compactMap(\.hint).first
-                ?? "'emberctl operation show \(operation.id)' has the details")
+                ?? "'emberctl operation show \(operation.id)' shows the details")
     }
 
     /// Follows an operation whose cut-over was asked for, and prints its result. An import that
@@ -77,7 +78,7 @@ struct OperationFollower {
         let last = try follow(operation)
         guard last.isRunning else { return try report(last) }
         throw CommandError(
-            "the cut-over was given up, and the source's writers go on",
+            "the cut-over was aborted, and the source accepts writes again",
             details: last.blockers.map(\.message),
             hint: "try again with 'emberctl operation cutover \(last.id)'")
     }
@@ -93,7 +94,7 @@ struct OperationFollower {
         while operation.isRunning, !(stopsAtCutOver && operation.awaitsCutOver) {
             if let timeout, ContinuousClock.now - start >= timeout {
                 throw CommandError(
-                    "the \(operation.noun) has not ended within \(Format.duration(timeout))",
+                    "the \(operation.noun) did not finish within \(Format.duration(timeout))",
                     status: .timedOut)
             }
             let progress = operation.progress(after: shown)

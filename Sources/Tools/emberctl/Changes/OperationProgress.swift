@@ -24,7 +24,7 @@ extension OperationDocument {
     /// Its kind in a sentence.
     var noun: String {
         switch OperationKind(rawValue: kind) {
-        case .membership?: "change of members"
+        case .membership?: "membership change"
         default: Format.words(kind)
         }
     }
@@ -58,7 +58,7 @@ extension OperationDocument {
     func outcome(in topology: TopologyDocument? = nil, role: StyledText? = nil) -> [StyledText] {
         if awaitsCutOver {
             return [
-                "The \(noun) has copied the keys, and follows their changes.",
+                "The \(noun) has copied the keys and is replicating new writes.",
                 "  Finish it:  emberctl operation cutover \(id)",
             ]
         }
@@ -66,7 +66,7 @@ extension OperationDocument {
             return ["The \(noun) is paused.", "  Resume it:  emberctl operation resume \(id)"]
         }
         guard !isRunning else {
-            return ["The \(noun) runs.", "  Follow it:  emberctl operation wait \(id)"]
+            return ["The \(noun) is running.", "  Follow it:  emberctl operation wait \(id)"]
         }
         let time = Format.duration(from: created_at, to: ended_at)
         let clause = result(in: topology).map { ": " + $0 } ?? ""

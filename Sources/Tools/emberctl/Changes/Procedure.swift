@@ -7,7 +7,8 @@ struct ProcedureOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Stops waiting for a step after this time. That step goes on.", valueName: "duration"))
+            "Stops waiting for a step after this duration. The step keeps running.",
+            valueName: "duration"))
     var timeout: TimeSpan?
 }
 
@@ -77,7 +78,8 @@ struct Procedure {
         do {
             try Interrupt.catching { for action in actions { try action(self) } }
         } catch {
-            Terminal.note("Not all steps are done. The same command takes those that are left.")
+            Terminal.note(
+                "Some steps were not completed. Run the same command again to finish them.")
             throw error
         }
         try output.print(report) { [done] }
@@ -114,7 +116,7 @@ struct Procedure {
         let pauses = try client.list("/v1/cluster/pauses", \PauseListDocument.pauses)
         guard !pauses.contains(where: { $0.scope == scope.rawValue }) else { return try body() }
         let pause = PauseRequestDocument(
-            reason: "emberctl changes several things at once",
+            reason: "emberctl is applying a change with several steps",
             expires_at: Self.pauseLength.timeFromNow)
         try send(APIRequest("PUT", scope.path, json: pause))
         let result = Result(catching: body)
@@ -135,10 +137,13 @@ struct Procedure {
                     .map { !$0.isSpare } ?? false
             }
             guard let busy else { return }
-            let reasons = try client.specPlan().reasons + ["\(busy.address) still has a role"]
+            let reasons =
+                try client.specPlan().reasons + [
+                    "\(busy.address) is still a primary or replica"
+                ]
             if let timeout = options.timeout?.duration, ContinuousClock.now - start >= timeout {
                 throw CommandError(
-                    "a step has not ended within \(Format.duration(timeout))", details: reasons,
+                    "a step did not finish within \(Format.duration(timeout))", details: reasons,
                     status: .timedOut)
             }
             notes.show(reasons)

@@ -32,7 +32,10 @@ struct Replication {
         change.describe = { _, topology in
             let step: StyledText = "make \(node.address) a replica of \(primary.address)"
             guard node.role == "replica" else { return [step] }
-            return [step, "it leaves \(topology.name(ofShard: node.shard_id)), and drops its keys"]
+            return [
+                step,
+                "the node leaves \(topology.name(ofShard: node.shard_id)) and discards its keys",
+            ]
         }
         guard let response = try change.apply(with: client, options, output: output) else { return }
         try finish(response.decode())
@@ -47,11 +50,12 @@ struct Replication {
                         node, in: primary.shard_id, client, timeout: follow.timeout?.duration)
                 }
             } catch let error as CommandError where error.status == .interrupted {
-                Terminal.note("The copy goes on in the cluster. 'emberctl status' shows it.")
+                Terminal.note(
+                    "The sync continues in the background. Check it with 'emberctl status'.")
                 throw error
             }
         }
-        let state = follow.noWait ? "copies its keys" : "is in sync"
+        let state = follow.noWait ? "is syncing" : "is in sync"
         try output.print(node) {
             ["\(node.address) is a replica of \(primary.address), and \(state)."]
         }
@@ -69,12 +73,12 @@ struct Replication {
             let shard: ShardDocument = try client.get(path, query: ["consistency": "linearizable"])
             if shard.in_sync_replica_ids.contains(node.id) || shard.primary_id == node.id { return }
             guard shard.replica_ids.contains(node.id) else {
-                throw CommandError("\(node.address) has left the shard meanwhile")
+                throw CommandError("\(node.address) left the shard before it was in sync")
             }
             if let timeout, ContinuousClock.now - start >= timeout {
                 throw CommandError(
                     "\(node.address) is not in sync after \(Format.duration(timeout))",
-                    hint: "the copy goes on; 'emberctl status' shows it", status: .timedOut)
+                    hint: "the sync continues; check it with 'emberctl status'", status: .timedOut)
             }
             let nodes = try client.list(
                 "/v1/nodes/stats", \NodeStatisticsListDocument.nodes, query: ["shard_id": shard.id])
@@ -84,7 +88,7 @@ struct Replication {
             if let copied = bytes(of: node.id) {
                 bar.show("copying", bytes: copied, of: bytes(of: shard.primary_id))
             } else {
-                bar.show("waiting", fraction: nil, details: ["\(node.address) does not answer"])
+                bar.show("waiting", fraction: nil, details: ["\(node.address) is not responding"])
             }
             try Interrupt.sleep(.milliseconds(100))
         }

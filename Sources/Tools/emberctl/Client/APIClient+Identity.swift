@@ -25,10 +25,10 @@ extension APIClient {
         for (endpoint, cluster) in members { clusters[cluster.id, default: []].append(endpoint) }
         guard clusters.count > 1 else { return clusters.keys.first }
         throw CommandError(
-            "the endpoints are of \(clusters.count) different clusters",
+            "the endpoints belong to \(clusters.count) different clusters",
             details: clusters.map { id, members in
                 "\(members.sorted().joined(separator: ", ")): cluster \(Format.id(id))"
-            }.sorted(), hint: "name the nodes of one cluster only", status: .usage)
+            }.sorted(), hint: "list only nodes of the same cluster in --endpoints", status: .usage)
     }
 
     /// Turns to another endpoint of the cluster if the present one knows no leader. A node that is

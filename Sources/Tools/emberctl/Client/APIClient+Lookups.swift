@@ -9,8 +9,8 @@ extension APIClient {
             return try get("/v1/nodes/\(APIRequest.escape(name.isEmpty ? " " : name))")
         } catch let error as CommandError where error.isAboutName {
             throw CommandError(
-                "'\(name)' names no node", details: error.details,
-                hint: "give an id or an address of 'emberctl node list'")
+                "node '\(name)' not found", details: error.details,
+                hint: "use an ID or address from 'emberctl node list'")
         }
     }
 
@@ -33,9 +33,9 @@ extension APIClient {
         guard let node, shard == nil else {
             throw CommandError(
                 shard == nil
-                    ? "'\(name)' names no shard and no node"
-                    : "'\(name)' names both a shard and a node of another one",
-                hint: "give an id or an address of 'emberctl status'")
+                    ? "shard or node '\(name)' not found"
+                    : "'\(name)' is ambiguous: it matches a shard, and a node of another shard",
+                hint: "use an ID or address from 'emberctl status'")
         }
         return (try get("/v1/shards/\(node.shard_id)"), node)
     }
@@ -47,9 +47,10 @@ extension APIClient {
             ids = try list("/v1/operations", \OperationListDocument.operations).map(\.id)
                 .filter { $0.isShortened(to: name) }
         }
-        let hint = "'emberctl operation list' shows the ids"
+        let hint = "'emberctl operation list' shows the IDs"
         guard ids.count <= 1 else {
-            throw CommandError("'\(name)' fits \(ids.count) operations", hint: hint)
+            throw CommandError(
+                "'\(name)' is ambiguous: it matches \(ids.count) operations", hint: hint)
         }
         do {
             if let id = ids.first { return try get("/v1/operations/\(APIRequest.escape(id))") }

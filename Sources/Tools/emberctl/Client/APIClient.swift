@@ -179,7 +179,7 @@ final class APIClient: Sendable {
                     demote(endpoint)
                     guard !hasBegun else {
                         throw CommandError(
-                            "the stream from \(endpoint) has broken: \(error.reason)",
+                            "the stream from \(endpoint) was interrupted: \(error.reason)",
                             status: .unavailable)
                     }
                     try retry.record(error, at: endpoint)
@@ -223,7 +223,8 @@ final class APIClient: Sendable {
         let found = try response.decode(ClusterDocument.self).id
         guard found == expected else {
             throw TransportError(
-                reason: "It is of cluster \(Format.id(found)), not of \(Format.id(expected))",
+                reason:
+                    "The node belongs to cluster \(Format.id(found)), not \(Format.id(expected))",
                 wasSent: false, isAboutTLS: false, isOfOtherCluster: true)
         }
         state.withLock { $0.verified = endpoint }

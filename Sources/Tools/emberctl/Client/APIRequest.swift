@@ -87,7 +87,7 @@ struct APIResponse: Sendable {
                 type, from: body, sizeLimit: Self.sizeLimit, unknownFields: .ignored)
         } catch {
             throw CommandError(
-                "the reply of \(endpoint) cannot be read: \(error)",
+                "cannot parse the response from \(endpoint): \(error)",
                 hint: "check that this is the HTTP port of an ember-node")
         }
     }

@@ -59,7 +59,7 @@ final class EventStream {
             } catch let error as CommandError where error.status == .unavailable {
                 let limit = client.retryTimeout + Self.replyDuration * 2
                 guard ContinuousClock.now - lastSuccess < limit else { throw error }
-                Terminal.showTransientLine("\(error.message); trying again")
+                Terminal.showTransientLine("\(error.message); retrying")
             }
             try Interrupt.sleep(.milliseconds(50))
         }

@@ -32,14 +32,15 @@ struct RetryState {
             // A proxy in front of the node sends these when the node is gone.
             let isGone = (502...504).contains(response.status)
             let error = TransportError(
-                reason: "Status \(response.status), and not from an ember-node", wasSent: isGone,
+                reason: "HTTP status \(response.status) from a server that is not an ember-node",
+                wasSent: isGone,
                 isAboutTLS: false)
             return try record(error, at: response.endpoint)
         }
         var error = CommandError(problem)
         error.mayBeApplied = mayBeApplied
         if problem.status == 401 {
-            if !hasToken { error.message = "the cluster wants a token" }
+            if !hasToken { error.message = "the cluster requires authentication" }
             if mayBeApplied { error.hint = ProblemCode.outcomeUnknown.hint }
             guard wasAdmitted else { throw error }
             denial = denial ?? error
@@ -70,7 +71,7 @@ struct RetryState {
             throw refusal ?? denial ?? noAnswer
         }
         let asked = Duration.milliseconds(min(refusal?.problem?.retry_after_ms ?? 0, 2_000))
-        if let refusal { Terminal.showTransientLine("\(refusal.message); trying again") }
+        if let refusal { Terminal.showTransientLine("\(refusal.message); retrying") }
         defer {
             pause = min(pause * 2, .seconds(1))
             refusal = nil
@@ -84,7 +85,8 @@ struct RetryState {
 
     private var noAnswer: CommandError {
         CommandError(
-            hasMetOtherCluster ? "no node of the cluster answers" : "no node answers",
+            hasMetOtherCluster
+                ? "cannot reach any node of the expected cluster" : "cannot reach any node",
             details: failures.map { "\($0.endpoint): \($0.error.reason)" },
             hint: hint, status: .unavailable)
     }
@@ -92,19 +94,28 @@ struct RetryState {
     private var hint: String? {
         if mayBeApplied { return ProblemCode.outcomeUnknown.hint }
         if hasMetOtherCluster {
-            return "the node was removed, or has lost its disk: name a member with --endpoints. If "
-                + "the cluster was replaced, 'emberctl context set NAME' saves the new one's id"
+            return """
+                the node was removed or lost its data; use --endpoints to connect to another \
+                member. If the cluster was recreated, run 'emberctl context set NAME' to save its \
+                new ID
+                """
         }
         if failures.contains(where: \.error.isAboutTLS) {
-            return "check that the port speaks TLS, that --ca-file has signed the node's "
-                + "certificate, and that the certificate names this host"
+            return """
+                check that the port uses TLS, and that the node's certificate is signed by the CA \
+                in --ca-file and is valid for this host
+                """
         }
-        if failures.contains(where: { $0.error.wasSent && $0.error.reason != "No answer in time" })
+        if failures.contains(where: { $0.error.wasSent && $0.error.reason != "Request timed out" })
         {
-            return "check that this is the HTTP port, by default 1000 above the Redis port; "
-                + "a node with TLS needs --ca-file, and perhaps --cert-file"
+            return """
+                check that this is the HTTP port (by default the Redis port + 1000); a node with \
+                TLS requires --ca-file, and possibly --cert-file
+                """
         }
-        return "name the HTTP address of a running node with --endpoints, EMBER_ENDPOINTS "
-            + "or a context"
+        return """
+            specify the HTTP address of a running node with --endpoints, EMBER_ENDPOINTS or a \
+            context
+            """
     }
 }

@@ -115,11 +115,11 @@ extension HTTPFailure {
         switch cause {
         case .receiver(let thrown): return thrown
         case .libraryMissing: return CommandError(message)
-        case .replyTooLarge: return CommandError("the reply of \(endpoint) is too large")
+        case .replyTooLarge: return CommandError("the response from \(endpoint) is too large")
         case .lookupTimedOut:
-            error.reason = "DNS has not answered in time"
+            error.reason = "DNS lookup timed out"
             error.isAboutLookup = true
-        case .timedOut: error.reason = "No answer in time"
+        case .timedOut: error.reason = "Request timed out"
         case .untrustedServer, .handshake: error.isAboutTLS = true
         case .unknownHost, .connection: break
         }

@@ -3,32 +3,34 @@ import ArgumentParser
 
 struct AuditCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "audit", abstract: "Shows who has changed what, and who was refused.",
-        discussion: "The newest record is the last. This needs the role admin.")
+        commandName: "audit", abstract: "Shows the audit log of changes and refused requests.",
+        discussion: "Records are listed oldest first. Requires the admin role.")
 
-    @Option(help: "change or refusal.", completion: .list(["change", "refusal"]))
+    @Option(help: "Filters by kind: change or refusal.", completion: .list(["change", "refusal"]))
     var kind: String?
 
-    @Option(help: ArgumentHelp("Only the records of this user.", valueName: "name"))
+    @Option(help: ArgumentHelp("Filters by user.", valueName: "name"))
     var user: String?
 
     @Option(
         help: ArgumentHelp(
-            "Only the actions that begin with this, such as flush or 'DELETE /v1/nodes'.",
+            "Filters by action prefix, such as flush or 'DELETE /v1/nodes'.",
             valueName: "text"))
     var action: String?
 
     @Option(
         help: ArgumentHelp(
-            "Only the objects that begin with this, such as node: or user:app.", valueName: "text"))
+            "Filters by subject prefix, such as node: or user:app.", valueName: "text"))
     var subject: String?
 
-    @Option(help: ArgumentHelp("All records that are newer than this one.", valueName: "id"))
+    @Option(help: ArgumentHelp("Shows the records after this record ID.", valueName: "id"))
     var after: UInt64?
 
     @Option(
         name: [.customShort("n"), .long],
-        help: ArgumentHelp("Only the newest so many; 50 without --after.", valueName: "count"))
+        help: ArgumentHelp(
+            "The number of most recent records to show. (default: 50, or all with --after)",
+            valueName: "count"))
     var limit: Int?
 
     @OptionGroup var options: GlobalOptions
@@ -56,7 +58,7 @@ struct AuditCommand: ParsableCommand {
                     "\(record.action)", record.result,
                 ])
             }
-            return records.isEmpty ? ["There are no such records."] : table.lines
+            return records.isEmpty ? ["No matching records."] : table.lines
         }
     }
 }

@@ -33,11 +33,14 @@ struct ConfigCommand: ParsableCommand {
 
     struct Set: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Changes settings, at once on all nodes.")
+            abstract: "Changes settings on all nodes at once.")
 
         @Argument(
             help: ArgumentHelp(
-                "Such as durability=sync, or maxmemory=4gb for a parameter of Redis.",
+                """
+                The settings or Redis parameters to change, such as durability=sync or \
+                maxmemory=4gb.
+                """,
                 valueName: "name=value"))
         var assignments: [String]
         @OptionGroup var change: ChangeOptions
@@ -59,7 +62,7 @@ struct ConfigCommand: ParsableCommand {
                         status: .usage)
                 }
                 guard wanted.updateValue(parts[1], forKey: parts[0].lowercased()) == nil else {
-                    throw CommandError("\(parts[0]) is named twice", status: .usage)
+                    throw CommandError("\(parts[0]) is specified twice", status: .usage)
                 }
             }
             return wanted
@@ -68,9 +71,12 @@ struct ConfigCommand: ParsableCommand {
 
     struct Unset: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Removes parameters of Redis, so that each node has its own value again.")
+            abstract:
+                "Removes cluster-wide Redis parameters, so that each node uses its own value.")
 
-        @Argument(help: ArgumentHelp("Such as maxmemory.", valueName: "name"))
+        @Argument(
+            help: ArgumentHelp(
+                "The parameters to remove, such as maxmemory.", valueName: "name"))
         var names: [String]
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
@@ -101,10 +107,12 @@ struct ConfigCommand: ParsableCommand {
                 _ = try present.flattened.value(of: name)
                 guard let text else {
                     throw CommandError(
-                        "\(name) always has a value",
+                        "\(name) cannot be unset",
                         hint: "change it with 'emberctl config set \(name)=VALUE'", status: .usage)
                 }
                 body[name] = SettingValue(text)
+                // A choice is a string even if it looks like a number, as in voters=5.
+                if case .text? = present[name] { body[name] = .text(text) }
             } else {
                 parameters.updateValue(text, forKey: name)
             }
@@ -127,6 +135,7 @@ extension [String: SettingValue] {
     /// The settings, with each parameter of Redis as one of them.
     fileprivate var flattened: Self {
         var all = self
+        all["object"] = nil
         guard case .parameters(let parameters)? = all.removeValue(forKey: "parameters") else {
             return all
         }
@@ -138,11 +147,14 @@ extension [String: SettingValue] {
         if let value = self[name] { return value }
         let remark =
             name.contains("_")
-            ? "The parameters of Redis have dashes, as in maxmemory-policy."
-            : "Each node has its own value of a parameter that is not set; CONFIG GET shows it."
+            ? "Redis parameters use dashes, as in maxmemory-policy."
+            : """
+            If a parameter is not set cluster-wide, each node uses its own value; see CONFIG \
+            GET.
+            """
         throw CommandError(
             "the cluster has no setting '\(name)'", details: [remark],
             hint: keys.sorted().closest(to: name).map { "did you mean '\($0)'?" }
-                ?? "there are: \(keys.sorted().joined(separator: ", "))", status: .usage)
+                ?? "valid names: \(keys.sorted().joined(separator: ", "))", status: .usage)
     }
 }

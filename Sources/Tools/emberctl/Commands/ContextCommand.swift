@@ -4,8 +4,9 @@ struct ContextCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "context", abstract: "Saves the addresses and credentials of clusters.",
         discussion: """
-            The current context applies when no option or variable names endpoints. Contexts are \
-            in ~/.config/emberctl/contexts.json, or in the file that EMBER_CONTEXTS_FILE names.
+            The current context is used unless an option or environment variable sets the \
+            endpoints. Contexts are stored in ~/.config/emberctl/contexts.json, or in \
+            EMBER_CONTEXTS_FILE.
             """, subcommands: [Save.self, Use.self, List.self, Delete.self])
 
     /// A context without its token.
@@ -34,13 +35,13 @@ struct ContextCommand: ParsableCommand {
     struct Save: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "set",
-            abstract: "Saves the global options under a name, or changes those of a context.",
+            abstract: "Creates or updates a context from the global options.",
             discussion: """
-                It saves the paths of files. With '--token-file -' it saves the token itself. An \
-                empty value removes a setting. The first context becomes the current one.
+                Files are saved as paths, except that '--token-file -' saves the token itself. An \
+                empty value removes a setting. The first context becomes the current context.
 
-                It also saves the id of the cluster, or the first command that reaches the \
-                cluster does. Run it again when the cluster was replaced.
+                The cluster ID is saved on the first successful connection. Run this command again \
+                if the cluster was recreated.
 
                   emberctl context set prod -e db1:7379,db2:7379 --ca-file ca.crt --token-file token
                 """)
@@ -93,7 +94,8 @@ struct ContextCommand: ParsableCommand {
             }
             for variable in ["EMBER_ENDPOINTS", "EMBER_CONTEXT"]
             where Environment.variable(variable) != nil {
-                Terminal.note("\("warning:", .yellow) \(variable) is set, and goes before it")
+                Terminal.note(
+                    "\("warning:", .yellow) \(variable) is set and overrides the current context")
             }
             try options.output.print(["current": name]) { ["The current context is '\(name)'."] }
         }
@@ -101,7 +103,7 @@ struct ContextCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lists the contexts. It shows no token.")
+            abstract: "Lists the contexts, without their tokens.")
 
         @OptionGroup var options: GlobalOptions
 
@@ -124,7 +126,7 @@ struct ContextCommand: ParsableCommand {
     }
 
     struct Delete: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Forgets a context.")
+        static let configuration = CommandConfiguration(abstract: "Deletes a context.")
 
         @Argument(help: "The context's name.", completion: ContextCommand.names) var name: String
         @OptionGroup var options: GlobalOptions

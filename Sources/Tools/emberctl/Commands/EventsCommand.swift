@@ -3,16 +3,16 @@ import ArgumentParser
 
 struct EventsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "events", abstract: "Shows what has happened in the cluster lately.",
+        commandName: "events", abstract: "Shows recent cluster events.",
         discussion: """
-            With --follow it goes on at another node when its node dies. It shows each change of \
-            nodes, primaries, slots and operations once. If a node lacks some, it says 'gap'. \
-            Changes of the leader and of health are those that the present node sees.
+            With --follow, the command reconnects to another node if its node fails. Each change \
+            to nodes, primaries, slots and operations is shown once, and a 'gap' event marks \
+            missing events. Leader and health changes are shown as the connected node sees them.
 
             With -o json each event is one line.
             """)
 
-    @Flag(name: [.short, .long], help: "Goes on until Ctrl-C.")
+    @Flag(name: [.short, .long], help: "Streams new events until Ctrl-C.")
     var follow = false
 
     @Option(
@@ -22,7 +22,8 @@ struct EventsCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Only these types, separated by commas, such as primary_changed.", valueName: "types"),
+            "Filters by event types, separated by commas, such as primary_changed.",
+            valueName: "types"),
         completion: .list(EventType.allCases.map(\.rawValue)))
     var types: String?
 
@@ -36,7 +37,7 @@ struct EventsCommand: ParsableCommand {
         }
         for name in chosenTypes ?? [] where EventType(rawValue: name) == nil {
             let known = EventType.allCases.map(\.rawValue).joined(separator: ", ")
-            throw ValidationError("There is no type '\(name)'. There are: \(known).")
+            throw ValidationError("Unknown event type '\(name)'. Valid types: \(known).")
         }
     }
 
@@ -50,7 +51,7 @@ struct EventsCommand: ParsableCommand {
         if follow {
             try stream.follow { if isShown($0) { try show($0, of: stream, &operations) } }
         } else if past.isEmpty {
-            options.output.say("This node has seen no such events since its start.")
+            options.output.say("No matching events since this node started.")
         }
     }
 
@@ -128,7 +129,7 @@ extension EventDocument {
         }
         let shard = { (id: String) in "shard \(Format.id(id))" }
         return switch EventType(rawValue: type) {
-        case .gap?: "some events before this one are not known"
+        case .gap?: "some earlier events are missing"
         case .nodeAdded?, .nodeRemoved?: "\(new ?? old ?? "") (\(Format.id(id)))"
         case .addressChanged?: "\(Format.id(id)): \(change { $0 })"
         case .leavingChanged?: "\(name(id)): \(new == "true" ? "is leaving" : "stays")"

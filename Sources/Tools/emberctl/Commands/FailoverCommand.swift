@@ -11,18 +11,21 @@ struct FailoverCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "failover", abstract: "Makes a replica the primary of its shard.",
         discussion: """
-            'graceful' asks the primary to hand over, and loses no write. 'forced' does not ask \
-            it, and takes a replica that is in sync. 'unsafe' takes any replica, and loses what \
-            that lacks.
+            'graceful' asks the primary to hand over, and loses no writes. 'forced' promotes an \
+            in-sync replica without contacting the primary. 'unsafe' promotes any replica, and \
+            loses the writes that the replica has not received.
             """)
 
     @Argument(help: ArgumentHelp("The shard, or its primary.", valueName: "shard-or-node"))
     var subject: String
 
-    @Option(help: ArgumentHelp("The next primary; by default the best replica.", valueName: "node"))
+    @Option(
+        help: ArgumentHelp(
+            "The replica to promote; by default the best candidate.", valueName: "node"))
     var to: String?
 
-    @Option(help: "What may be lost.") var mode = Mode.graceful
+    @Option(help: "The failover mode, which determines whether writes can be lost.")
+    var mode = Mode.graceful
 
     @OptionGroup var change: ChangeOptions
     @OptionGroup var follow: FollowOptions
@@ -70,7 +73,7 @@ extension FailoverDocument: OperationText {
         return switch LossAccuracy(rawValue: lost_bytes_accuracy) {
         case .exact?: lost_bytes == 0 ? "no write was lost" : "\(amount) of writes were lost"
         case .estimate?: "about \(amount) of writes were lost"
-        default: lost_bytes == 0 ? "no loss is known" : "at least \(amount) of writes were lost"
+        default: lost_bytes == 0 ? "no known data loss" : "at least \(amount) of writes were lost"
         }
     }
 

@@ -7,11 +7,13 @@ struct FormationCommand: ParsableCommand {
 
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Makes one cluster of new nodes, and spreads the slots over its shards.",
+            abstract:
+                "Creates a cluster from new nodes, and distributes the slots over its shards.",
             discussion: """
                 The members of a shard get different zones or hosts, as far as possible. The \
-                cluster gets a spec with this number of replicas; see 'emberctl spec'. If \
-                nothing names endpoints, the first node gets the request, 1000 above its port.
+                cluster gets a spec with this number of replicas; see 'emberctl spec'. If no \
+                endpoints are configured, the request goes to the first node, at its Redis port + \
+                1000.
 
                   emberctl cluster create 10.0.0.{1..6}:6379 --replicas-per-shard 1
                 """)
@@ -21,14 +23,16 @@ struct FormationCommand: ParsableCommand {
 
         @Option(
             help: ArgumentHelp(
-                "Replicas of each primary; by default 0, or with databases all other nodes.",
+                "Replicas per primary; by default 0, or all other nodes with --keyspace databases.",
                 valueName: "count"))
         var replicasPerShard: Int?
 
         @Option(help: KeyspaceArgument.help)
         var keyspace = KeyspaceArgument.slots
 
-        @Flag(help: "Gives the cluster no spec, so that only your orders change its shape.")
+        @Flag(
+            help:
+                "Creates the cluster without a spec, so the autopilot does not change its layout.")
         var noSpec = false
 
         @OptionGroup var change: ChangeOptions
@@ -38,16 +42,16 @@ struct FormationCommand: ParsableCommand {
         func run() throws {
             let client = try options.client(fallback: addresses[0].api)
             let manifest = BootstrapRequestDocument(
-                nodes: addresses.map { NodeTargetDocument(address: $0.text, bus_port: $0.busPort) },
+                nodes: addresses.map(\.joinAddress),
                 replicas_per_shard: replicasPerShard,
                 write_spec: noSpec ? false : nil, keyspace: keyspace.member)
             var creation = Change(try APIRequest("POST", "/v1/cluster/bootstrap", json: manifest))
-            creation.whenEmpty = "These nodes are a cluster already."
+            creation.whenEmpty = "These nodes already form a cluster."
             creation.describe = { plan, topology in
                 // A context for another cluster must not make that one take these nodes.
                 guard topology.slots_assigned == 0 else {
                     throw CommandError(
-                        "the cluster at \(client.endpoint) is formed already",
+                        "the cluster at \(client.endpoint) is already formed",
                         hint: "grow it with 'emberctl node add'; for a new cluster, add "
                             + "--endpoints \(addresses[0].api)")
                 }
@@ -100,6 +104,9 @@ struct NodeAddressArgument: ExpressibleByArgument {
     /// Where its API is, unless a setting has moved that.
     let api: String
 
+    /// The form that the API takes, which includes the bus port if one was given.
+    var joinAddress: String { busPort.map { "\(text)@\($0)" } ?? text }
+
     init?(argument: String) {
         let parts = argument.split(separator: "@", maxSplits: 1, omittingEmptySubsequences: false)
         guard !argument.contains("/"),
@@ -117,7 +124,10 @@ enum KeyspaceArgument: String, CaseIterable, ExpressibleByArgument {
     case slots, databases
 
     static var help: ArgumentHelp {
-        "Shards for clients of Redis Cluster, or one shard with databases for all others."
+        """
+        'slots' for sharding as in Redis Cluster, or 'databases' for one shard with numbered \
+        databases as in standalone Redis.
+        """
     }
 
     /// For the body of a bootstrap; nil for the default.

@@ -12,7 +12,8 @@ struct FunctionCommand: ParsableCommand {
         "/v1/function_libraries/" + APIRequest.escape(name)
     }
 
-    private static let pendingNote = "A node has the former libraries until it hears of this."
+    private static let pendingNote =
+        "These nodes use the old libraries until they receive the change."
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
@@ -60,7 +61,7 @@ struct FunctionCommand: ParsableCommand {
 
     struct Load: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Loads a library on all nodes, or replaces the one with its name.")
+            abstract: "Loads or replaces a library on all nodes.")
 
         @Argument(
             help: "The Lua file, or - for standard input. It begins with '#!lua name=NAME'.",
@@ -78,7 +79,7 @@ struct FunctionCommand: ParsableCommand {
             load.describe = { plan, _ in
                 ["\(plan.based_on_revision == 0 ? "load" : "replace") the library \(name)"]
             }
-            load.whenEmpty = "The library \(name) has this code already."
+            load.whenEmpty = "The library \(name) is unchanged."
             let reply = try load.apply(with: options.client(), change, output: options.output)
             guard let result = try reply?.decode(LibraryResultDocument.self) else { return }
             let count = Format.count(result.library.functions.count, "function")
@@ -93,7 +94,8 @@ struct FunctionCommand: ParsableCommand {
             let name = option.map { String($0.dropFirst(5).filter { $0 != "\"" && $0 != "'" }) }
             guard code.hasPrefix("#!"), let name, !name.isEmpty else {
                 throw CommandError(
-                    "the code names no library", hint: "begin it with the line '#!lua name=NAME'",
+                    "the code does not declare a library name",
+                    hint: "begin the file with the line '#!lua name=NAME'",
                     status: .usage)
             }
             return name

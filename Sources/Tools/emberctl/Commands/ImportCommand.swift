@@ -4,15 +4,18 @@ import Glibc
 
 struct ImportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "import", abstract: "Takes over the keys of a running Redis or Valkey.",
+        commandName: "import", abstract: "Imports the keys of a running Redis or Valkey.",
         discussion: """
-            It copies the keys, and then follows their changes. Write to the source only, until \
-            the cut-over. That holds the source's writers back for ten minutes, in which you send \
-            the clients to this cluster.
+            The import copies the keys, then replicates new writes. Until the cut-over, write only \
+            to the source. The cut-over pauses writes on the source for ten minutes; switch your \
+            clients to this cluster during that time.
             """)
 
     @Argument(
-        help: "The address of a primary or of any node of a cluster; with --sentinel, a name.")
+        help: """
+            The address of the source primary or of any source cluster node; with --sentinel, the \
+            master name.
+            """)
     var source: String?
 
     @Option(help: ArgumentHelp("An RDB file in the data directory of the node.", valueName: "name"))
@@ -21,28 +24,34 @@ struct ImportCommand: ParsableCommand {
     @Option(help: "An ACL user of the source.") var username: String?
 
     @Option(
-        help: ArgumentHelp("Has the source's password; - is standard input.", valueName: "file"),
+        help: ArgumentHelp(
+            "The file with the source's password, or - for standard input.", valueName: "file"),
         completion: .file())
     var passwordFile: String?
 
-    @Flag(help: "The source speaks TLS.") var tls = false
+    @Flag(help: "Connects to the source over TLS.") var tls = false
 
-    @Option(help: ArgumentHelp("A sentinel of the primary; can be repeated.", valueName: "address"))
+    @Option(
+        help: ArgumentHelp(
+            "The address of a sentinel that monitors the source. May be repeated.",
+            valueName: "address"))
     var sentinel: [String] = []
 
     @Option(help: ArgumentHelp("An ACL user of the sentinels.", valueName: "username"))
     var sentinelUsername: String?
 
     @Option(
-        help: ArgumentHelp("Has the sentinels' password.", valueName: "file"), completion: .file())
+        help: ArgumentHelp(
+            "The file with the sentinels' password.", valueName: "file"), completion: .file())
     var sentinelPasswordFile: String?
 
-    @Flag(name: .customLong("sentinel-tls"), help: "The sentinels speak TLS.")
+    @Flag(name: .customLong("sentinel-tls"), help: "Connects to the sentinels over TLS.")
     var sentinelTLS = false
 
-    @Flag(help: "This cluster may have keys already.") var merge = false
-    @Flag(help: "An empty cache may evict some of the keys.") var allowEviction = false
-    @Flag(help: "Leaves out what this cluster does not store.") var partial = false
+    @Flag(help: "Allows importing into a cluster that already contains keys.") var merge = false
+    @Flag(help: "Allows an empty cluster with an eviction policy to evict keys that do not fit.")
+    var allowEviction = false
+    @Flag(help: "Skips data that this cluster does not support.") var partial = false
     @Flag(help: "Cuts over as soon as the keys are copied.") var cutover = false
 
     @OptionGroup var change: ChangeOptions
@@ -51,19 +60,20 @@ struct ImportCommand: ParsableCommand {
 
     func validate() throws {
         guard (source == nil) != (file == nil) else {
-            throw ValidationError("Name either a source or a --file.")
+            throw ValidationError("Specify either a source or --file.")
         }
         guard sentinel.isEmpty || source != nil else {
-            throw ValidationError("--sentinel needs the name of the primary, and no --file.")
+            throw ValidationError(
+                "--sentinel requires the name of the primary, and cannot be combined with --file.")
         }
         if sentinel.isEmpty, sentinelUsername != nil || sentinelPasswordFile != nil || sentinelTLS {
-            throw ValidationError("Name the sentinels with --sentinel.")
+            throw ValidationError("The --sentinel-* options require --sentinel.")
         }
         guard passwordFile != "-" || sentinelPasswordFile != "-" else {
             throw ValidationError("Only one password can come from standard input.")
         }
         guard !cutover || (file == nil && !follow.noWait) else {
-            throw ValidationError("--cutover goes neither with --file nor with --no-wait.")
+            throw ValidationError("--cutover cannot be combined with --file or --no-wait.")
         }
     }
 
@@ -110,7 +120,7 @@ struct ImportCommand: ParsableCommand {
     private func asksForCutOver(_ operation: OperationDocument) throws -> Bool {
         guard !change.yes, isatty(STDIN_FILENO) == 1 else { return false }
         Terminal.note(
-            "The keys are copied, and import \(operation.id) follows their changes. Next:")
+            "The keys are copied, and import \(operation.id) is replicating new writes. Next:")
         Terminal.note("  \(OperationDocument.importCutOverStep)")
         return try Terminal.ask("Cut over now?")
     }
@@ -145,11 +155,13 @@ extension ImportDocument: OperationText {
         let lines: [StyledText] = (left_out ?? []).map { "  Left out: \($0)" }
         if operation.request?.import?.sentinel != nil {
             return lines + [
-                "Send the clients to this cluster within ten minutes.",
-                "Then stop the sentinels, and after them the source.",
+                "Switch the clients to this cluster within ten minutes.",
+                "Then stop the sentinels before you stop the source.",
             ]
         }
         guard operation.request?.import?.source != nil else { return lines }
-        return lines + ["Send the clients to this cluster within ten minutes, and stop the source."]
+        return lines + [
+            "Switch the clients to this cluster within ten minutes, and stop the source."
+        ]
     }
 }

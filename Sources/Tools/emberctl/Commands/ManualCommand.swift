@@ -1,6 +1,7 @@
 // Manual pages and completion scripts. Both are made from the parser's description of the commands,
 // so they cannot differ from `--help`.
 
+import APIDocuments
 import ArgumentParser
 import EmberCluster
 import Glibc
@@ -13,9 +14,9 @@ struct CompletionCommand: ParsableCommand {
 
     static let configuration = CommandConfiguration(
         commandName: "completion",
-        abstract: "Prints the script that completes commands in a shell.",
+        abstract: "Prints a shell completion script.",
         discussion: """
-            The Debian package installs all three. Without it:
+            The Debian package installs the scripts for all three shells. To install one manually:
 
               bash: source <(emberctl completion bash)
               zsh:  emberctl completion zsh >"${fpath[1]}/_emberctl"
@@ -40,7 +41,9 @@ struct ManualCommand: ParsableCommand {
         commandName: "manual", abstract: "Writes a manual page for each command.",
         discussion: "Read one with 'man -l FILE'.")
 
-    @Argument(help: "It is made if it is missing.", completion: .directory) var directory: String
+    @Argument(
+        help: "The output directory. It is created if missing.",
+        completion: .directory) var directory: String
 
     func run() throws {
         try Directory.requireLocal(directory)
@@ -112,7 +115,7 @@ private struct ManualPage {
 
     var text: String {
         let title = Self.escaped(name.uppercased())
-        let source = "ember-cluster \(FeatureLevel.highest.release)"
+        let source = "ember-cluster \(ReleaseVersion.current)"
         let sections: [(title: String, lines: [String])] = [
             ("NAME", [Self.escaped("\(name) - \(command.abstract ?? "")")]),
             ("SYNOPSIS", synopsis),
@@ -169,7 +172,7 @@ private struct ManualPage {
 
     private var related: [String] {
         guard path.count > 1 else { return [Self.bold("ember-node") + "(1)"] }
-        return [Self.bold(path[0]) + "(1) has the global options and the exit codes."]
+        return [Self.bold(path[0]) + "(1) describes the global options and the exit codes."]
     }
 
     // MARK: roff

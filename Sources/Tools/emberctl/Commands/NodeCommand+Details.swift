@@ -13,18 +13,22 @@ extension NodeCommand {
         }
 
         static let configuration = CommandConfiguration(
-            abstract: "Shows a member's labels, its release, and its checks that fail.")
+            abstract: "Shows a node's labels, version and failing health checks.")
 
-        @Argument(help: "Its id or address.") var node: String
+        @Argument(help: "The node's ID or address.") var node: String
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()
             let member = try client.node(named: node)
             let hasty = client.pinned(to: client.endpoint, retryTimeout: .zero)
+            let reads = OptionalReads()
+            defer { reads.report() }
+            let path = "/v1/nodes/\(member.id)"
             let report = Report(
-                node: member, version: try? hasty.get("/v1/nodes/\(member.id)/version"),
-                health: try? hasty.get("/v1/nodes/\(member.id)/health"))
+                node: member,
+                version: reads.fetch("the node's version") { try hasty.get("\(path)/version") },
+                health: reads.fetch("the node's checks") { try hasty.get("\(path)/health") })
             let isSpare = member.role == "spare"
             let role = isSpare ? "spare" : "\(member.role) of shard \(Format.id(member.shard_id))"
             var fields: [OperationText.Field] = [
@@ -44,9 +48,9 @@ extension NodeCommand {
 
     struct Logs: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Prints the recent log of a member. It needs the role admin.")
+            abstract: "Prints the recent log of a member. Requires the admin role.")
 
-        @Argument(help: "Its id or address.") var node: String
+        @Argument(help: "The node's ID or address.") var node: String
 
         @Option(
             name: [.customShort("n"), .long],
@@ -71,7 +75,8 @@ extension NodeCommand {
     struct CancelJoin: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Stops a node's attempts to join another cluster.",
-            discussion: "It is no member there yet, so name its own API with --endpoints.")
+            discussion:
+                "The node is not a member yet, so pass its own HTTP address in --endpoints.")
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
@@ -79,7 +84,7 @@ extension NodeCommand {
         func run() throws {
             let entry = try options.client()
             guard entry.endpoints.count == 1 else {
-                throw CommandError("name that one node with --endpoints", status: .usage)
+                throw CommandError("--endpoints must specify only the joining node", status: .usage)
             }
             var withdrawal = Change(APIRequest("DELETE", "/v1/cluster/join"))
             withdrawal.describe = { _, _ in ["cancel the join of \(entry.endpoint)"] }

@@ -5,16 +5,18 @@ extension NodeCommand {
     struct Replace: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract:
-                "Gives the role of a member to a new node or a spare, and removes the member.",
+                "Replaces a member with a new node or a spare.",
             discussion: """
-                The member may be down. It goes only when its successor is in sync; a primary \
-                hands over first. The successor may have the address of a member that is down.
+                The old member may be down. It is removed once its replacement is in sync; a \
+                primary hands over first. The replacement may reuse the address of a member that \
+                is down.
                 """)
 
-        @Argument(help: "The member that goes: its id or address.") var node: String
+        @Argument(help: "The ID or address of the member to replace.") var node: String
 
         @Argument(
-            help: "The Redis address of its successor; @PORT after it names another bus port.")
+            help:
+                "The Redis address of the replacement. Append @PORT for a custom cluster bus port.")
         var address: NodeAddressArgument
 
         @OptionGroup var steps: ProcedureOptions
@@ -34,7 +36,7 @@ extension NodeCommand {
             var join: APIRequest?
             if successor == nil {
                 let body = NodeAdditionRequestDocument(
-                    address: address.text, bus_port: address.busPort,
+                    address: address.joinAddress,
                     take_over_address: old.address == address.text ? true : nil)
                 join = try APIRequest("POST", "/v1/nodes", json: body)
                 lines.append("add \(address.text) to the cluster")
@@ -69,20 +71,22 @@ extension NodeCommand {
             if old.health == "alive", old.address == address.text {
                 throw CommandError(
                     "\(old.address) cannot replace itself",
-                    hint: "if it has replaced a member at that address, name that one by its id",
+                    hint: """
+                        to replace an earlier member that had this address, specify that member's ID
+                        """,
                     status: .usage)
             }
             if old.health != "alive", old.role == "primary" {
                 throw CommandError(
-                    "\(old.shownAddress) is a primary and is down, so nothing can be copied",
-                    hint: "its shard needs another primary first; see 'emberctl findings'")
+                    "\(old.shownAddress) is a primary and is down, so its data cannot be copied",
+                    hint: "fail over the shard first; see 'emberctl findings'")
             }
             guard let successor, successor.shard_id != shard.id,
                 topology.shard(withID: successor.shard_id)?.isSpare == false
             else { return }
             throw CommandError(
-                "\(address.text) has a role in shard \(Format.id(successor.shard_id))",
-                hint: "name a new node or a spare")
+                "\(address.text) already belongs to shard \(Format.id(successor.shard_id))",
+                hint: "specify a new node or a spare")
         }
 
         private func attach(to shard: ShardDocument, by procedure: Procedure) throws {
@@ -107,7 +111,7 @@ extension NodeCommand {
                     successor($0.client), in: shard.id, $0.client, timeout: steps.timeout?.duration)
             }
             guard !isLeaving else {
-                return procedure.add(["wait until the autopilot has released \(old.address)"]) {
+                return procedure.add(["wait until the autopilot has made \(old.address) a spare"]) {
                     try $0.waitForRelease(of: [old])
                 }
             }

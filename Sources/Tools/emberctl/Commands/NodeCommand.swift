@@ -4,7 +4,7 @@ import ArgumentParser
 struct NodeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "node", abstract: "Lists, adds, drains, replaces and removes nodes.",
-        discussion: "A member goes by its id, the first digits of that, or its Redis address.",
+        discussion: "Specify a node by its ID, an ID prefix, or its Redis address.",
         subcommands: [
             List.self, Show.self, Logs.self, Add.self, Replicate.self, Set.self, Drain.self,
             Replace.self, Remove.self, CancelJoin.self,
@@ -14,11 +14,11 @@ struct NodeCommand: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Lists the members.")
 
         @Option(
-            help: "Only primary, replica or spare.",
+            help: "Filters by role: primary, replica or spare.",
             completion: .list(["primary", "replica", "spare"]))
         var role: String?
 
-        @Option(help: "Only those of this zone.") var zone: String?
+        @Option(help: "Filters by zone.") var zone: String?
 
         @OptionGroup var options: GlobalOptions
 
@@ -54,20 +54,21 @@ struct NodeCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Adds a new node, as a replica or as a shard without slots.",
             discussion: """
-                'emberctl rebalance' then gives a new shard its share of the slots. Only a member \
-                can become a replica, so --replica-of with --no-wait gives the join two seconds.
+                Run 'emberctl rebalance' afterwards to move slots to a new shard. A node must join \
+                before it can become a replica, so --replica-of with --no-wait still waits up to \
+                two seconds for the join.
                 """)
 
         /// A node that runs joins within a fraction of this.
         private static let joinTimeout = Duration.seconds(2)
 
-        @Argument(help: "Its Redis address; @PORT after it names another bus port.")
+        @Argument(help: "The new node's Redis address. Append @PORT for a custom cluster bus port.")
         var address: NodeAddressArgument
 
-        @Option(help: ArgumentHelp("Makes it a replica of this primary.", valueName: "node"))
+        @Option(help: ArgumentHelp("Makes the node a replica of this primary.", valueName: "node"))
         var replicaOf: String?
 
-        @Flag(help: "It takes the address of a member that is gone.")
+        @Flag(help: "Lets the new node reuse the address of a member that is permanently down.")
         var takeOverAddress = false
 
         @OptionGroup var change: ChangeOptions
@@ -77,7 +78,7 @@ struct NodeCommand: ParsableCommand {
         func run() throws {
             let client = try options.client()
             let body = NodeAdditionRequestDocument(
-                address: address.text, bus_port: address.busPort,
+                address: address.joinAddress,
                 take_over_address: takeOverAddress ? true : nil)
             var join = Change(try APIRequest("POST", "/v1/nodes", json: body))
             let member = takeOverAddress ? nil : try? client.node(named: address.text)
@@ -90,7 +91,9 @@ struct NodeCommand: ParsableCommand {
             }
             if takeOverAddress {
                 // The plan is empty, because a member is listed at that address.
-                join.unplannedSteps = ["add \(address.text) in place of the member that is gone"]
+                join.unplannedSteps = [
+                    "add \(address.text) in place of the old member at that address"
+                ]
             }
             guard let replicaOf else {
                 return try join.start(with: client, change, follow, output: options.output)
@@ -105,7 +108,10 @@ struct NodeCommand: ParsableCommand {
             let client = replication.client
             let primary = replication.primary.address
             var join = join
-            if takeOverAddress { join.unplannedSteps.append("make it a replica of \(primary)") }
+            if takeOverAddress {
+                join.unplannedSteps.append(
+                    "make the node a replica of \(primary)")
+            }
             join.describe = { plan, topology in
                 plan.plan.map { $0.line(in: topology) }
                     + ["make \(address.text) a replica of \(primary)"]
@@ -150,8 +156,9 @@ struct NodeCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Changes a node's zone or promotion rule, or marks it as leaving.",
             discussion: """
-                A cluster with a spec gives the role of a leaving node to a spare, and gives that \
-                node nothing. 'emberctl wait --converged' returns when it can be removed.
+                If the cluster has a spec, the autopilot moves the role of a leaving node to a \
+                spare, and assigns it no new role. 'emberctl wait --converged' returns when the \
+                node can be removed.
                 """)
 
         enum Mark: EnumerableFlag {
@@ -159,7 +166,9 @@ struct NodeCommand: ParsableCommand {
             case staying
 
             static func help(for mark: Mark) -> ArgumentHelp? {
-                mark == .leaving ? "Has the node emptied." : "Lets the node have a role again."
+                mark == .leaving
+                    ? "Tells the autopilot to move all data off the node."
+                    : "Clears the leaving mark, so the node can be used again."
             }
         }
 
@@ -170,12 +179,16 @@ struct NodeCommand: ParsableCommand {
             case mustNot = "must_not"
         }
 
-        @Argument(help: "Its id or address.") var node: String
+        @Argument(help: "The node's ID or address.") var node: String
         @Flag var mark: Mark?
 
-        @Option(help: "Its zone; with '' the node says that itself.") var zone: String?
+        @Option(
+            help: "The node's zone. Use '' to return to the zone in the node's own configuration.")
+        var zone: String?
 
-        @Option(help: ArgumentHelp("Whether it should become a primary.", valueName: "rule"))
+        @Option(
+            help: ArgumentHelp(
+                "The preference for promoting this node to primary.", valueName: "rule"))
         var promotionRule: PromotionRule?
 
         @OptionGroup var change: ChangeOptions
@@ -183,7 +196,8 @@ struct NodeCommand: ParsableCommand {
 
         func validate() throws {
             guard mark != nil || zone != nil || promotionRule != nil else {
-                throw ValidationError("Say what to change, such as --leaving or --promotion-rule.")
+                throw ValidationError(
+                    "Nothing to change. Specify an option such as --leaving or --promotion-rule.")
             }
         }
 
@@ -196,7 +210,11 @@ struct NodeCommand: ParsableCommand {
             var update = Change(try APIRequest("PATCH", "/v1/nodes/\(member.id)", json: body))
             let name = member.address
             let steps: [StyledText?] = [
-                zone.map { "set the zone of \(name) to \($0.isEmpty ? "its own" : $0)" },
+                zone.map {
+                    """
+                    set the zone of \(name) to \($0.isEmpty ? "its configured zone" : $0)
+                    """
+                },
                 promotionRule.map { "set the promotion rule of \(name) to \($0.rawValue)" },
                 mark.map { "mark \(name) as \($0)" },
             ]
@@ -211,10 +229,10 @@ struct NodeCommand: ParsableCommand {
 
     struct Drain: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lets other nodes serve what a node serves, before it is stopped or removed.",
+            abstract: "Moves a node's workload to other nodes, before you stop or remove it.",
             discussion: "A replica takes over. If there is none, the slots move to other shards.")
 
-        @Argument(help: "Its id or address.") var node: String
+        @Argument(help: "The node's ID or address.") var node: String
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var follow: FollowOptions
@@ -234,7 +252,9 @@ struct NodeCommand: ParsableCommand {
             }
             drain.whenEmpty = "Nothing to do: \(member.address) serves no slots."
             // The plan is empty while a drain of this node runs. The request then returns that one.
-            if member.slot_count > 0 { drain.unplannedSteps = ["follow the drain that runs"] }
+            if member.slot_count > 0 {
+                drain.unplannedSteps = ["wait for the drain that is already running"]
+            }
             try drain.start(with: client, change, follow, output: options.output)
         }
     }
@@ -243,7 +263,7 @@ struct NodeCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Removes a node that serves no slots from the cluster.")
 
-        @Argument(help: "Its id or address.") var node: String
+        @Argument(help: "The node's ID or address.") var node: String
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
@@ -267,7 +287,12 @@ struct NodeCommand: ParsableCommand {
             }
             let name = member.host.isEmpty ? Format.id(member.id) : member.address
             try options.output.print(member) {
-                ["\(name) is removed. If it runs, it is now a cluster of its own."]
+                [
+                    """
+                    \(name) is removed. If it is still running, it is now a separate single-node \
+                    cluster.
+                    """
+                ]
             }
         }
 
@@ -287,7 +312,7 @@ struct NodeCommand: ParsableCommand {
             guard try removal.apply(with: client, change, output: options.output) != nil else {
                 return
             }
-            try options.output.print(["id": id]) { ["\(Format.id(id)) is removed for good."] }
+            try options.output.print(["id": id]) { ["\(Format.id(id)) is permanently removed."] }
         }
     }
 }

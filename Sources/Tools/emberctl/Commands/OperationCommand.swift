@@ -3,8 +3,8 @@ import ArgumentParser
 
 struct OperationCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "operation", abstract: "Shows, follows and steers long actions.",
-        discussion: "An operation goes by its id, or by a unique beginning or end of that.",
+        commandName: "operation", abstract: "Shows and controls long-running operations.",
+        discussion: "Specify an operation by its ID, or by a unique prefix or suffix of the ID.",
         subcommands: [
             List.self, Show.self, Wait.self, Pause.self, Resume.self, Update.self, Cutover.self,
             Cancel.self, Acknowledge.self,
@@ -12,19 +12,19 @@ struct OperationCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lists operations, the newest first.")
+            abstract: "Lists operations, newest first.")
 
         @Option(
-            help: "Only this kind, such as migration.",
+            help: "Filters by kind, such as migration.",
             completion: .list(OperationKind.allCases.map(\.rawValue)))
         var kind: String?
 
         @Option(
-            help: "Only running, succeeded, failed or cancelled ones.",
+            help: "Filters by state: running, succeeded, failed or cancelled.",
             completion: .list(OperationState.allCases.map(\.rawValue)))
         var state: String?
 
-        @Option(help: ArgumentHelp("The most that are shown.", valueName: "count"))
+        @Option(help: ArgumentHelp("The maximum number of rows to show.", valueName: "count"))
         var limit = 20
 
         @OptionGroup var options: GlobalOptions
@@ -62,7 +62,7 @@ struct OperationCommand: ParsableCommand {
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Shows one operation.")
 
-        @Argument(help: "The operation.") var id: String
+        @Argument(help: "The operation ID.") var id: String
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
@@ -74,13 +74,13 @@ struct OperationCommand: ParsableCommand {
 
     struct Wait: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Follows an operation to its end, and exits with 1 unless it succeeds.")
+            abstract: "Waits for an operation to finish, and exits with 1 unless it succeeds.")
 
-        @Argument(help: "The operation.") var id: String
+        @Argument(help: "The operation ID.") var id: String
 
-        @Flag(help: "Also returns when only the cut-over is missing.") var ready = false
+        @Flag(help: "Also returns when the operation is ready for cut-over.") var ready = false
 
-        @Option(help: ArgumentHelp("Stops following after this time.", valueName: "duration"))
+        @Option(help: ArgumentHelp("Stops waiting after this duration.", valueName: "duration"))
         var timeout: TimeSpan?
 
         @OptionGroup var options: GlobalOptions
@@ -97,7 +97,7 @@ struct OperationCommand: ParsableCommand {
 
     /// The arguments of the commands that change an operation.
     struct Steering: ParsableArguments {
-        @Argument(help: "The operation.") var id: String
+        @Argument(help: "The operation ID.") var id: String
         @OptionGroup var change: ChangeOptions
 
         /// Plans the step, asks, and returns the changed operation. Nil if nothing was sent.
@@ -116,7 +116,7 @@ struct OperationCommand: ParsableCommand {
 
     struct Pause: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Pauses an operation that moves slots or visits keys.")
+            abstract: "Pauses an operation that moves slots or scans keys.")
 
         @OptionGroup var steering: Steering
         @OptionGroup var options: GlobalOptions
@@ -130,7 +130,7 @@ struct OperationCommand: ParsableCommand {
     }
 
     struct Resume: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Lets a paused operation go on.")
+        static let configuration = CommandConfiguration(abstract: "Resumes a paused operation.")
 
         @OptionGroup var steering: Steering
         @OptionGroup var options: GlobalOptions
@@ -152,7 +152,8 @@ struct OperationCommand: ParsableCommand {
 
         @Option(
             help: ArgumentHelp(
-                "For a key operation: keys that each primary visits.", valueName: "count"))
+                "For a key operation: the keys scanned per second on each primary.",
+                valueName: "count"))
         var keysPerSecond: KeyRate?
 
         @OptionGroup var options: GlobalOptions
@@ -160,26 +161,29 @@ struct OperationCommand: ParsableCommand {
         func validate() throws {
             let movesSlots = move.document != MigrationOptionsDocument()
             guard movesSlots || keysPerSecond != nil else {
-                throw ValidationError("Say what to change, such as --rate.")
+                throw ValidationError("Nothing to change. Specify an option such as --rate.")
             }
             guard !movesSlots || keysPerSecond == nil else {
-                throw ValidationError("--keys-per-second goes with no option of a move.")
+                throw ValidationError(
+                    """
+                    --keys-per-second cannot be combined with slot migration options such as --rate.
+                    """)
             }
         }
 
         func run() throws {
             let updated = try steering.apply(options.client(), options.output) {
                 if let rate = keysPerSecond?.count {
-                    let body = KeyOperationChangeDocument(keys_per_second: rate)
+                    let body = OperationChangeDocument(keys_per_second: rate)
                     let limit = rate == 0 ? "no limit" : "at most \(Format.count(rate)) keys/s"
                     return (
-                        try APIRequest("PATCH", "/v1/key_operations/\($0.id)", json: body),
-                        "give \($0.noun) \($0.id) \(limit)"
+                        try APIRequest("PATCH", "/v1/operations/\($0.id)", json: body),
+                        "update \($0.noun) \($0.id): \(limit)"
                     )
                 }
                 return (
                     try APIRequest("PATCH", "/v1/operations/\($0.id)", json: move.document),
-                    "give \($0.noun) \($0.id) \(move.document.summary)"
+                    "update \($0.noun) \($0.id): \(move.document.summary)"
                 )
             }
             if let updated { try options.output.print(updated) { updated.outcome() } }
@@ -188,7 +192,7 @@ struct OperationCommand: ParsableCommand {
 
     struct Cutover: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Finishes an import, or a move with --manual-cutover.")
+            abstract: "Finishes an import, or a slot migration started with --manual-cutover.")
 
         @OptionGroup var steering: Steering
         @OptionGroup var follow: FollowOptions
@@ -199,7 +203,7 @@ struct OperationCommand: ParsableCommand {
             let operation = try steering.apply(client, options.output) { operation in
                 let step: StyledText =
                     operation.import == nil
-                    ? "let the slots of \(operation.noun) \(operation.id) change hands"
+                    ? "switch the slots of \(operation.noun) \(operation.id) to their new owners"
                     : OperationDocument.importCutOverStep
                 return (operation.action("cutover"), step)
             }
@@ -212,11 +216,15 @@ struct OperationCommand: ParsableCommand {
 
     struct Cancel: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Stops an operation. What it has done stays.")
+            abstract: "Cancels an operation. Completed work is not rolled back.")
 
         @OptionGroup var steering: Steering
 
-        @Flag(help: "Closes an open slot of which one side is gone, and loses that side's keys.")
+        @Flag(
+            help: """
+                Ends the migration of a slot whose source or target is gone. The keys on that side \
+                are lost.
+                """)
         var unsafe = false
 
         @OptionGroup var options: GlobalOptions
@@ -226,10 +234,16 @@ struct OperationCommand: ParsableCommand {
             let operation = try steering.apply(client, options.output) { operation in
                 var request = operation.action("cancel")
                 guard self.unsafe else {
-                    return (request, "cancel \(operation.noun) \(operation.id); what is done stays")
+                    return (
+                        request,
+                        "cancel \(operation.noun) \(operation.id); completed work is not undone"
+                    )
                 }
                 request.query["unsafe"] = "true"
-                return (request, "cancel \(operation.noun) \(operation.id), and lose keys")
+                return (
+                    request,
+                    "cancel \(operation.noun) \(operation.id), accepting the loss of keys"
+                )
             }
             guard let operation else { return }
             // An open slot brings its keys back first.
@@ -243,7 +257,7 @@ struct OperationCommand: ParsableCommand {
 
     struct Acknowledge: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Acknowledges a failover, so that it blocks no further automatic ones.")
+            abstract: "Acknowledges a failover, so that it no longer blocks automatic failovers.")
 
         @OptionGroup var steering: Steering
         @OptionGroup var options: GlobalOptions
@@ -260,7 +274,7 @@ struct OperationCommand: ParsableCommand {
 
 extension OperationDocument {
     static let importCutOverStep: StyledText =
-        "cut over: hold the source's writers back for ten minutes, and take their last changes"
+        "cut over: pause writes on the source for ten minutes, and copy the remaining changes"
 
     /// Such a request does the same however often it is sent. So it needs no idempotency key.
     func action(_ action: String, in collection: String = "operations") -> APIRequest {

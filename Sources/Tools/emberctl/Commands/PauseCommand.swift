@@ -38,23 +38,25 @@ struct PauseCommand: ParsableCommand {
 
     struct Start: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Pauses automatic failovers, or the steps toward the spec, for some time.",
+            abstract: "Pauses automatic failovers or the autopilot for a limited time.",
             discussion: """
-                Other operators see the --reason, so it is required. You can still order a \
-                failover. A new pause replaces the one before of its scope.
+                --reason is required, and is shown to other operators. Manual failovers still \
+                work. A new pause replaces an existing pause of the same scope.
                 """)
 
-        @Argument(help: "What is paused.") var scope = Scope.failover
+        @Argument(help: "The scope of the pause.") var scope = Scope.failover
 
         @Option(
-            name: .customLong("for"), help: ArgumentHelp("At most 7d.", valueName: "duration"))
+            name: .customLong("for"),
+            help: ArgumentHelp(
+                "The duration of the pause, at most 7d.", valueName: "duration"))
         var length = TimeSpan(.seconds(3_600))
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
             guard let reason = change.reason else {
-                throw CommandError("say why with --reason", status: .usage)
+                throw CommandError("--reason is required", status: .usage)
             }
             let order = { PauseRequestDocument(reason: reason, expires_at: length.timeFromNow) }
             var start = Change(try APIRequest("PUT", scope.path, json: order()))
@@ -66,7 +68,7 @@ struct PauseCommand: ParsableCommand {
             let reply = try start.apply(with: options.client(), change, output: options.output)
             guard let pause = try reply?.decode(PauseDocument.self) else { return }
             try options.output.print(pause) {
-                ["Paused until \(pause.expires_at). '\(scope.endCommand)' ends it earlier."]
+                ["Paused until \(pause.expires_at). '\(scope.endCommand)' ends the pause early."]
             }
         }
     }
@@ -74,7 +76,7 @@ struct PauseCommand: ParsableCommand {
     struct End: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Ends the pause now.")
 
-        @Argument(help: "What is paused.") var scope = Scope.failover
+        @Argument(help: "The scope of the pause.") var scope = Scope.failover
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
 
@@ -86,7 +88,7 @@ struct PauseCommand: ParsableCommand {
                 .contains { $0.scope != scope.rawValue }
             end.whenEmpty =
                 isOtherPaused
-                ? "There is no pause of \(scope.noun). 'emberctl pause list' shows the others."
+                ? "Not paused: \(scope.noun). 'emberctl pause list' shows what is paused."
                 : "Nothing is paused."
             guard try end.apply(with: client, change, output: options.output) != nil else { return }
             let pauses = try client.list("/v1/cluster/pauses", \PauseListDocument.pauses)

@@ -3,7 +3,7 @@ import ArgumentParser
 
 struct RaftCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "raft", abstract: "Shows and steers the voters and their leader.",
+        commandName: "raft", abstract: "Shows and manages the Raft voters and leader.",
         subcommands: [Status.self, Transfer.self, Voting.self], defaultSubcommand: Status.self)
 
     struct Status: ParsableCommand {
@@ -18,8 +18,15 @@ struct RaftCommand: ParsableCommand {
             var request = APIRequest("GET", "/v1/raft")
             request.isRetried = false
             request.query["node_id"] = topology.leader_id
-            let raft: RaftDocument =
-                try (try? client.send(request).decode()) ?? client.get("/v1/raft")
+            let reads = OptionalReads()
+            let fetched = reads.fetch("the leader's Raft status") {
+                try client.send(request).decode(RaftDocument.self)
+            }
+            let raft = try fetched ?? client.get("/v1/raft", as: RaftDocument.self)
+            reads.report()
+            if raft.role != "leader" {
+                Terminal.note("This status is not from the Raft leader, and may be out of date.")
+            }
             var table = Table(
                 ["NODE", "ADDRESS", "ROLE", "VOTING", "ZONE", "BEHIND"], rightAligned: ["BEHIND"])
             for member in raft.members {
@@ -31,7 +38,7 @@ struct RaftCommand: ParsableCommand {
                     member.lag_entries.map { Format.count($0) } ?? "-",
                 ])
             }
-            let voters = "Voters: \(raft.autopilot.voter_count)"
+            let voters = "Voters: \(raft.voter_status.voter_count)"
             try options.output.print(raft) {
                 ["Term \(raft.term). \(voters), of which \(raft.failure_tolerance) may fail.", ""]
                     + table.lines
@@ -74,11 +81,15 @@ struct RaftCommand: ParsableCommand {
         }
 
         static let configuration = CommandConfiguration(
-            abstract: "Says whether a node should vote.",
-            discussion: "The leader follows within moments, and keeps the voters that it needs.")
+            abstract: "Sets whether a node should be a Raft voter.",
+            discussion: """
+                The leader applies the preference shortly, but keeps any voters that the cluster \
+                needs.
+                """)
 
-        @Argument(help: "Its id or address.") var node: String
-        @Argument(help: "With auto the leader decides.") var preference: Preference
+        @Argument(help: "The node's ID or address.") var node: String
+        @Argument(help: "The voting preference. With auto, the leader decides.")
+        var preference: Preference
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
@@ -92,7 +103,7 @@ struct RaftCommand: ParsableCommand {
             guard let reply = try update.apply(with: client, change, output: options.output)
             else { return }
             try options.output.print(reply.decode(NodeDocument.self)) {
-                ["It is set. 'emberctl raft status' shows the voters."]
+                ["The voting preference is set. 'emberctl raft status' shows the voters."]
             }
         }
     }

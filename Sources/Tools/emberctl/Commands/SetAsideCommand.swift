@@ -3,16 +3,20 @@ import ArgumentParser
 
 struct SetAsideCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set-aside", abstract: "Lists and removes the data that a node has set aside.",
-        discussion: "A node deletes no keys or writes that no other node is known to hold. "
-            + "To restore an entry, run 'ember-node --export-set-aside ID' on the node's machine.",
+        commandName: "set-aside",
+        abstract: "Lists and deletes data that a node saved to files instead of discarding it.",
+        discussion: """
+            Before a node discards keys or writes that may exist nowhere else, it saves them to \
+            files (sets them aside). To restore an entry, run 'ember-node --export-set-aside ID' \
+            on the node's machine.
+            """,
         subcommands: [List.self, Delete.self])
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Lists a node's entries, with their files in its data directory.")
 
-        @Argument(help: "Its id or address.") var node: String
+        @Argument(help: "The node's ID or address.") var node: String
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
@@ -35,10 +39,10 @@ struct SetAsideCommand: ParsableCommand {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Deletes the files of an entry for good.")
+            abstract: "Permanently deletes the files of an entry.")
 
-        @Argument(help: "Its id or address.") var node: String
-        @Argument(help: "The entry.") var id: String
+        @Argument(help: "The node's ID or address.") var node: String
+        @Argument(help: "The entry ID, from 'emberctl set-aside list'.") var id: String
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions

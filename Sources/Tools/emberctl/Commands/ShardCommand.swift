@@ -4,14 +4,14 @@ import ArgumentParser
 struct ShardCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "shard", abstract: "Shows, verifies and removes shards.",
-        discussion: "A shard goes by its id, the first digits of that, or one of its nodes.",
+        discussion: "Specify a shard by its ID, an ID prefix, or one of its nodes.",
         subcommands: [Show.self, Verify.self, Remove.self])
 
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows how far the replicas of a shard are, as its primary sees them.")
+            abstract: "Shows the replication state and lag of a shard, as seen by its primary.")
 
-        @Argument(help: "The shard, or a node of it.") var shard: String
+        @Argument(help: "The shard, or one of its nodes.") var shard: String
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
@@ -47,11 +47,12 @@ struct ShardCommand: ParsableCommand {
     struct Verify: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Compares the replicas with their primary, and exits with 1 if one differs.",
-            discussion: "It compares keys, values and expiry times, while clients go on.")
+            discussion:
+                "Compares keys, values and expiry times while the shard keeps serving clients.")
 
-        @Argument(help: "The shard, or a node of it.") var shard: String
+        @Argument(help: "The shard, or one of its nodes.") var shard: String
 
-        @Option(help: ArgumentHelp("When to give up.", valueName: "duration"))
+        @Option(help: ArgumentHelp("The maximum time to wait.", valueName: "duration"))
         var timeout = TimeSpan(.seconds(600))
 
         @OptionGroup var options: GlobalOptions
@@ -85,9 +86,9 @@ struct ShardCommand: ParsableCommand {
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Moves the slots of a shard to the others, and removes its nodes.",
-            discussion: "If the spec has a number of shards, that is lowered by one.")
+            discussion: "If the spec sets a shard count, the count is reduced by one.")
 
-        @Argument(help: "The shard, or a node of it.") var shard: String
+        @Argument(help: "The shard, or one of its nodes.") var shard: String
 
         @OptionGroup var steps: ProcedureOptions
         @OptionGroup var options: GlobalOptions
@@ -107,15 +108,21 @@ struct ShardCommand: ParsableCommand {
         ) throws {
             let topology = try procedure.client.topology()
             let remaining = topology.shards.count { $0.slot_count > 0 } - 1
-            guard remaining > 0 else { throw CommandError("no other shard has slots") }
+            guard remaining > 0 else {
+                throw CommandError(
+                    "cannot remove the shard: no other shard has slots")
+            }
             let spec = try procedure.client.spec()
             guard let spec, let count = spec.document.shards else {
                 return try addMove(of: shard, in: topology, to: &procedure)
             }
             guard count == remaining || count == remaining + 1 else {
                 throw CommandError(
-                    "the number of shards is \(remaining + 1), and the spec says \(count)",
-                    hint: "let it get there first; 'emberctl spec plan' shows how far it is")
+                    "the number of shards is \(remaining + 1), but the spec requires \(count)",
+                    hint: """
+                        wait until the cluster has converged; 'emberctl spec plan' shows the \
+                        progress
+                        """)
             }
             let lowered = SpecChangeDocument(shards: remaining)
             var update = try APIRequest("PATCH", SpecCommand.path, json: lowered)

@@ -49,9 +49,11 @@ extension SlotsCommand {
         static let configuration = CommandConfiguration(
             abstract: "Lists the slots with the most keys, memory or traffic.")
 
-        @Option(help: ArgumentHelp("The order.", valueName: "measure")) var by = Measure.memory
+        @Option(
+            help: ArgumentHelp(
+                "The metric to sort by.", valueName: "measure")) var by = Measure.memory
 
-        @Option(help: ArgumentHelp("The most that are shown.", valueName: "count"))
+        @Option(help: ArgumentHelp("The maximum number of rows to show.", valueName: "count"))
         var limit = 10
 
         @OptionGroup var options: GlobalOptions
@@ -81,14 +83,14 @@ extension SlotsCommand {
 
     struct Assign: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Gives slots that have no owner to a shard. No keys move.")
+            abstract: "Assigns unassigned slots to a shard. No keys are moved.")
 
         @Argument(
-            help: "Slots and ranges of them; by default all that have no owner.",
+            help: "Slots and slot ranges; by default all unassigned slots.",
             transform: SlotSet.parse)
         var ranges: SlotSet?
 
-        @Option(help: ArgumentHelp("The shard that gets them, or a node of it.", valueName: "node"))
+        @Option(help: ArgumentHelp("The target shard, or one of its nodes.", valueName: "node"))
         var to: String
 
         @OptionGroup var change: ChangeOptions
@@ -100,7 +102,7 @@ extension SlotsCommand {
             guard !slots.isEmpty else {
                 throw CommandError(
                     "all slots have an owner",
-                    hint: "'emberctl slots move' moves some with their keys")
+                    hint: "use 'emberctl slots move' to move assigned slots with their keys")
             }
             try waitForFormerOwner(of: slots, client)
             let assignment = SlotAssignmentDocument(
@@ -128,14 +130,20 @@ extension SlotsCommand {
 
     struct Unassign: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Takes slots from their shards, so that nobody serves them.",
-            discussion: "Their keys stay behind. On another shard the slots start empty.")
+            abstract: "Unassigns slots, so that no shard serves them.",
+            discussion: """
+                The keys are not moved. If you assign the slots to another shard, they start empty.
+                """)
 
         @Argument(
-            help: "Slots and ranges of them; by default all of --from.", transform: SlotSet.parse)
+            help: "Slots and slot ranges; by default all slots of the --from shard.",
+            transform: SlotSet.parse)
         var ranges: SlotSet?
 
-        @Option(help: ArgumentHelp("Only from this shard, or a node of it.", valueName: "node"))
+        @Option(
+            help: ArgumentHelp(
+                "Only unassigns slots of this shard. Accepts a shard or one of its nodes.",
+                valueName: "node"))
         var from: String?
 
         @OptionGroup var change: ChangeOptions
@@ -143,7 +151,7 @@ extension SlotsCommand {
 
         func validate() throws {
             guard ranges != nil || from != nil else {
-                throw ValidationError("Name slots, or a shard with --from.")
+                throw ValidationError("Specify slots, or a shard with --from.")
             }
         }
 

@@ -9,13 +9,13 @@ struct SlotsCommand: ParsableCommand {
 
     struct Move: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Moves slots with their keys to another shard, while clients go on.",
+            abstract: "Moves slots and their keys to another shard, without downtime.",
             discussion: "  emberctl slots move 0-999,5000 --to 10.0.0.2:6379 --rate 20MB")
 
-        @Argument(help: "Slots and ranges of them, separated by commas.", transform: SlotSet.parse)
+        @Argument(help: "Slots and slot ranges, separated by commas.", transform: SlotSet.parse)
         var ranges: SlotSet
 
-        @Option(help: ArgumentHelp("The shard that gets them, or a node of it.", valueName: "node"))
+        @Option(help: ArgumentHelp("The target shard, or one of its nodes.", valueName: "node"))
         var to: String
 
         @OptionGroup var move: MoveOptions
@@ -30,7 +30,7 @@ struct SlotsCommand: ParsableCommand {
                 target_shard_id: try client.shard(named: to).shard.id, options: move.document)
             var migration = Change(try APIRequest("POST", "/v1/migrations", json: body))
             migration.describe = MovePlan(client: client).lines
-            migration.whenEmpty = "Nothing to do: that shard has these slots."
+            migration.whenEmpty = "Nothing to do: the target shard already owns these slots."
             try migration.start(with: client, change, follow, output: options.output)
         }
     }
@@ -39,22 +39,24 @@ struct SlotsCommand: ParsableCommand {
 struct RebalanceCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rebalance", abstract: "Spreads the slots evenly over the shards.",
-        discussion: "It makes exactly the moves that its plan shows.")
+        discussion: "Only the moves shown in the plan are made.")
 
     @Option(
-        help: ArgumentHelp("Evens out slots, keys, memory or traffic.", valueName: "measure"),
+        help: ArgumentHelp(
+            "The metric to balance: slots, keys, memory or traffic.", valueName: "measure"),
         completion: .list(RebalanceStrategy.allCases.map(\.rawValue)))
     var by = RebalanceStrategy.slots.rawValue
 
     @Option(
         help: ArgumentHelp(
-            "Gives a shard a larger or smaller share than 1; 0 empties it. May be repeated.",
+            "A shard's relative weight, 1 by default; 0 empties the shard. May be repeated.",
             valueName: "node=weight"))
     var weight: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "Moves nothing while no shard is further from its share.", valueName: "percent"))
+            "Moves no slots if every shard is within this percentage of its target share.",
+            valueName: "percent"))
     var threshold: Int?
 
     @OptionGroup var move: MoveOptions
@@ -64,7 +66,7 @@ struct RebalanceCommand: ParsableCommand {
 
     func validate() throws {
         guard RebalanceStrategy(rawValue: by) != nil else {
-            throw ValidationError("--by takes slots, keys, memory or traffic.")
+            throw ValidationError("--by must be slots, keys, memory or traffic.")
         }
     }
 
@@ -73,7 +75,8 @@ struct RebalanceCommand: ParsableCommand {
         let weights = try weight.map { text in
             let parts = text.split(separator: "=")
             guard parts.count == 2, let number = Int(parts[1]) else {
-                throw CommandError("write --weight NODE=NUMBER, not '\(text)'", status: .usage)
+                throw CommandError(
+                    "invalid --weight '\(text)': expected NODE=NUMBER", status: .usage)
             }
             let shard = try client.shard(named: String(parts[0])).shard
             return ShardWeightDocument(shard_id: shard.id, weight: number)
@@ -84,7 +87,7 @@ struct RebalanceCommand: ParsableCommand {
         var rebalance = Change(try APIRequest("POST", "/v1/rebalances", json: body))
         rebalance.describe = MovePlan(client: client).lines
         rebalance.whenEmpty = "Nothing to do: the shards are balanced."
-        rebalance.whenEmptyWithWarnings = "Nothing to do: no move makes the shards more even."
+        rebalance.whenEmptyWithWarnings = "Nothing to do: no slot move would improve the balance."
         rebalance.bind = { request, plan in
             try request.setBody(
                 RebalanceRequestDocument(
@@ -99,11 +102,13 @@ struct RebalanceCommand: ParsableCommand {
 struct MoveOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Bytes a second that each shard sends, as in 20MB; 0 lifts the limit.",
+            "The maximum bytes per second that each shard sends, such as 20MB; 0 means unlimited.",
             valueName: "bytes"))
     var rate: ByteCount?
 
-    @Option(help: ArgumentHelp("From 0 to 9. The highest goes first.", valueName: "number"))
+    @Option(
+        help: ArgumentHelp(
+            "The priority, from 0 to 9. Higher priorities run first.", valueName: "number"))
     var priority: Int?
 
     @Flag(help: "Copies the keys, and then waits for 'emberctl operation cutover'.")
@@ -122,7 +127,7 @@ extension SlotSet {
         let parts = text.split(separator: ",", omittingEmptySubsequences: false)
         let ranges = parts.compactMap { SlotRange($0) }
         guard ranges.count == parts.count else {
-            throw ValidationError("write slots from 0 to 16383, as in 0-999,5000")
+            throw ValidationError("expected slots from 0 to 16383, as in 0-999,5000")
         }
         return SlotSet(ranges)
     }

@@ -3,8 +3,10 @@ import ArgumentParser
 
 struct SpecCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "spec", abstract: "Shows and changes the shape that the cluster keeps.",
-        discussion: "With a spec, the cluster replaces dead nodes, grows and shrinks by itself.",
+        commandName: "spec",
+        abstract: "Shows and changes the spec, the desired layout of the cluster.",
+        discussion:
+            "With a spec, the cluster replaces dead nodes, grows and shrinks automatically.",
         subcommands: [Show.self, Set.self, Delete.self, Plan.self, Apply.self],
         defaultSubcommand: Show.self)
 
@@ -28,8 +30,9 @@ struct SpecCommand: ParsableCommand {
 
     struct Set: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Gives the cluster a spec, or changes some of its fields.",
-            discussion: "What is not named stays. The first spec needs --replicas-per-shard.")
+            abstract: "Creates the spec, or changes some of its fields.",
+            discussion:
+                "Omitted fields are left unchanged. A new spec requires --replicas-per-shard.")
 
         @OptionGroup var fields: SpecOptions
         @OptionGroup var change: ChangeOptions
@@ -38,7 +41,9 @@ struct SpecCommand: ParsableCommand {
         func run() throws {
             let client = try options.client()
             if fields.replicasPerShard == nil, try client.spec() == nil {
-                throw CommandError("the first spec needs --replicas-per-shard", status: .usage)
+                throw CommandError(
+                    "--replicas-per-shard is required because the cluster has no spec yet",
+                    status: .usage)
             }
             var update = Change(try APIRequest("PATCH", SpecCommand.path, json: fields.document))
             update.describe = { plan, _ in plan.specChanges }
@@ -52,7 +57,7 @@ struct SpecCommand: ParsableCommand {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Deletes the spec. The cluster stays as it is, and takes no further step.")
+            abstract: "Deletes the spec. The autopilot stops, and the current layout is kept.")
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
@@ -61,7 +66,8 @@ struct SpecCommand: ParsableCommand {
             let client = try options.client()
             guard let spec = try client.spec()?.document else { throw CommandError.noSpec }
             var removal = Change(APIRequest("DELETE", SpecCommand.path))
-            removal.describe = { _, _ in ["delete the spec; dead nodes are no longer replaced"] }
+            removal.describe = { _, _ in ["delete the spec; dead nodes will no longer be replaced"]
+            }
             do {
                 guard try removal.apply(with: client, change, output: options.output) != nil
                 else { return }
@@ -90,7 +96,8 @@ struct SpecCommand: ParsableCommand {
 
     struct Apply: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Takes the steps that the spec only advises, until the cluster is converged.")
+            abstract:
+                "Runs the steps that are proposed in advise mode, until the cluster is converged.")
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var follow: FollowOptions
@@ -103,7 +110,7 @@ struct SpecCommand: ParsableCommand {
             order.whenEmpty = "Nothing to do: the cluster is converged."
             // The operation waits for what passes by itself, and fails with any other blocker.
             if !plan.differences.isEmpty {
-                order.unplannedSteps = ["take the steps that become possible"]
+                order.unplannedSteps = ["run the remaining steps as they become possible"]
             }
             try order.start(with: client, change, follow, output: options.output)
         }
@@ -136,6 +143,6 @@ extension CommandError {
     static var noSpec: CommandError {
         CommandError(
             "the cluster has no spec",
-            hint: "give it one with 'emberctl spec set --replicas-per-shard COUNT'")
+            hint: "create a spec with 'emberctl spec set --replicas-per-shard COUNT'")
     }
 }

@@ -4,14 +4,14 @@ import HostSystem
 
 struct TokenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "token", abstract: "Makes, lists and revokes API tokens.",
+        commandName: "token", abstract: "Creates, lists and revokes API tokens.",
         subcommands: [List.self, Create.self, Delete.self], defaultSubcommand: List.self)
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Lists the tokens, without their secrets.")
 
-        @Option(help: ArgumentHelp("Only the tokens of this user.", valueName: "name"))
+        @Option(help: ArgumentHelp("Filters by user.", valueName: "name"))
         var user: String?
         @OptionGroup var options: GlobalOptions
 
@@ -34,20 +34,20 @@ struct TokenCommand: ParsableCommand {
 
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Makes a token for a user.",
+            abstract: "Creates a token for a user.",
             discussion: "Its secret is shown once. The cluster keeps only a hash.")
 
         @Argument(help: "The token's name.") var name: String
 
-        @Option(help: ArgumentHelp("The user that it stands for.", valueName: "name"))
+        @Option(help: ArgumentHelp("The user that the token authenticates as.", valueName: "name"))
         var user: String
 
         @Option(
-            help: "A lower role than that of the user.",
+            help: "Restricts the token to a lower role than the user's.",
             completion: .list(["viewer", "operator", "admin"]))
         var role: String?
 
-        @Option(help: ArgumentHelp("For how long it is valid, such as 30d.", valueName: "duration"))
+        @Option(help: ArgumentHelp("The token's lifetime, such as 30d.", valueName: "duration"))
         var expiresIn: TimeSpan?
 
         @Option(
@@ -79,7 +79,7 @@ struct TokenCommand: ParsableCommand {
         private func deliver(_ result: TokenResultDocument) throws {
             guard let secret = result.secret else {
                 throw CommandError(
-                    "the token was made, but the reply with its secret was lost",
+                    "the token was created, but the response with its secret was lost",
                     hint: "run 'emberctl token delete \(name)', and create it again")
             }
             func show() throws {

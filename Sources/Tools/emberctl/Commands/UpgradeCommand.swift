@@ -5,9 +5,9 @@ struct UpgradeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "upgrade", abstract: "Shows and raises the feature level.",
         discussion: """
-            Restart the nodes one by one with the new program. Each can go back to the old one \
-            until the feature level rises. That happens with 'emberctl upgrade finalize', or by \
-            itself 24 hours after the last restart.
+            Restart the nodes one by one with the new binary. You can roll each node back to the \
+            old binary until you raise the feature level with 'emberctl upgrade finalize'. The \
+            feature level never rises by itself.
             """,
         subcommands: [Status.self, Finalize.self], defaultSubcommand: Status.self)
 
@@ -15,7 +15,7 @@ struct UpgradeCommand: ParsableCommand {
 
     struct Status: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows the feature level, and the nodes that hold it back.")
+            abstract: "Shows the feature level, and the nodes that prevent raising it.")
 
         @OptionGroup var options: GlobalOptions
 
@@ -30,7 +30,7 @@ struct UpgradeCommand: ParsableCommand {
 
     struct Finalize: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Raises the feature level. No node can go back afterwards.")
+            abstract: "Raises the feature level. Nodes cannot be rolled back afterwards.")
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
@@ -45,7 +45,7 @@ struct UpgradeCommand: ParsableCommand {
             raise.describe = { _, _ in
                 [
                     "raise the feature level from \(status.level) to \(level)",
-                    "no node can go back to a release before \(release)",
+                    "nodes can no longer be rolled back to a release before \(release)",
                 ]
             }
             raise.whenEmpty = "Nothing to do: the feature level is \(level) already."
@@ -61,19 +61,22 @@ extension FeatureLevelDocument {
     func lines(naming name: (String) -> String) -> [StyledText] {
         let present: StyledText = "The feature level is \(level) (release \(release))."
         guard let next_level, let next_release else {
-            return [present, "The node that answers knows no higher one."]
+            return [present, "This is the highest level that the connected node supports."]
         }
         let next = "level \(next_level) (release \(next_release))"
         guard !held_back_by.isEmpty else {
-            return [present, "All nodes know \(next). Raise it with 'emberctl upgrade finalize'."]
+            return [
+                present,
+                "All nodes support \(next). To enable it, run 'emberctl upgrade finalize'.",
+            ]
         }
-        var table = Table(["NODE", "ADDRESS", "KNOWS"])
+        var table = Table(["NODE", "ADDRESS", "SUPPORTS"])
         for member in held_back_by {
             table.add([
                 "\(Format.id(member.node_id))", "\(name(member.node_id))",
-                member.level.map { "level \($0)" } ?? "\("no answer", .red)",
+                member.level.map { "level \($0)" } ?? "\("no response", .red)",
             ])
         }
-        return [present, "These nodes hold back \(next):", ""] + table.lines
+        return [present, "These nodes block the upgrade to \(next):", ""] + table.lines
     }
 }

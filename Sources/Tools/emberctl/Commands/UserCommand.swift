@@ -3,10 +3,10 @@ import ArgumentParser
 
 struct UserCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "user", abstract: "Shows and changes the users of both ports.",
+        commandName: "user", abstract: "Manages the users of the Redis port and the HTTP API.",
         discussion: """
-            A user's role says what it may do with the cluster. Its rules say which commands and \
-            keys it may use, as in a Redis ACL. Users need a cluster secret.
+            A user's role controls cluster administration. Its rules control access to commands \
+            and keys, as in a Redis ACL. Users require a cluster secret on the nodes.
             """,
         subcommands: [List.self, Show.self, Create.self, Update.self, Delete.self],
         defaultSubcommand: List.self)
@@ -40,8 +40,9 @@ struct UserCommand: ParsableCommand {
 
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Makes a user.",
-            discussion: "By default it has no role and no rules, and no password lets it in.")
+            abstract: "Creates a user.",
+            discussion:
+                "By default the user has no role and no rules, and cannot log in with a password.")
 
         @Argument(help: "The user's name.") var name: String
         @OptionGroup var fields: UserOptions
@@ -70,14 +71,15 @@ struct UserCommand: ParsableCommand {
                 return
             }
             throw CommandError(
-                "there is a user '\(name)' already", hint: "change it with 'emberctl user update'")
+                "user '\(name)' already exists", hint: "change it with 'emberctl user update'")
         }
     }
 
     struct Update: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Changes a user.",
-            discussion: "What you do not name stays. Connections that lose their right are closed.")
+            discussion:
+                "Omitted fields are left unchanged. Connections that lose access are closed.")
 
         @Argument(help: "The user's name.") var name: String
         @OptionGroup var fields: UserOptions
@@ -87,7 +89,9 @@ struct UserCommand: ParsableCommand {
         func run() throws {
             let document = try fields.document()
             guard !document.lines.isEmpty else {
-                throw CommandError("name a change, such as --role or --disable", status: .usage)
+                throw CommandError(
+                    "nothing to change; specify an option such as --role or --disable",
+                    status: .usage)
             }
             var update = Change(try APIRequest("PATCH", UserCommand.path(name), json: document))
             update.describe = { _, _ in ["change the user \(name)"] + document.lines }
@@ -151,16 +155,20 @@ struct WhoamiCommand: ParsableCommand {
 /// The fields of a user. No password stands on the command line, where others could read it.
 struct UserOptions: ParsableArguments {
     @Option(
-        help: "none, viewer, operator or admin.",
+        help: "The role: none, viewer, operator or admin.",
         completion: .list(["none", "viewer", "operator", "admin"]))
     var role: String?
 
-    @Option(help: "All its rules for keys and commands, such as '~app:* +get +@handshake'.")
+    @Option(
+        help: "The complete ACL rules for keys and commands, such as '~app:* +get +@handshake'.")
     var rules: String?
 
     @Option(
         help: ArgumentHelp(
-            "Has a password; - is standard input. Repeat it for several. They replace all others.",
+            """
+            A file with a password, or - for standard input. May be repeated. Replaces all \
+            existing passwords.
+            """,
             valueName: "file"), completion: .file())
     var passwordFile: [String] = []
 
@@ -174,9 +182,9 @@ struct UserOptions: ParsableArguments {
     var disable = false
 
     func validate() throws {
-        if enable, disable { throw ValidationError("Give --enable or --disable, not both.") }
+        if enable, disable { throw ValidationError("--enable cannot be combined with --disable.") }
         if anyPassword, !passwordFile.isEmpty {
-            throw ValidationError("Give --any-password or --password-file, not both.")
+            throw ValidationError("--any-password cannot be combined with --password-file.")
         }
     }
 
@@ -213,8 +221,11 @@ func warnOfPendingNodes(_ ids: [String], _ note: String? = nil) {
     guard !ids.isEmpty else { return }
     let names = ids.map(Format.id).joined(separator: ", ")
     Terminal.note(
-        "\("warning:", .yellow) \(Format.count(ids.count, "node")) did not confirm this: \(names)")
-    let usual = "A node accepts the former credentials until it reaches the cluster again."
+        """
+        \("warning:", .yellow) \(Format.count(ids.count, "node")) did not confirm the change: \
+        \(names)
+        """)
+    let usual = "These nodes accept the old credentials until they reconnect to the cluster."
     Terminal.note("  \(note ?? usual)")
 }
 

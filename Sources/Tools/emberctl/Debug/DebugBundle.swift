@@ -165,7 +165,7 @@ extension DebugBundle {
     /// operation, and in the audit or its log line.
     private static let patternMarks = [#""pattern": ""#, " pattern="]
     /// The rest of such a log line is the script's own text.
-    private static let scriptMark = "message of a script"
+    private static let scriptMark = "script log message"
 
     /// Indented JSON or a log, without patterns and without the messages of scripts.
     static func redacted(_ text: String) -> String {

@@ -3,17 +3,17 @@ import HostSystem
 
 struct DebugCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "debug", abstract: "Helps to find out what has gone wrong.",
+        commandName: "debug", abstract: "Collects diagnostic information.",
         subcommands: [Bundle.self])
 
     struct Bundle: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract:
-                "Saves the state, the metrics and the recent log of all nodes in one archive.",
+                "Saves the state, the metrics and the recent log of all nodes in a tar file.",
             discussion: """
-                It needs no leader, and goes on without nodes that do not answer. The logs and the \
-                audit need the role admin. The archive has addresses and the names of users, but \
-                no passwords, tokens, keys or values.
+                Works without a Raft leader, and skips unreachable nodes. Node logs and the audit \
+                log require the admin role. The bundle contains addresses and user names, but no \
+                passwords, tokens, keys or values.
                 """)
 
         /// The archive's `missing.txt` has all of them.
@@ -34,7 +34,8 @@ struct DebugCommand: ParsableCommand {
                 Terminal.note("\("warning:", .yellow) \(gap.name) is missing: \(gap.reason)")
             }
             if report.missing.count > Self.shownGapLimit {
-                Terminal.note("missing.txt in the archive lists all \(report.missing.count) gaps.")
+                Terminal.note(
+                    "missing.txt in the bundle lists all \(report.missing.count) missing items.")
             }
             try options.output.print(report) {
                 let nodes = Format.count(report.node_count, "node")

@@ -18,7 +18,8 @@ final class TarArchive: Sendable {
     /// Only the owner may read the archive. It replaces no file.
     init(creating path: String) throws {
         guard access(path, F_OK) != 0 else {
-            throw CommandError("\(path) exists", hint: "name another file", status: .usage)
+            throw CommandError(
+                "\(path) already exists", hint: "choose another file name", status: .usage)
         }
         let partialPath = "\(path).\(getpid()).partial"
         let descriptor = open(partialPath, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)

@@ -39,7 +39,7 @@ struct DevShape: Equatable {
         }
         guard nodeCount.isMultiple(of: replicas + 1) else {
             throw CommandError(
-                "\(nodeCount) nodes cannot be shards of \(replicas + 1)",
+                "\(nodeCount) nodes cannot be divided into shards of \(replicas + 1)",
                 hint: "make --nodes a multiple of \(replicas + 1)", status: .usage)
         }
     }
@@ -90,7 +90,7 @@ struct DevCluster {
         try Directory.make(path, mode: 0o700)
         guard Directory.names(in: path).isEmpty else {
             throw CommandError(
-                "\(path) is not empty, and has no local cluster", hint: "choose another --dir",
+                "\(path) is not empty, and contains no local cluster", hint: "choose another --dir",
                 status: .usage)
         }
         let cluster = DevCluster(directory: Directory.resolved(path) ?? path, shape: shape)
@@ -106,7 +106,8 @@ struct DevCluster {
         guard descriptor >= 0 else { throw TextFile.error("write", file(".lock")) }
         guard lockf(descriptor, F_TLOCK, 0) == 0 else {
             throw CommandError(
-                "another 'emberctl dev' is at work in \(directory)", hint: "wait for its end")
+                "another 'emberctl dev' is running in \(directory)",
+                hint: "wait for that command to finish")
         }
     }
 
@@ -151,7 +152,8 @@ struct DevCluster {
         guard let found else {
             throw CommandError(
                 "the local cluster has no node '\(name)'",
-                hint: "give a number from 1 to \(shape.nodeCount), or a Redis port", status: .usage)
+                hint: "specify a number from 1 to \(shape.nodeCount), or a Redis port",
+                status: .usage)
         }
         return found
     }

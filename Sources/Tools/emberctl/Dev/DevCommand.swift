@@ -5,30 +5,33 @@ struct DevCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dev", abstract: "Runs a cluster on this machine, for trying things out.",
         discussion: """
-            Each node is an ordinary ember-node process on loopback. The program is the one beside \
-            emberctl or in PATH, or the one that EMBER_NODE names. Other EMBER_ variables are \
-            settings of the nodes.
+            Each node is an ordinary ember-node process on loopback. The binary is taken from \
+            EMBER_NODE if set, otherwise from emberctl's directory or PATH. Other EMBER_ variables \
+            are passed to the nodes as settings.
             """,
         subcommands: [Up.self, Down.self, Status.self, Kill.self])
 
     struct Up: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Starts the nodes that do not run, and forms the cluster.",
+            abstract: "Starts any nodes that are not running, and forms the cluster.",
             discussion: """
-                It returns when the cluster is healthy and has settled. Run it again to bring back \
-                a node that you have killed, or to add replicas. It makes the context 'dev' the \
-                current one, so that other commands go to this cluster.
+                Returns when the cluster is healthy and stable. Run it again to bring back a node \
+                that you have killed, or to add replicas. It makes the context 'dev' the current \
+                one, so that other commands go to this cluster.
                 """)
 
         @Option(
             help: ArgumentHelp(
-                "All nodes; by default three shards, or with databases three nodes.",
+                """
+                The total number of nodes; by default enough for three shards, or 3 with \
+                --keyspace databases.
+                """,
                 valueName: "count"))
         var nodes: Int?
 
         @Option(
             help: ArgumentHelp(
-                "Replicas of each primary; by default 0, or with databases all other nodes.",
+                "Replicas per primary; by default 0, or all other nodes with --keyspace databases.",
                 valueName: "count"))
         var replicas: Int?
 
@@ -37,17 +40,20 @@ struct DevCommand: ParsableCommand {
 
         @Option(
             help: ArgumentHelp(
-                "The Redis port of the first node; by default 7001. HTTP is 1000 above it.",
+                """
+                The Redis port of the first node; by default 7001. The HTTP port is the Redis port \
+                + 1000.
+                """,
                 valueName: "port"))
         var basePort: Int?
 
-        @Flag(help: "Turns on TLS and a cluster secret, and makes every client need a token.")
+        @Flag(help: "Enables TLS and a cluster secret, and requires clients to authenticate.")
         var secure = false
 
-        @Flag(help: "Gives the cluster an archive in its directory, for restores to any moment.")
+        @Flag(help: "Enables an archive in the cluster's directory, for point-in-time restore.")
         var archive = false
 
-        @Flag(help: "Leaves the saved contexts alone.")
+        @Flag(help: "Does not create or select the 'dev' context.")
         var noContext = false
 
         @OptionGroup var dev: DevOptions
@@ -96,8 +102,10 @@ struct DevCommand: ParsableCommand {
                 shape.nodeCount - shape.replicas >= old.nodeCount - old.replicas
             else {
                 throw CommandError(
-                    "\(cluster.directory) has another cluster: --nodes \(old.nodeCount) --replicas "
-                        + "\(old.replicas) --base-port \(old.basePort)"
+                    """
+                    \(cluster.directory) contains a cluster with different options: --nodes \
+                    \(old.nodeCount) --replicas \(old.replicas) --base-port \(old.basePort)
+                    """
                         + (old.keyspace == .slots ? "" : " --keyspace databases")
                         + (old.isSecure ? " --secure" : ""),
                     hint:
@@ -112,8 +120,8 @@ struct DevCommand: ParsableCommand {
             let running = DevNode.processes()
             guard !cluster.nodes.contains(where: { running[$0.dataDirectory] != nil }) else {
                 throw CommandError(
-                    "the nodes run without an archive",
-                    hint: "stop them with '\(dev.command("down"))' first; the data stays")
+                    "cannot enable the archive while the nodes are running",
+                    hint: "stop them with '\(dev.command("down"))' first; the data is kept")
             }
             try Directory.make(cluster.archive, mode: 0o700)
         }
@@ -125,7 +133,7 @@ struct DevCommand: ParsableCommand {
             let isLocal = texts.allSatisfy { Endpoint($0, usesTLS: false)?.isLoopback == true }
             guard !isLocal else { return }
             throw CommandError(
-                "the context '\(name)' is that of another cluster",
+                "the context '\(name)' belongs to another cluster",
                 hint: "add --no-context, or run 'emberctl context delete \(name)'", status: .usage)
         }
 
@@ -140,7 +148,8 @@ struct DevCommand: ParsableCommand {
             }
             for variable in ["EMBER_ENDPOINTS", "EMBER_CONTEXT"]
             where Environment.variable(variable) != nil {
-                Terminal.note("\("warning:", .yellow) \(variable) is set, and hides this cluster")
+                Terminal.note(
+                    "\("warning:", .yellow) \(variable) is set and overrides the 'dev' context")
             }
         }
 
@@ -179,10 +188,11 @@ struct DevCommand: ParsableCommand {
 
     struct Down: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Stops all nodes or one, and keeps the data.",
-            discussion: "A primary that is stopped alone first hands its shard to a replica.")
+            abstract: "Stops all nodes or a single node, and keeps the data.",
+            discussion: "If you stop only a primary, it first hands its shard over to a replica.")
 
-        @Argument(help: "Only this one: its number from 1, or its Redis port.")
+        @Argument(
+            help: "The node to stop: its number (from 1) or Redis port; by default all nodes.")
         var node: String?
 
         @Flag(help: "Also removes the data, the logs and the context.")
@@ -191,7 +201,10 @@ struct DevCommand: ParsableCommand {
         @OptionGroup var dev: DevOptions
 
         func validate() throws {
-            if clean, node != nil { throw ValidationError("--clean is for the whole cluster.") }
+            if clean, node != nil {
+                throw ValidationError(
+                    "--clean removes the whole cluster, and cannot be combined with a node.")
+            }
         }
 
         func run() throws {
@@ -205,7 +218,7 @@ struct DevCommand: ParsableCommand {
             let stopped = "Stopped \(Format.count(count, "node"))"
             guard clean else {
                 return dev.output.say(
-                    "\(stopped). '\(dev.command("up"))' goes on with the same data.")
+                    "\(stopped). '\(dev.command("up"))' restarts with the same data.")
             }
             try forget(cluster)
             guard try cluster.remove() else {
@@ -230,7 +243,8 @@ struct DevCommand: ParsableCommand {
 
     struct Status: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows which nodes run.", discussion: "It exits with 3 if one does not.")
+            abstract: "Shows which nodes are running.",
+            discussion: "Exits with 3 if any node is stopped.")
 
         @OptionGroup var dev: DevOptions
 
@@ -243,16 +257,16 @@ struct DevCommand: ParsableCommand {
 
     struct Kill: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Ends a node with SIGKILL, as a crash would.")
+            abstract: "Kills a node with SIGKILL to simulate a crash.")
 
-        @Argument(help: "Its number from 1, or its Redis port.") var node: String
+        @Argument(help: "The node's number (from 1) or Redis port.") var node: String
         @OptionGroup var dev: DevOptions
 
         func run() throws {
             let victim = try dev.cluster().node(named: node)
             let again = "'\(dev.command("up"))' starts it again"
             guard try DevCommand.end([victim], with: SIGKILL) > 0 else {
-                throw CommandError("node \(victim.number) does not run", hint: again)
+                throw CommandError("node \(victim.number) is not running", hint: again)
             }
             dev.output.say("Killed node \(victim.number) on \(victim.address). \(again).")
         }
@@ -275,8 +289,8 @@ struct DevCommand: ParsableCommand {
         while let pid = running().first {
             guard ContinuousClock.now < deadline else {
                 throw CommandError(
-                    "the process \(pid) still runs after \(Format.duration(stopTimeout))",
-                    hint: "'emberctl dev kill' ends it; acknowledged changes are on disk",
+                    "the process \(pid) is still running after \(Format.duration(stopTimeout))",
+                    hint: "kill it with 'emberctl dev kill'; acknowledged changes are on disk",
                     status: .timedOut)
             }
             try Interrupt.sleep(.milliseconds(20))
@@ -290,7 +304,7 @@ struct DevCommand: ParsableCommand {
 struct DevOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Has the data and the logs; by default ~/.local/state/ember/local-cluster.",
+            "The directory for data and logs; by default ~/.local/state/ember/local-cluster.",
             valueName: "directory"), completion: .directory)
     var dir: String?
 
@@ -304,7 +318,7 @@ struct DevOptions: ParsableArguments {
             ?? Environment.variable("HOME").map { $0 + "/.local/state" }
         guard let path = dir ?? state.map({ $0 + "/ember/local-cluster" }) else {
             throw CommandError(
-                "HOME is not set", hint: "name a directory with --dir", status: .usage)
+                "HOME is not set", hint: "specify a directory with --dir", status: .usage)
         }
         try Directory.requireLocal(path)
         return path
@@ -323,7 +337,7 @@ struct DevOptions: ParsableArguments {
         return CommandError(
             "there is no local cluster in \(try path())",
             details: Set(parents).filter(DevCluster.exists).sorted().map {
-                "one runs in --dir \($0)"
+                "a local cluster is running in --dir \($0)"
             },
             hint: "start one with '\(command("up"))'")
     }

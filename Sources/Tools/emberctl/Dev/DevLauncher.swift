@@ -31,7 +31,9 @@ struct DevLauncher {
             guard ContinuousClock.now < deadline else {
                 throw CommandError(
                     busy,
-                    hint: "'ss -lntup' shows by whom; stop that, or choose another --base-port")
+                    hint: """
+                        find the process with 'ss -lntup' and stop it, or choose another --base-port
+                        """)
             }
             try Interrupt.sleep(.milliseconds(20))
         }
@@ -55,19 +57,19 @@ struct DevLauncher {
             if summaries[node]?.node_count ?? 0 > summaries[entry]?.node_count ?? 0 { entry = node }
         }
         if summaries[entry]?.slots_unassigned != 0 { try bootstrap(at: entry) }
-        try wait("the cluster is not complete") { try completeMembership(by: client(entry)) }
+        try wait("not all nodes have joined") { try completeMembership(by: client(entry)) }
         // A node may come back during a long migration or import, which need not end first.
         let check = ReadinessCheck(
             client: try client(entry), deadline: ContinuousClock.now + Self.stepTimeout,
             requiresHealth: true, allowsOperations: true)
-        try wait("the cluster has not settled") { try check.blockers().first }
+        try wait("the cluster is not stable") { try check.blockers().first }
     }
 
     /// The same manifest gets the same operation, so the request is simply repeated.
     private func bootstrap(at node: DevNode) throws {
         Terminal.note("Forming the cluster.")
         let manifest = BootstrapRequestDocument(
-            nodes: cluster.nodes.map { NodeTargetDocument(address: $0.address) },
+            nodes: cluster.nodes.map(\.address),
             replicas_per_shard: cluster.shape.replicas, keyspace: cluster.shape.keyspace.member)
         let request = try APIRequest(
             "POST", "/v1/cluster/bootstrap", query: ["wait": "5s"], json: manifest)
@@ -103,7 +105,7 @@ struct DevLauncher {
                 let addition = NodeAdditionRequestDocument(address: node.address)
                 try client.send(
                     APIRequest("POST", "/v1/nodes", query: ["wait": "5s"], json: addition))
-                return "node \(node.number) joins"
+                return "node \(node.number) is joining"
             }
             let shards = [shard(of: nodes[index % shardCount])].compactMap { $0 } + topology.shards
             guard spec?.modes?.shape != "auto", own.slot_count == 0, own.replica_ids.isEmpty,
@@ -112,7 +114,7 @@ struct DevLauncher {
             let order = ReplicationRequestDocument(primary_id: wanted.primary_id)
             try client.send(
                 APIRequest("PUT", "/v1/nodes/\(own.primary_id)/replication", json: order))
-            return "node \(node.number) becomes a replica"
+            return "node \(node.number) is becoming a replica"
         }
         return nil
     }
@@ -149,8 +151,8 @@ struct DevLauncher {
         for node in cluster.nodes {
             guard let pid = children[node], waitpid(pid, nil, WNOHANG) == pid else { continue }
             throw CommandError(
-                "node \(node.number) has ended while it started", details: node.lastLogLines,
-                hint: "its log is \(node.logFile)")
+                "node \(node.number) exited during startup", details: node.lastLogLines,
+                hint: "see the log in \(node.logFile)")
         }
     }
 }

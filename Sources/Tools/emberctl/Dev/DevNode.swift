@@ -51,8 +51,10 @@ struct DevNode: Hashable {
         let paths = named.map { [$0] } ?? folders.map { $0 + "/ember-node" }
         guard let path = paths.first(where: { access($0, X_OK) == 0 }) else {
             throw CommandError(
-                named.map { "EMBER_NODE=\($0) is not a program" } ?? "ember-node was not found",
-                hint: "put it beside emberctl or into PATH, or name it with EMBER_NODE",
+                named.map { "EMBER_NODE=\($0) is not an executable file" }
+                    ?? "ember-node was not found",
+                hint:
+                    "install ember-node next to emberctl or in PATH, or set EMBER_NODE to its path",
                 status: .usage)
         }
         return path

@@ -40,8 +40,7 @@ extension DevStatus {
     init(of cluster: DevCluster) {
         let processes = DevNode.processes()
         let running = cluster.nodes.filter { processes[$0.dataDirectory] != nil }
-        let topology = try? cluster.context(for: running).client(retryTimeout: .seconds(6))
-            .get("/v1/topology", as: TopologyDocument.self)
+        let topology = running.isEmpty ? nil : Self.topology(of: cluster, from: running)
         directory = cluster.directory
         hasDatabases = cluster.shape.keyspace == .databases
         nodes = cluster.nodes.map { node in
@@ -50,6 +49,17 @@ extension DevStatus {
                 number: node.number, address: node.address, api: cluster.url(of: node),
                 pid: processes[node.dataDirectory], id: member?.id, role: member?.role,
                 slots: member.flatMap { topology?.shard(withID: $0.shard_id)?.slots })
+        }
+    }
+
+    /// Prints a warning and returns nil if the request fails.
+    private static func topology(of cluster: DevCluster, from nodes: [DevNode]) -> TopologyDocument?
+    {
+        let reads = OptionalReads()
+        defer { reads.report() }
+        return reads.fetch("the roles and slots") {
+            try cluster.context(for: nodes).client(retryTimeout: .seconds(6))
+                .get("/v1/topology", as: TopologyDocument.self)
         }
     }
 }

@@ -1,7 +1,7 @@
 import CGnuTLS
 import Glibc
 
-/// A new self-signed certificate for `localhost` and `127.0.0.1`. It is no authority, so a client
+/// A new self-signed certificate for `localhost` and `127.0.0.1`. It is no CA, so a client
 /// that trusts it trusts nothing else.
 struct LoopbackCertificate {
     private static let lifetimeSeconds = 10 * 365 * 86_400
@@ -57,6 +57,6 @@ struct LoopbackCertificate {
 
     private static func check(_ code: Int32) throws {
         guard code < 0 else { return }
-        throw CommandError("cannot make a certificate: \(String(cString: gnutls_strerror(code)))")
+        throw CommandError("cannot create a certificate: \(String(cString: gnutls_strerror(code)))")
     }
 }

@@ -5,11 +5,11 @@ import ArgumentParser
 
 /// The options of every command that starts a key operation.
 struct KeySelection: ParsableArguments {
-    @Option(help: "Only keys of this type, such as hash.") var type: String?
+    @Option(help: "Filters by key type, such as hash.") var type: String?
 
     @Option(
         help: ArgumentHelp(
-            "Keys that each primary visits; 0 lifts the limit. (default: 100000)",
+            "The keys scanned per second on each primary; 0 means unlimited. (default: 100000)",
             valueName: "count"))
     var keysPerSecond: KeyRate?
 
@@ -31,7 +31,7 @@ struct KeyChangeOptions: ParsableArguments {
     @Argument(help: "A glob as in SCAN MATCH, such as 'session:*'. Quote it for the shell.")
     var pattern: String
 
-    @Flag(help: "Confirms a pattern that has nothing but wildcards.") var allKeys = false
+    @Flag(help: "Allows a pattern that contains only wildcards.") var allKeys = false
 
     @OptionGroup var selection: KeySelection
     @OptionGroup var change: ChangeOptions
@@ -53,7 +53,7 @@ struct KeyChangeOptions: ParsableArguments {
                 order.database == nil ? ", in \(Format.count(plan.plan.count, "shard"))" : ""
             let step: StyledText = "\(order.summary)\(shards)"
             guard let matches = plan.matches else { return [step] }
-            let hint: StyledText = "more keys may match; 'emberctl keys count' counts all"
+            let hint: StyledText = "more keys may match; 'emberctl keys count' gives the full count"
             return [step] + matches.lines + (matches.is_complete ? [] : [hint])
         }
         // The operation follows the slots, so it does the same in any topology.
@@ -75,15 +75,17 @@ struct KeysDelete: ParsableCommand {
 
 struct KeysExpire: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "expire", abstract: "Gives the keys that match a pattern a time to live.",
-        discussion: "A key that expires sooner keeps its time, unless you add --always.")
+        commandName: "expire", abstract: "Sets a TTL on the keys that match a pattern.",
+        discussion: "A key that expires sooner keeps its TTL, unless you add --always.")
 
     enum Condition: String, EnumerableFlag {
         case ifNone = "if_none"
         case always
 
         static func help(for value: Self) -> ArgumentHelp? {
-            value == .always ? "Also lets keys live longer." : "Only keys without an expiry."
+            value == .always
+                ? "Sets the TTL even if that extends a key's lifetime."
+                : "Sets the TTL only on keys that have none."
         }
     }
 
@@ -107,7 +109,7 @@ struct KeysCount: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "count", abstract: "Counts the keys that match a pattern, and shows some.")
 
-    @Argument(help: "A glob as in SCAN MATCH. Without one, all keys count.") var pattern: String?
+    @Argument(help: "A glob pattern as in SCAN MATCH; by default all keys.") var pattern: String?
     @OptionGroup var selection: KeySelection
     @OptionGroup var options: GlobalOptions
 
@@ -120,11 +122,13 @@ struct KeysCount: ParsableCommand {
 
 struct KeysResult: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "result", abstract: "Shows what an operation on keys has found so far.",
+        commandName: "result",
+        abstract: "Shows the results of a key operation, even while it is running.",
         discussion: "The cluster keeps the results of the last 16 such operations.")
 
-    @Argument(help: "The operation.") var id: String
-    @Option(help: "What makes a key of an analysis large.") var by = KeysAnalyze.Ranking.memory
+    @Argument(help: "The operation ID.") var id: String
+    @Option(help: "The metric that ranks the largest keys of an analysis.")
+    var by = KeysAnalyze.Ranking.memory
     @OptionGroup var options: GlobalOptions
 
     func run() throws {
@@ -132,7 +136,8 @@ struct KeysResult: ParsableCommand {
         let result = try client.keyResult(of: client.operation(named: id))
         try options.output.print(result) { result.analysisLines(by: by) ?? result.lines }
         guard result.analysis != nil, !result.is_complete else { return }
-        Terminal.note("\("warning:", .yellow) this is the result \(result.extent)")
+        Terminal.note(
+            "\("warning:", .yellow) this partial result covers only the keys \(result.extent)")
     }
 }
 
@@ -162,9 +167,9 @@ extension KeyOperationRequestDocument {
         guard let ttl_ms else { return "\(action) \(keys)" }
         let time = Format.duration(.milliseconds(ttl_ms))
         return switch condition.flatMap(Condition.init(rawValue:)) ?? .ifSooner {
-        case .ifSooner: "let \(keys) expire in \(time) at the latest"
-        case .ifNone: "let \(keys) expire in \(time), unless they have an expiry"
-        case .always: "let \(keys) expire in \(time)"
+        case .ifSooner: "set a TTL of at most \(time) on \(keys)"
+        case .ifNone: "set a TTL of \(time) on \(keys), unless they already have a TTL"
+        case .always: "set a TTL of \(time) on \(keys)"
         }
     }
 }
@@ -220,6 +225,6 @@ extension KeyOperationDocument: OperationText {
             case .expire?: "set the expiry of \(changed)"
             case .count?, .analyze?, nil: "found \(Format.count(keys_matched, "key"))"
             }
-        return "\(work), visited \(Format.count(keys_visited))"
+        return "\(work), scanned \(Format.count(keys_visited))"
     }
 }

@@ -4,19 +4,25 @@ import ArgumentParser
 struct KeysAnalyze: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "analyze", abstract: "Finds the largest keys, and memory by type and prefix.",
-        discussion: "It visits all keys at a limited rate, and changes none.")
+        discussion: "Scans all keys at a limited rate, without changing them.")
 
     enum Ranking: String, ExpressibleByArgument, CaseIterable {
         case memory, length
     }
 
-    @Argument(help: "A glob as in SCAN MATCH. Without one, all keys count.") var pattern: String?
-    @Option(help: ArgumentHelp("The largest keys of each type, up to 20.", valueName: "number"))
+    @Argument(help: "A glob pattern as in SCAN MATCH; by default all keys.") var pattern: String?
+    @Option(
+        help: ArgumentHelp(
+            "The number of largest keys to show per type, up to 20.", valueName: "number"))
     var top = 5
-    @Option(help: "What makes a key large.") var by = Ranking.memory
-    @Option(help: ArgumentHelp("Stands between the parts of a name.", valueName: "text"))
+    @Option(help: "The metric that ranks the largest keys.") var by = Ranking.memory
+    @Option(
+        help: ArgumentHelp(
+            "The separator between the segments of a key name.", valueName: "text"))
     var delimiter = ":"
-    @Option(help: ArgumentHelp("The parts that make a prefix.", valueName: "number")) var depth = 1
+    @Option(
+        help: ArgumentHelp(
+            "The number of segments that form a prefix.", valueName: "number")) var depth = 1
     @OptionGroup var selection: KeySelection
     @OptionGroup var options: GlobalOptions
 

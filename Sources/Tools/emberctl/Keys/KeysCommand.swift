@@ -4,7 +4,8 @@ import JSONCoding
 
 struct KeysCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "keys", abstract: "Works on the keys of the whole cluster.",
+        commandName: "keys",
+        abstract: "Lists, analyzes, expires and deletes keys across the cluster.",
         subcommands: [
             KeysList.self, KeysWhere.self, KeysHot.self, KeysAnalyze.self, KeysCount.self,
             KeysDelete.self, KeysExpire.self, KeysResult.self, KeysDatabases.self,

@@ -6,14 +6,14 @@ struct KeysDatabases: ParsableCommand {
         commandName: "databases",
         abstract: "Lists the databases with their keys, memory and traffic.")
 
-    @Flag(help: "Also lists those without keys.") var all = false
+    @Flag(help: "Also lists empty databases.") var all = false
     @OptionGroup var options: GlobalOptions
 
     func run() throws {
         let databases = try options.client().list("/v1/databases", \DatabaseListDocument.databases)
         guard !databases.isEmpty else {
             throw CommandError(
-                "this cluster has the keyspace slots, and so no databases",
+                "this cluster is sharded (keyspace slots), so it has no databases",
                 hint: "'emberctl slots top' lists its largest slots")
         }
         let shown = databases.filter { all || $0.key_count > 0 }

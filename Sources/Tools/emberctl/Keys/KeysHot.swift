@@ -5,13 +5,15 @@ struct KeysHot: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "hot", abstract: "Measures which keys clients use most.",
         discussion: """
-            All nodes sample the commands of their clients for a moment. That works under every \
-            eviction policy. It needs the role admin.
+            All nodes briefly sample client commands. Works with any eviction policy. Requires the \
+            admin role.
             """)
 
     @Option(help: ArgumentHelp("How long to measure, up to 60s.", valueName: "duration"))
     var window = TimeSpan(.seconds(2))
-    @Option(help: ArgumentHelp("The number of keys, up to 100.", valueName: "number")) var top = 20
+    @Option(
+        help: ArgumentHelp(
+            "The number of keys to show, up to 100.", valueName: "number")) var top = 20
     @OptionGroup var scope: DatabaseOption
     @OptionGroup var options: GlobalOptions
 
@@ -27,7 +29,8 @@ struct KeysHot: ParsableCommand {
         guard !hot.unreported_node_ids.isEmpty else { return }
         let topology = try client.topology()
         let names = hot.unreported_node_ids.map { topology.name(ofNode: $0) }
-        Terminal.note("\("warning:", .yellow) not measured: \(names.joined(separator: ", "))")
+        Terminal.note(
+            "\("warning:", .yellow) no samples from these nodes: \(names.joined(separator: ", "))")
     }
 
     private static func lines(of hot: HotKeysDocument) -> [StyledText] {

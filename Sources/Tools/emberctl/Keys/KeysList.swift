@@ -5,15 +5,17 @@ struct KeysList: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list", abstract: "Lists the keys of the whole cluster.",
         discussion: """
-            Every key that exists all the time is listed, also while slots move and primaries \
-            change. Some may then be listed twice. The keys are printed as they come; with \
-            -o json each is one line. It needs the role admin.
+            Every key that exists for the whole scan is listed, even during slot migrations and \
+            failovers, which can cause duplicates. Output is streamed; with -o json each key is \
+            one line. Requires the admin role.
             """)
 
-    @Argument(help: "Only names that match, as in SCAN MATCH. Quote it for the shell.")
+    @Argument(help: "Filters by glob pattern, as in SCAN MATCH. Quote it for the shell.")
     var pattern: String?
-    @Option(help: "Only this type: string, list, set, zset, hash or stream.") var type: String?
-    @Option(help: ArgumentHelp("Stops after so many keys.", valueName: "number")) var limit: Int?
+    @Option(help: "Filters by type: string, list, set, zset, hash or stream.") var type: String?
+    @Option(
+        help: ArgumentHelp(
+            "The maximum number of keys to list.", valueName: "number")) var limit: Int?
     @Flag(help: "Also shows type, size, memory and time to live.") var long = false
     @OptionGroup var scope: DatabaseOption
     @OptionGroup var options: GlobalOptions

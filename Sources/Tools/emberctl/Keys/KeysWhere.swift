@@ -4,14 +4,14 @@ import ArgumentParser
 struct KeysWhere: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "where",
-        abstract: "Shows the slot of a key, the nodes that have it, and its type and size.",
+        abstract: "Shows the slot of a key, the nodes that store it, and its type and size.",
         discussion: """
-            The key need not exist. Put -- before one that begins with a dash. Only an admin \
+            The key need not exist. Put -- before a key that begins with a dash. Only an admin \
             sees the type and the size.
             """)
 
     @Argument(help: "The key's name.") var key: String
-    @Flag(help: "The name is in hexadecimal, for a key that is not text.") var hex = false
+    @Flag(help: "Reads the key name as hexadecimal, for binary keys.") var hex = false
     @OptionGroup var scope: DatabaseOption
     @OptionGroup var options: GlobalOptions
 
@@ -23,7 +23,11 @@ struct KeysWhere: ParsableCommand {
         // The location is shown also to a viewer, and while the primary is down.
         var request = APIRequest("GET", "/v1/slots/\(location.slot)/keys" + query)
         request.isRetried = false
-        let found = (try? client.send(request).decode(SlotKeyListDocument.self))?.keys
+        let reads = OptionalReads()
+        let found = reads.fetch("the key's type and size") {
+            try client.send(request).decode(SlotKeyListDocument.self).keys
+        }
+        reads.report()
         try options.output.print(Report(location: location, value: found?.first)) {
             Table.fields(
                 Self.fields(of: location, in: try client.topology())
@@ -80,7 +84,7 @@ struct KeysWhere: ParsableCommand {
         }
         var fields: Fields = [(location.database == nil ? "Slot" : "Database", "\(location.slot)")]
         guard let shard = location.shard_id.flatMap({ topology.shard(withID: $0) }) else {
-            return fields + [("Shard", "\("none has this slot", .red)")]
+            return fields + [("Shard", "\("none; the slot is unassigned", .red)")]
         }
         fields += [("Shard", "\(Format.id(shard.id))"), ("Primary", node(shard.primary_id))]
         for id in shard.replica_ids { fields.append(("Replica", node(id))) }

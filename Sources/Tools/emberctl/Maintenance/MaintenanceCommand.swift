@@ -4,8 +4,10 @@ import Glibc
 
 struct MaintenanceCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "maintenance", abstract: "Asks the cluster when nodes may stop.",
-        discussion: "A maintenance goes by its id, or by a unique beginning or end of that.",
+        commandName: "maintenance",
+        abstract: "Manages maintenance windows, in which nodes can be stopped safely.",
+        discussion:
+            "Specify a maintenance window by its ID, or by a unique prefix or suffix of the ID.",
         subcommands: [
             List.self, Check.self, Run.self, Start.self, Show.self, Renew.self, End.self,
         ],
@@ -13,7 +15,9 @@ struct MaintenanceCommand: ParsableCommand {
 
     /// The nodes that are to stop.
     struct Scope: ParsableArguments {
-        @Argument(help: ArgumentHelp("Ids or addresses, separated by commas.", valueName: "nodes"))
+        @Argument(
+            help: ArgumentHelp(
+                "Node IDs or addresses, separated by commas.", valueName: "nodes"))
         var nodes: String?
 
         @Option(help: "All nodes with this host label.") var host: String?
@@ -21,7 +25,7 @@ struct MaintenanceCommand: ParsableCommand {
 
         func validate() throws {
             guard [nodes != nil, host != nil, zone != nil].count(where: { $0 }) == 1 else {
-                throw ValidationError("Name either nodes, a --host or a --zone.")
+                throw ValidationError("Specify exactly one of a list of nodes, --host or --zone.")
             }
         }
 
@@ -34,16 +38,16 @@ struct MaintenanceCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lists the maintenances that wait or are granted, the newest first.")
+            abstract: "Lists the waiting and granted maintenance windows, newest first.")
 
-        @Flag(help: "Also those that are over.") var all = false
+        @Flag(help: "Also lists windows that have ended.") var all = false
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()
             let maintenances = try client.maintenances(openOnly: !all)
             try options.output.print(maintenances) {
-                guard !maintenances.isEmpty else { return ["No maintenances."] }
+                guard !maintenances.isEmpty else { return ["No maintenance windows."] }
                 let topology = try client.topology()
                 var table = Table(["ID", "STATE", "AGE", "SCOPE", "OWNER"], rightAligned: ["AGE"])
                 for item in maintenances {
@@ -60,8 +64,9 @@ struct MaintenanceCommand: ParsableCommand {
 
     struct Check: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Says whether it is safe to stop nodes now, and exits with 1 if not.",
-            discussion: "It reserves nothing, so somebody else may stop a node a moment later.")
+            abstract: "Checks whether it is safe to stop nodes now, and exits with 1 if not.",
+            discussion:
+                "The check reserves nothing. Use 'emberctl maintenance start' to reserve a window.")
 
         @OptionGroup var scope: Scope
         @OptionGroup var options: GlobalOptions
@@ -69,7 +74,7 @@ struct MaintenanceCommand: ParsableCommand {
         func run() throws {
             let client = try options.client()
             let body = try scope.document(client)
-            let plan = try client.dryRun(APIRequest("POST", MaintenanceRequest.path, json: body))
+            let plan = try client.dryRun(APIRequest("POST", WindowRequest.path, json: body))
             let isSafe = plan.plan.isEmpty && plan.blockers.isEmpty
             try options.output.print(plan) {
                 let topology = try client.topology()
@@ -77,7 +82,10 @@ struct MaintenanceCommand: ParsableCommand {
                 let verdict = isSafe ? StyledText("safe", .green) : StyledText("not safe", .red)
                 var lines: [StyledText] = ["It is \(verdict) to stop \(name) now."]
                 for blocker in plan.blockers { lines.append("  \(blocker.message.inOurTerms)") }
-                if !plan.plan.isEmpty { lines.append("A maintenance would first:") }
+                if !plan.plan.isEmpty {
+                    lines.append(
+                        "Before granting a maintenance window, the cluster would:")
+                }
                 for step in plan.plan { lines.append("  \(step.line(in: topology))") }
                 return lines + plan.warningLines
             }
@@ -87,17 +95,22 @@ struct MaintenanceCommand: ParsableCommand {
 
     struct Start: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Asks for a maintenance, and waits until its nodes may stop.",
-            discussion: "It ends when its nodes have restarted and are in sync, or after the --ttl."
+            abstract: "Requests a maintenance window, and waits until its nodes can be stopped.",
+            discussion:
+                "The window ends when its nodes have restarted and are in sync, or after the --ttl."
         )
 
         @OptionGroup var scope: Scope
 
-        @Option(help: "Its holder. With one, the same request again gets the same maintenance.")
+        @Option(
+            help: """
+                The window's owner. Repeating a request with the same owner returns the same window.
+                """)
         var owner: String?
 
-        @Flag(help: "It does not end when its nodes have restarted.") var keepOpen = false
-        @Flag(help: "Returns at once, also if it is not granted yet.") var noWait = false
+        @Flag(help: "Keeps the window open after its nodes have restarted.") var keepOpen = false
+        @Flag(help: "Returns immediately, even if the window is not granted yet.")
+        var noWait = false
 
         @OptionGroup var holding: SessionOptions
         @OptionGroup var change: ChangeOptions
@@ -109,7 +122,7 @@ struct MaintenanceCommand: ParsableCommand {
             body.owner = owner
             body.ttl_ms = Int64(holding.ttl.duration.milliseconds)
             body.end_on_restart = !keepOpen
-            let request = MaintenanceRequest(body: body, options: change)
+            let request = WindowRequest(body: body, options: change)
             guard try request.review(with: client, output: options.output) else { return }
             var maintenance = try request.send(with: client)
             let id = maintenance.shortID
@@ -119,7 +132,10 @@ struct MaintenanceCommand: ParsableCommand {
                 do {
                     maintenance = try Interrupt.catching(session.waitForGrant)
                 } catch var error as CommandError where error.status != .failure {
-                    error.hint = "it stays in the queue; 'emberctl maintenance end \(id)' ends it"
+                    error.hint = """
+                        the request is still queued; withdraw it with 'emberctl maintenance end \
+                        \(id)'
+                        """
                     throw error
                 }
             }
@@ -129,23 +145,26 @@ struct MaintenanceCommand: ParsableCommand {
 
     struct Run: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Runs a command when nodes may stop, and waits until they are back.",
+            abstract: "Runs a command in a maintenance window, and waits until the nodes are back.",
             discussion: """
                   emberctl maintenance run 10.0.0.2:6379 -- ssh 10.0.0.2 ./upgrade
 
-                It renews the maintenance while the command runs, ends it when the nodes are in \
+                emberctl renews the window while the command runs, ends it when the nodes are in \
                 sync, and exits with the code of the command.
                 """)
 
         @OptionGroup var scope: Scope
 
-        @Argument(parsing: .postTerminator, help: "The program and its arguments, after --.")
+        @Argument(parsing: .postTerminator, help: "The command and its arguments, after --.")
         var command: [String] = []
 
-        @Option(help: "Who holds it; by default the name of this machine and this process.")
+        @Option(help: "The window's owner; by default derived from the host name and process ID.")
         var owner: String?
 
-        @Flag(help: "Also waits for new processes, if the command returns before the nodes stop.")
+        @Flag(
+            help: """
+                Also waits for the nodes to restart. Use it if the command returns before they stop.
+                """)
         var expectRestart = false
 
         @OptionGroup var holding: SessionOptions
@@ -172,7 +191,7 @@ struct MaintenanceCommand: ParsableCommand {
             body.ttl_ms = Int64(holding.ttl.duration.milliseconds)
             // The command may restart a node more than once.
             body.end_on_restart = false
-            let request = MaintenanceRequest(body: body, options: change)
+            let request = WindowRequest(body: body, options: change)
             guard try request.review(with: client, output: options.output) else { return }
             let session = MaintenanceSession(client: client, options: holding)
             var used: MaintenanceWindowDocument?
@@ -182,7 +201,7 @@ struct MaintenanceCommand: ParsableCommand {
                     session.hold(try request.send(with: client))
                     let granted = try session.waitForGrant()
                     let boots = expectRestart ? try client.nodesThroughLeader() : []
-                    options.output.say("Maintenance \(granted.shortID) is granted.")
+                    options.output.say("Maintenance window \(granted.shortID) is granted.")
                     let codes = try session.run(1, limit: 1, under: granted) { _ in
                         let child = try ChildProcess(
                             command, variables: ["MAINTENANCE_ID": granted.id],
@@ -191,12 +210,16 @@ struct MaintenanceCommand: ParsableCommand {
                         return child
                     }
                     code = codes[0] ?? 0
-                    if code != 0 { Terminal.note("The command has failed with \(code).") }
+                    if code != 0 { Terminal.note("The command failed with exit code \(code).") }
                     // `ssh HOST reboot` often fails, because the reboot closes its connection.
-                    if code != 0, expectRestart { throw CommandError("the nodes may still stop") }
+                    if code != 0, expectRestart {
+                        throw CommandError(
+                            "the command failed, but may already have restarted the nodes"
+                        )
+                    }
                     try session.waitForNodes(of: granted, after: boots.boots(of: granted))
                     try options.output.print(session.end(granted)) {
-                        ["The nodes are in sync, and the maintenance has ended."]
+                        ["The nodes are in sync, and the maintenance window has ended."]
                     }
                 }
             } catch let error as CommandError {
@@ -210,9 +233,9 @@ struct MaintenanceCommand: ParsableCommand {
 
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows one maintenance, and why it waits.")
+            abstract: "Shows a maintenance window and its blockers.")
 
-        @Argument(help: "The maintenance.") var id: String
+        @Argument(help: "The maintenance window ID.") var id: String
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
@@ -224,9 +247,9 @@ struct MaintenanceCommand: ParsableCommand {
 
     struct Renew: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lets the time of a maintenance begin again. It does not ask.")
+            abstract: "Resets the TTL of a maintenance window, without asking for confirmation.")
 
-        @Argument(help: "The maintenance.") var id: String
+        @Argument(help: "The maintenance window ID.") var id: String
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
@@ -234,8 +257,8 @@ struct MaintenanceCommand: ParsableCommand {
             let maintenance = try client.maintenance(named: id)
             guard maintenance.isOpen else {
                 throw CommandError(
-                    "maintenance \(maintenance.shortID) is over (\(maintenance.state))",
-                    hint: "'emberctl maintenance start' asks for a new one")
+                    "maintenance window \(maintenance.shortID) has ended (\(maintenance.state))",
+                    hint: "request a new window with 'emberctl maintenance start'")
             }
             let renewed: MaintenanceWindowDocument = try client.send(maintenance.renewal).decode()
             try options.output.print(renewed) { renewed.outcome }
@@ -243,9 +266,9 @@ struct MaintenanceCommand: ParsableCommand {
     }
 
     struct End: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Ends a maintenance.")
+        static let configuration = CommandConfiguration(abstract: "Ends a maintenance window.")
 
-        @Argument(help: "The maintenance.") var id: String
+        @Argument(help: "The maintenance window ID.") var id: String
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
 
@@ -254,15 +277,15 @@ struct MaintenanceCommand: ParsableCommand {
             let maintenance = try client.maintenance(named: id)
             var end = Change(APIRequest("DELETE", maintenance.path))
             end.describe = { _, topology in
-                ["end the maintenance of \(maintenance.scope.text(in: topology))"]
+                ["end the maintenance window for \(maintenance.scope.text(in: topology))"]
             }
-            end.whenEmpty = "Nothing to do: the maintenance is over."
+            end.whenEmpty = "Nothing to do: the maintenance window has already ended."
             // Its grant and its renewals change it. The order holds all the same.
             end.bind = { _, _ in }
             guard let reply = try end.apply(with: client, change, output: options.output)
             else { return }
             try options.output.print(reply.decode(MaintenanceWindowDocument.self)) {
-                ["The maintenance has ended."]
+                ["The maintenance window has ended."]
             }
         }
     }
@@ -270,7 +293,7 @@ struct MaintenanceCommand: ParsableCommand {
 
 extension MaintenanceWindowDocument {
     fileprivate var outcome: [StyledText] {
-        let state: StyledText = "Maintenance \(shortID) is \(styledState)"
+        let state: StyledText = "Maintenance window \(shortID) is \(styledState)"
         guard isGranted else {
             return ["\(state). Do not stop its nodes."] + reasons.map { "  \($0.inOurTerms)" }
         }

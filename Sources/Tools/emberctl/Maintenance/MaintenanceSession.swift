@@ -5,12 +5,14 @@ import ArgumentParser
 struct SessionOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "A maintenance expires when it is not renewed for so long.", valueName: "duration"))
+            "The duration after which a maintenance window expires unless it is renewed.",
+            valueName: "duration"))
     var ttl = TimeSpan(.seconds(900))
 
     @Option(
         help: ArgumentHelp(
-            "How long to wait for a grant, and for the nodes to come back.", valueName: "duration"))
+            "How long to wait for the window to be granted, and for the nodes to come back.",
+            valueName: "duration"))
     var timeout = TimeSpan(.seconds(3_600))
 
     func validate() throws {
@@ -43,7 +45,7 @@ final class MaintenanceSession {
 
     /// Returns the first maintenance that is granted, and says why none is yet.
     func waitForGrant() throws -> MaintenanceWindowDocument {
-        try wait(failure: "the maintenance is not granted") {
+        try wait(failure: "the maintenance window is not granted") {
             try refresh { APIRequest("GET", $0.path) }
             // The node that has answered may lag. A renewal goes through the log.
             if held.contains(where: \.isGranted) { try refresh(by: \.renewal) }
@@ -139,7 +141,7 @@ final class MaintenanceSession {
             do {
                 try client.send(request)
             } catch {
-                warn("maintenance \(maintenance.shortID) is not cancelled: \(error)")
+                warn("could not cancel maintenance window \(maintenance.shortID): \(error)")
             }
         }
         held.removeAll { $0.id != kept?.id }
@@ -150,7 +152,7 @@ final class MaintenanceSession {
         Interrupt.reset()
         cancel(except: used)
         guard let used, isHeld(used) else { return }
-        Terminal.note("Maintenance \(used.shortID) stays granted until it expires.")
+        Terminal.note("Maintenance window \(used.shortID) stays granted until it expires.")
     }
 
     // MARK: Waiting and renewing
@@ -197,11 +199,18 @@ final class MaintenanceSession {
             renewalTime = now
             hasWarnedOfRenewal = false
             for lost in granted where !isHeld(lost) {
-                warn("maintenance \(lost.shortID) is over, and protects its nodes no longer")
+                warn(
+                    """
+                    maintenance window \(lost.shortID) has ended, so stopping its nodes may no \
+                    longer be safe
+                    """)
             }
         } catch {
             try Interrupt.check()
-            if !hasWarnedOfRenewal { warn("a renewal has failed, and is tried again: \(error)") }
+            if !hasWarnedOfRenewal {
+                warn(
+                    "could not renew the maintenance window, retrying: \(error)")
+            }
             hasWarnedOfRenewal = true
         }
     }
@@ -229,12 +238,13 @@ final class MaintenanceSession {
             let id = maintenance.shortID
             return CommandError(
                 maintenance.nodes.isEmpty
-                    ? "maintenance \(id) is over, because its nodes have left the cluster"
-                    : "somebody else has ended maintenance \(id)")
+                    ? "maintenance window \(id) ended because its nodes have left the cluster"
+                    : "maintenance window \(id) was ended by someone else")
         }
         return CommandError(
-            "maintenance \(maintenance.shortID) has expired",
-            hint: "check the nodes with 'emberctl status'; a longer --ttl outlasts longer outages")
+            "maintenance window \(maintenance.shortID) has expired",
+            hint:
+                "check the nodes with 'emberctl status'; increase --ttl to tolerate longer outages")
     }
 }
 

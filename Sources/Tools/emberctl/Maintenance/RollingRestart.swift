@@ -46,7 +46,9 @@ final class RollingRestart {
         if !command.resume { try Self.checkStart(nodes, all) }
         let fresh = Self.ownerPrefix + RFC3339.string(milliseconds: NodeClock.wallMilliseconds())
         guard let owner = command.resume ? all.first?.owner : fresh else {
-            throw CommandError("there is no rolling restart to resume", hint: "leave out --resume")
+            throw CommandError(
+                "there is no rolling restart to resume",
+                hint: "run the command without --resume")
         }
         let own = all.filter { $0.owner == owner }
         let done = own.filter {
@@ -62,9 +64,11 @@ final class RollingRestart {
     ) throws {
         if let open = earlier.first(where: \.isOpen) {
             throw CommandError(
-                "\(open.owner) is not finished",
-                hint: "if it runs no longer, add --resume, or cancel the maintenances of "
-                    + "'emberctl maintenance list' with 'emberctl operation cancel'")
+                "an earlier rolling restart (\(open.owner)) is not finished",
+                hint: """
+                    if it was interrupted, add --resume, or find its windows with 'emberctl \
+                    maintenance list' and cancel them with 'emberctl operation cancel'
+                    """)
         }
         let down = nodes.filter { $0.health != "alive" }
         guard down.isEmpty else {
@@ -90,7 +94,7 @@ final class RollingRestart {
         if inherited.isEmpty {
             let blockers = try waves.flatMap { try request(for: $0).plan(with: client).blockers }
             for message in blockers.map(\.message).withoutRepeats {
-                lines.append("\("warning:", .yellow) not possible now: \(message.inOurTerms)")
+                lines.append("\("warning:", .yellow) currently blocked: \(message.inOurTerms)")
             }
         }
         guard !command.change.dryRun else {
@@ -150,11 +154,11 @@ final class RollingRestart {
         return WavePlanner(members, requiredMembers: needsReplica ? 2 : 1)
     }
 
-    private func request(for wave: [String]) -> MaintenanceRequest {
+    private func request(for wave: [String]) -> WindowRequest {
         let body = MaintenanceWindowRequestDocument(
             nodes: wave, owner: report.owner,
             ttl_ms: Int64(command.holding.ttl.duration.milliseconds), end_on_restart: false)
-        return MaintenanceRequest(body: body, options: command.change)
+        return WindowRequest(body: body, options: command.change)
     }
 
     // MARK: Running
@@ -186,7 +190,7 @@ final class RollingRestart {
         } catch let error as CommandError {
             session.abandon(keeping: used)
             if used != nil || pending.count < nodes.count {
-                Terminal.note("The rolling restart has stopped. Add --resume to go on with it.")
+                Terminal.note("The rolling restart has stopped. Add --resume to continue.")
             }
             throw error
         }
@@ -214,7 +218,7 @@ final class RollingRestart {
         let failures = codes.filter { $0.value != 0 }.sorted { $0.key < $1.key }
         guard failures.isEmpty else {
             throw CommandError(
-                "the command has failed",
+                "the --exec command failed",
                 details: failures.map { "\(members[$0.key].address): exit code \($0.value)" })
         }
         try session.waitForNodes(of: wave, after: members.boots(of: wave))
@@ -228,7 +232,7 @@ final class RollingRestart {
         let planner = try planner()
         let later = session.held.filter { $0.id != wave.id }
         guard !later.allSatisfy({ $0.isOpen && planner.allows($0.nodes) }) else { return }
-        output.say("The cluster has changed, and so have the waves that are left.")
+        output.say("The cluster state changed, so the remaining waves were planned again.")
         session.cancel(except: wave)
         try enqueue(plan(after: []))
     }

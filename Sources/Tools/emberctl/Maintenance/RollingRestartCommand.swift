@@ -4,24 +4,28 @@ import ArgumentParser
 struct RollingRestartCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rolling-restart",
-        abstract: "Restarts all nodes with your command, in the fewest waves that are safe.",
+        abstract:
+            "Restarts all nodes with your command, in as few safe batches (waves) as possible.",
         discussion: """
               emberctl rolling-restart --exec 'ssh $NODE_HOST systemctl restart ember@$NODE_PORT'
 
             The command runs once for each node, and must stop no other node. It gets NODE_ID, \
-            NODE_ADDRESS, NODE_HOST, NODE_PORT, NODE_HOST_LABEL and NODE_ZONE. A wave is one \
-            maintenance. It ends when its nodes run as new processes and are in sync.
+            NODE_ADDRESS, NODE_HOST, NODE_PORT, NODE_HOST_LABEL and NODE_ZONE. Each wave uses one \
+            maintenance window, which ends when its nodes have restarted and are in sync.
             """)
 
-    @Option(help: ArgumentHelp("Restarts one node; /bin/sh runs it.", valueName: "command"))
+    @Option(
+        help: ArgumentHelp(
+            "The command that restarts one node, run with /bin/sh.", valueName: "command"))
     var exec: String
 
     @Option(
         help: ArgumentHelp(
-            "The most commands at a time; by default a whole wave.", valueName: "count"))
+            "The maximum number of commands to run in parallel; by default a whole wave.",
+            valueName: "count"))
     var parallel: Int?
 
-    @Flag(help: "Goes on with the last rolling restart, and skips the waves that it has finished.")
+    @Flag(help: "Resumes the last rolling restart, skipping completed waves.")
     var resume = false
 
     @OptionGroup var holding: SessionOptions

@@ -81,7 +81,7 @@ struct Context: Codable, Hashable, Sendable {
         return try (texts.isEmpty ? [""] : texts).map { text in
             guard let endpoint = Endpoint(text, usesTLS: usesTLS) else {
                 throw CommandError(
-                    "'\(text)' is not an endpoint",
+                    "'\(text)' is not a valid endpoint",
                     hint: "write HOST:PORT or https://HOST:PORT, with the node's HTTP port",
                     status: .usage)
             }

@@ -34,7 +34,8 @@ struct ContextFile: Codable, Hashable, Sendable {
     static func update(_ change: (inout ContextFile) throws -> Void) throws {
         guard let path else {
             throw CommandError(
-                "there is no place for contexts", hint: "set HOME or EMBER_CONTEXTS_FILE",
+                "cannot determine the path of the contexts file",
+                hint: "set HOME or EMBER_CONTEXTS_FILE",
                 status: .usage)
         }
         Directory.makeParents(of: path, mode: 0o700)
@@ -62,7 +63,7 @@ struct ContextFile: Codable, Hashable, Sendable {
             throw CommandError(
                 "there is no context '\(name)'",
                 hint: names.isEmpty
-                    ? "save one with 'emberctl context set'" : "there are: \(names)",
+                    ? "save one with 'emberctl context set'" : "available contexts: \(names)",
                 status: .usage)
         }
         return context

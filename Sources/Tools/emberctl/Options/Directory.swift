@@ -4,7 +4,11 @@ import Glibc
 enum Directory {
     /// Refuses an argument that is a URL. To the kernel, `s3://bucket` is a valid relative path, so
     /// the files would silently end up in a local directory named `s3:`.
-    static func requireLocal(_ path: String, hint: String = "give a path on this machine") throws {
+    static func requireLocal(
+        _ path: String,
+        hint: String =
+            "specify a path on this machine"
+    ) throws {
         guard path.contains("://") || path.hasPrefix("s3:") else { return }
         // The URL is not repeated, because it may contain a password.
         throw CommandError("expected a local directory, but got a URL", hint: hint, status: .usage)

@@ -17,13 +17,15 @@ struct GlobalOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Has the API token; - is standard input. [EMBER_TOKEN_FILE, or EMBER_TOKEN]",
+            """
+            The file with the API token, or - for standard input. [EMBER_TOKEN_FILE, or EMBER_TOKEN]
+            """,
             valueName: "file"), completion: .file())
     var tokenFile: String?
 
     @Option(
         help: ArgumentHelp(
-            "The authority of the nodes' certificates. It turns TLS on. [EMBER_CA_FILE]",
+            "The CA certificate for verifying the nodes. Enables TLS. [EMBER_CA_FILE]",
             valueName: "file"), completion: .file())
     var caFile: String?
 
@@ -33,14 +35,17 @@ struct GlobalOptions: ParsableArguments {
     var certFile: String?
 
     @Option(
-        help: ArgumentHelp("The key of that certificate. [EMBER_KEY_FILE]", valueName: "file"),
+        help: ArgumentHelp(
+            "The private key of the client certificate. [EMBER_KEY_FILE]", valueName: "file"),
         completion: .file())
     var keyFile: String?
 
-    @Option(help: ArgumentHelp("For how long a request is retried.", valueName: "duration"))
+    @Option(
+        help: ArgumentHelp(
+            "How long to keep retrying a failed request.", valueName: "duration"))
     var retryTimeout = TimeSpan(.seconds(20))
 
-    @Option(name: [.short, .long], help: ArgumentHelp("The output's form.", valueName: "format"))
+    @Option(name: [.short, .long], help: ArgumentHelp("The output format.", valueName: "format"))
     var output = OutputFormat.table
 
     /// What the options say about the connection.

@@ -17,21 +17,22 @@ struct SpecOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Shards with slots, or 'any' for as many as there are.", valueName: "count"))
+            "The number of shards, or 'any' to accept the current number.", valueName: "count"))
     var shards: ShardCount?
 
-    @Option(help: ArgumentHelp("Replicas of each shard.", valueName: "count"))
+    @Option(help: ArgumentHelp("The number of replicas per shard.", valueName: "count"))
     var replicasPerShard: Int?
 
     @Option(
         help: ArgumentHelp(
-            "What the members of a shard must not share: zone or host.", valueName: "domain"),
+            "The failure domain to spread each shard's nodes across: zone or host.",
+            valueName: "domain"),
         completion: .list(["zone", "host"]))
     var failureDomain: String?
 
     @Option(
         help: ArgumentHelp(
-            "Where primaries should be, separated by commas; 'none' for anywhere.",
+            "The preferred zones for primaries, separated by commas, or 'none'.",
             valueName: "zones"))
     var preferredZones: String?
 
@@ -42,37 +43,44 @@ struct SpecOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "How long primaries and slots stay where you move them.", valueName: "duration"))
+            "How long the autopilot leaves manually moved primaries and slots in place.",
+            valueName: "duration"))
     var hold: TimeSpan?
 
     @Option(
-        help: ArgumentHelp("What counts as load: cpu or memory.", valueName: "measure"),
+        help: ArgumentHelp("The load metric to balance: cpu or memory.", valueName: "measure"),
         completion: .list(["cpu", "memory"]))
     var balanceBy: String?
 
     @Option(
         help: ArgumentHelp(
-            "Slots move when a shard's load is so far above the mean.", valueName: "percent"))
+            "Moves slots when a shard's load exceeds the mean by this percentage.",
+            valueName: "percent"))
     var balanceThreshold: Int?
 
     @Option(
         help: ArgumentHelp(
-            "How long the load is watched before a slot moves.", valueName: "duration"))
+            "How long the load is measured before a slot moves.", valueName: "duration"))
     var balanceWindow: TimeSpan?
 
     @Option(
         help: ArgumentHelp(
-            "For copies, failure domains and the number of shards: off, advise or auto.",
+            """
+            The autopilot mode for replicas, failure domains and the number of shards: off, advise \
+            or auto.
+            """,
             valueName: "mode"), completion: .list(modes))
     var shape: String?
 
     @Option(
-        help: ArgumentHelp("For the places of primaries: off, advise or auto.", valueName: "mode"),
+        help: ArgumentHelp(
+            "The autopilot mode for primary placement: off, advise or auto.", valueName: "mode"),
         completion: .list(modes))
     var primaries: String?
 
     @Option(
-        help: ArgumentHelp("For the balance of the load: off, advise or auto.", valueName: "mode"),
+        help: ArgumentHelp(
+            "The autopilot mode for load balancing: off, advise or auto.", valueName: "mode"),
         completion: .list(modes))
     var load: String?
 

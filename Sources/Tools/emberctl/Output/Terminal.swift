@@ -67,7 +67,7 @@ enum Terminal {
     static func confirm(_ question: String) throws {
         guard isatty(STDIN_FILENO) == 1 else {
             throw CommandError(
-                "nothing was changed, because there is no terminal to ask on",
+                "cannot ask for confirmation without a terminal; nothing was changed",
                 hint: "add --yes to go ahead, or --dry-run to see the plan only",
                 status: .notConfirmed)
         }

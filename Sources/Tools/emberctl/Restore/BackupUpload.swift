@@ -60,7 +60,10 @@ final class BackupUpload {
             memory.add(key)
         } copy: { file, piece in
             sizes[file.name, default: 0] += try converted.convert(piece).count
-            if converted.isExhausted { throw CommandError("--match takes too long; shorten it") }
+            if converted.isExhausted {
+                throw CommandError(
+                    "the --match pattern takes too long to evaluate; use a simpler pattern")
+            }
             if piece.isEmpty { converted = MappedFile(by: mapping, matching: pattern) }
         }
         if memory.hasDamagedValue { throw CommandError(ImportedKey.damagedValue) }
@@ -74,8 +77,10 @@ final class BackupUpload {
         let byteCount = files.reduce(0) { $0 + $1.byteCount }
         let chosenCount = slots == .all ? keyCount : counts.createdCount + counts.expiredCount
         summary =
-            "\(Format.count(chosen.count, "file")) of \(manifest.started_at), with "
-            + "\(Format.count(chosenCount, "key")) (\(Format.bytes(byteCount)))"
+            """
+            \(Format.count(chosen.count, "file")) from \(manifest.started_at), with \
+            \(Format.count(chosenCount, "key")) (\(Format.bytes(byteCount)))
+            """
         let targets = slots.intersection(mapping.targetSlots)
         document = UploadDocument(
             name: Self.name(of: backup, matching: pattern, by: mapping),
@@ -183,7 +188,7 @@ extension BackupManifest {
 
     fileprivate func origin(completeIn slots: SlotSet) -> UploadOriginDocument {
         UploadOriginDocument(
-            cluster_id: cluster_id, ended_at: finished_at,
+            cluster_id: cluster_id, ended_at: ended_at,
             complete_slots: slots.ranges.map { SlotRangeInput($0) })
     }
 }

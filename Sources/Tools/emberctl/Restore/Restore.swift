@@ -12,17 +12,17 @@ struct Restore: ParsableCommand {
     }
 
     static let configuration = CommandConfiguration(
-        abstract: "Loads a backup, or the keys of any moment, into a cluster of any shape.",
+        abstract: "Restores a backup or a point in time, into a cluster with any number of shards.",
         usage: """
             emberctl restore <directory> [<options>]
             emberctl restore --backup <id> | --at <time> | --point <name> [<options>]
             """,
         discussion: """
-            It verifies the data, shows its plan, and asks. If the whole of another cluster is \
-            restored into an empty one, the users, tokens, functions and settings come with the \
-            keys. Otherwise the cluster keeps its own. A restore never removes a key, but \
-            '--on-conflict replace' overwrites keys of the same name. If it is interrupted, run \
-            the same command again.
+            Verifies the data, shows the plan, and asks for confirmation. A full restore of \
+            another cluster into an empty cluster includes users, tokens, functions and settings. \
+            Otherwise these are left unchanged. A restore never removes a key, but '--on-conflict \
+            replace' overwrites keys of the same name. If the restore is interrupted, run the same \
+            command again.
             """)
 
     @Argument(help: "The directory of a backup.", completion: .directory)
@@ -37,12 +37,13 @@ struct Restore: ParsableCommand {
     @Option(
         help: ArgumentHelp(
             """
-            Restores only this database. A sharded cluster gets its keys, and the keys of a \
-            sharded cluster go into it; there it is 0 by default.
+            Restores only this database. If only the backup has numbered databases, this is \
+            the database to read; if only the cluster has them, it is the database to write to. \
+            In both cases the default is 0.
             """, valueName: "number"),
         transform: {
             guard let number = Int($0), number < 1_024, let database = Database(number) else {
-                throw ValidationError("a database is a number from 0 to 1023")
+                throw ValidationError("the database must be a number from 0 to 1023")
             }
             return database
         })
@@ -55,28 +56,25 @@ struct Restore: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Lets the cluster have keys, and says what becomes of those of the same name.",
+            """
+            Allows restoring into a cluster that contains keys, and sets how to handle keys that \
+            already exist.
+            """,
             valueName: "rule"))
     var onConflict: Conflict?
 
     @Option(
         name: .customLong("with"),
         help: ArgumentHelp(
-            "Also restores this, whatever the default is. May be repeated.",
+            "Also restores this part, even if it is skipped by default. May be repeated.",
             valueName: "part"))
     var additions: [RestoredPart] = []
 
-    @Flag(help: "Lets an empty cache evict the keys of the backup that do not fit.")
+    @Option(help: ArgumentHelp("Does not restore this part. May be repeated.", valueName: "part"))
+    var skip: [RestoredPart] = []
+
+    @Flag(help: "Allows an empty cluster with an eviction policy to evict keys that do not fit.")
     var allowEviction = false
-
-    @Flag(help: "Leaves the users and tokens of the backup out.")
-    var skipUsers = false
-
-    @Flag(help: "Leaves the settings of the backup out.")
-    var skipSettings = false
-
-    @Flag(help: "Leaves the function libraries of the backup out.")
-    var skipFunctions = false
 
     @OptionGroup var keys: KeyFileOption
     @OptionGroup(title: "From the archive") var archive: ArchiveRestore
@@ -85,7 +83,7 @@ struct Restore: ParsableCommand {
 
     func validate() throws {
         guard archive.momentCount == (directory == nil ? 1 : 0) else {
-            throw ValidationError("Give one of a directory, --backup, --at and --point.")
+            throw ValidationError("Specify exactly one of a directory, --backup, --at or --point.")
         }
         guard match != "" else { throw ValidationError("--match needs a pattern.") }
         guard directory != nil else {
@@ -101,7 +99,7 @@ struct Restore: ParsableCommand {
         // Settings that stop writes would also stop those of the restore.
         guard change.overrides.isEmpty else {
             throw ValidationError(
-                "A restore takes no --override. Use the option that its plan names.")
+                "--override is not available for a restore. Use the option suggested in the plan.")
         }
     }
 
@@ -113,9 +111,7 @@ struct Restore: ParsableCommand {
         if let onConflict { policy.onConflict = onConflict == .keep ? .keep : .replace }
         policy.allowsEviction = allowEviction
         policy.added = additions
-        if skipUsers { policy.skipped.append(.users) }
-        if skipFunctions { policy.skipped.append(.functions) }
-        if skipSettings { policy.skipped.append(.settings) }
+        policy.skipped = RestoredPart.allCases.filter { skip.contains($0) }
         return policy
     }
 
@@ -144,7 +140,7 @@ struct Restore: ParsableCommand {
         if parts.contains(.users) {
             try plan.addUsers(of: backup.manifest)
         } else if isForeign, backup.manifest.wasProtected {
-            try plan.checkAccess(skipsUsers: skipUsers)
+            try plan.checkAccess(skipsUsers: skip.contains(.users))
         }
         if parts.contains(.settings) { try plan.addSettings(of: backup.manifest) }
         if parts.contains(.functions) { try plan.addFunctions(of: backup.manifest) }
@@ -195,8 +191,10 @@ struct Restore: ParsableCommand {
             of: checked, found: counts.weights, at: NodeClock.wallMilliseconds())
         guard shortage.keyCount > 0 else { return }
         let message =
-            "all keys were written, but the slots \(Format.slots(shortage.slots.documents)) lack "
-            + "\(Format.count(shortage.keyCount, "key")) now"
+            """
+            all keys were written, but the slots \(Format.slots(shortage.slots.documents)) are now \
+            missing \(Format.count(shortage.keyCount, "key"))
+            """
         let settings: ClusterConfigDocument? = try? client.get("/v1/cluster/config")
         let evicts = (settings?.parameters?["maxmemory-policy"] ?? "noeviction") != "noeviction"
         // A cluster that takes a merge has clients, which may delete keys. A cache evicts some.
@@ -206,8 +204,10 @@ struct Restore: ParsableCommand {
         }
         throw CommandError(
             message,
-            hint: "a client has deleted them, or a node has evicted them at its --max-memory; "
-                + "remove the cause, and run the command again with --on-conflict keep")
+            hint: """
+                a client deleted the keys, or a node reached --max-memory and evicted them; fix \
+                the cause, and run the command again with --on-conflict keep
+                """)
     }
 
     private func report(_ operation: OperationDocument) throws {
@@ -226,7 +226,7 @@ struct Restore: ParsableCommand {
         throw CommandError(
             operation.error.map { "the restore has failed: \($0.detail)" }
                 ?? "the restore was cancelled",
-            hint: "the cluster may lack keys; remove the cause, and run the same command again")
+            hint: "the cluster may be missing keys; fix the cause, and run the same command again")
     }
 }
 

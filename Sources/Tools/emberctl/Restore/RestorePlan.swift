@@ -41,7 +41,7 @@ struct RestorePlan {
             snapshot: manifest.snapshot, was_closed: manifest.was_closed)
         try add(
             APIRequest("POST", "/v1/cluster/restore_users", json: users),
-            "take over \(Format.count(manifest.users.count, "user")) with their tokens"
+            "restore \(Format.count(manifest.users.count, "user")) with their tokens"
                 + (manifest.was_closed ? "; clients will need credentials" : ""),
             override: "skip_users")
     }

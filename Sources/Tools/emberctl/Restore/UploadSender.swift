@@ -24,7 +24,7 @@ struct UploadSender {
     func send() throws -> OperationDocument {
         var operation = try attempt()
         for _ in 1..<Self.startLimit where operation.error?.retryable == true {
-            Terminal.note("The import was interrupted. The restore begins again.")
+            Terminal.note("The import was interrupted. Restarting the restore.")
             operation = try attempt()
         }
         return operation
@@ -37,7 +37,10 @@ struct UploadSender {
             return try Interrupt.catching { try feed(operation, at: response.endpoint) }
         } catch var error as CommandError {
             if error.status == .interrupted {
-                Terminal.note("The restore is unfinished. Its import waits a minute for the rest.")
+                Terminal.note(
+                    """
+                    The restore is unfinished. The cluster waits one minute for the remaining data.
+                    """)
                 Terminal.note("  Finish it:  run the same command again, now or later")
                 Terminal.note("  Cancel it:  emberctl operation cancel \(operation.id)")
             } else {
@@ -58,7 +61,7 @@ struct UploadSender {
             progress.show(operation)
             guard progress.stallTime < Self.stallLimit else {
                 throw CommandError(
-                    "the import makes no progress", details: operation.blockers.map(\.message),
+                    "the import is not making progress", details: operation.blockers.map(\.message),
                     status: .unavailable)
             }
             if let offset = operation.import?.next_offset, offset < upload.document.byte_count,
@@ -150,7 +153,8 @@ private struct UploadProgress {
     mutating func show(_ operation: OperationDocument) {
         if let report = operation.import, let next = report.next_offset {
             if next < offset {
-                Terminal.note("The cluster may have lost keys. All of them are sent again.")
+                Terminal.note(
+                    "The cluster may have lost some uploaded keys. Sending all keys again.")
                 bar = ProgressBar()
             }
             if (next, report.keys_copied) != (offset, keyCount) { changedAt = .now }

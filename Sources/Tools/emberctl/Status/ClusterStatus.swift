@@ -16,6 +16,8 @@ struct ClusterStatus: Codable {
     var plan: SpecPlanDocument?
     /// By node id. Nil unless an earlier reading was there to compare with.
     var requests_per_second: [String: Int]?
+    /// One message for each part that could not be fetched. Nil if the status is complete.
+    var warnings: [String]?
 }
 
 /// The nodes' counters of commands at one time.
@@ -58,25 +60,36 @@ extension ClusterStatus {
         cluster = summary
         nodes = try client.list("/v1/nodes", \NodeListDocument.nodes)
         let hasty = client.pinned(to: client.endpoint, retryTimeout: .zero)
+        let reads = OptionalReads()
         func read() -> (statistics: [NodeStatisticsDocument], counts: CommandCounts) {
             // A silent node delays the reply, but the others have answered at once.
             let time = ContinuousClock.now
-            let all = (try? hasty.list("/v1/nodes/stats", \NodeStatisticsListDocument.nodes)) ?? []
+            let fetched = reads.fetch("the statistics of the nodes") {
+                try hasty.list("/v1/nodes/stats", \NodeStatisticsListDocument.nodes)
+            }
+            let all = fetched ?? []
             return (all, CommandCounts(all, at: time))
         }
         let earlier = counts ?? (needsRates ? read().counts : nil)
-        findings = try? hasty.list("/v1/cluster/findings", \FindingListDocument.findings)
+        findings = reads.fetch("the findings") {
+            try hasty.list("/v1/cluster/findings", \FindingListDocument.findings)
+        }
         let active = summary.active_operations.filter { !$0.isMaintenance }
         operations = active.prefix(Self.listLimit).compactMap { operation in
-            try? hasty.get("/v1/operations/\(operation.id)", as: OperationDocument.self)
+            reads.fetch("operation \(Format.operationID(operation.id))") {
+                try hasty.get("/v1/operations/\(operation.id)", as: OperationDocument.self)
+            }
         }
         if active.count < summary.active_operations.count {
-            maintenance_windows = (try? hasty.maintenances(openOnly: true)) ?? []
+            let windows = reads.fetch("the maintenance windows") {
+                try hasty.maintenances(openOnly: true)
+            }
+            maintenance_windows = windows ?? []
         }
-        if summary.leader_id != nil, (try? hasty.spec()) != nil {
+        if summary.leader_id != nil, reads.fetch("the spec", { try hasty.spec() != nil }) == true {
             var request = APIRequest("GET", SpecCommand.planPath)
             request.timeout = .seconds(2)
-            plan = try? hasty.specPlan(request)
+            plan = reads.fetch("the autopilot's plan") { try hasty.specPlan(request) }
         }
         if counts == nil, let earlier {
             try Interrupt.sleep(earlier.time + Self.rateInterval - .now)
@@ -85,6 +98,7 @@ extension ClusterStatus {
         statistics = latest.statistics
         counts = latest.counts
         requests_per_second = earlier.map(latest.counts.rates(since:))
+        warnings = reads.warnings.isEmpty ? nil : reads.warnings
     }
 
     /// By node id.
@@ -99,7 +113,9 @@ extension ClusterStatus {
         let verdict = cluster.verdict(shardCount: shards.count { $0.slot_count > 0 })
         let head = ([verdict] + reasons).flatMap { $0.wrapped(width: width) }
         let archive = cluster.archive.map { [$0.line] } ?? []
-        let foot = ([load, leadership] + archive + autopilot + activity).flatMap {
+        let totals: [StyledText] = [load] + omissions
+        let facts: [StyledText] = totals + [leadership] + archive + autopilot + activity
+        let foot = (facts + OptionalReads.lines(of: warnings ?? [])).flatMap {
             $0.wrapped(width: width)
         }
         return Array([head, StatusTable(self).lines(width: width), foot].joined(separator: [""]))
@@ -119,9 +135,12 @@ extension ClusterStatus {
         }
         if cluster.leader_id == nil, let own = nodes.first(where: \.is_self) {
             lines.append(
-                "  This is the view of \(own.address). If it is cut off, ask another node.")
+                """
+                  This is the view of \(own.address). If that node is partitioned, query another \
+                node.
+                """)
         }
-        if cluster.health != "healthy" { lines.append("  'emberctl findings' says what to do.") }
+        if cluster.health != "healthy" { lines.append("  Run 'emberctl findings' for advice.") }
         return lines
     }
 
@@ -147,6 +166,15 @@ extension ClusterStatus {
         let limit = Format.bytes(primaries.reduce(0) { $0 + ($1.memory_limit_bytes ?? 0) })
         guard !cluster.hasOneShard else { return "\(start) of \(limit); \(fullest)% full." }
         return "\(start) of \(limit); fullest shard \(fullest)%."
+    }
+
+    /// Says so if ``load`` does not cover all shards.
+    private var omissions: [StyledText] {
+        let usage = usage
+        let count = shards.count { $0.slot_count > 0 && usage[$0.primary_id] == nil }
+        guard count > 0 else { return [] }
+        let missing = Format.count(count, "shard")
+        return ["These totals leave out \(missing) whose primary did not answer."]
     }
 
     private var autopilot: [StyledText] {

@@ -5,15 +5,16 @@ import JSONCoding
 
 struct FindingsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "findings", abstract: "Lists what is wrong, and what to do about it.",
+        commandName: "findings", abstract: "Lists detected problems, with advice on fixing them.",
         subcommands: [ListFindings.self, DismissFinding.self], defaultSubcommand: ListFindings.self)
 }
 
 struct DismissFinding: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "dismiss", abstract: "Ends a finding about a loss of keys that you accept.")
+        commandName: "dismiss",
+        abstract: "Dismisses a finding about lost keys, to accept the loss.")
 
-    @Argument(help: "Its id, as 'emberctl findings' shows it.") var id: String
+    @Argument(help: "The finding ID, from 'emberctl findings'.") var id: String
     @OptionGroup var change: ChangeOptions
     @OptionGroup var options: GlobalOptions
 
@@ -28,10 +29,10 @@ struct DismissFinding: ParsableCommand {
 
 struct ListFindings: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "Lists the findings, the worst first.")
+        commandName: "list", abstract: "Lists the findings, most severe first.")
 
     @Option(
-        help: ArgumentHelp("Only those that are critical, warning or info.", valueName: "level"),
+        help: ArgumentHelp("Filters by severity: critical, warning or info.", valueName: "level"),
         completion: .list(["critical", "warning", "info"]))
     var severity: String?
 
@@ -102,7 +103,7 @@ enum Remedy {
             return read(DrainRequestDocument.self).map { "node drain \(short($0.node_id))" }
         case ("POST", "cluster", "") where id == "bootstrap":
             return read(BootstrapRequestDocument.self).map {
-                "cluster create " + $0.nodes.map(\.address).joined(separator: " ")
+                "cluster create " + $0.nodes.joined(separator: " ")
             }
         case ("POST", "failovers", ""):
             return read(FailoverRequestDocument.self).map {

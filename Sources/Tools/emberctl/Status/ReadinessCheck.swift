@@ -101,14 +101,14 @@ struct ReadinessCheck {
         }
         // While members are down, there may be too few candidates for a full set of voters.
         guard topology.nodes.allSatisfy({ $0.health == "alive" }) else { return nil }
-        let autopilot = raft.autopilot
-        guard autopilot.voter_count == autopilot.voter_target else {
-            let count = Format.count(autopilot.voter_count, "voter")
-            return "the cluster has \(count), and should have \(autopilot.voter_target)"
+        let voterStatus = raft.voter_status
+        guard voterStatus.voter_count == voterStatus.voter_target else {
+            let count = Format.count(voterStatus.voter_count, "voter")
+            return "the cluster has \(count), and should have \(voterStatus.voter_target)"
         }
         // Just after a join, the leader's target does not count the new member yet. Such a member
         // is outside the Raft group although the group has room for it.
-        guard autopilot.standby_count < Self.standbyCount else { return nil }
+        guard voterStatus.standby_count < Self.standbyCount else { return nil }
         let group = Set(raft.members.compactMap { $0.node_id })
         for node in topology.nodes where !group.contains(node.id) {
             let details: NodeDocument = try get("/v1/nodes/\(node.id)")

@@ -6,12 +6,15 @@ struct StatusCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
         abstract: "Shows the cluster's health, the reasons for it, and all shards and nodes.",
-        discussion: "It needs one node, and no leader. It exits with 3 unless all is healthy.")
+        discussion: """
+            Works with one reachable node, even without a Raft leader. Exits with 3 if the cluster \
+            is not healthy.
+            """)
 
-    @Flag(name: [.short, .long], help: "Shows it again and again, until Ctrl-C.")
+    @Flag(name: [.short, .long], help: "Refreshes the output until Ctrl-C.")
     var watch = false
 
-    @Option(help: ArgumentHelp("The time between two rounds of --watch.", valueName: "duration"))
+    @Option(help: ArgumentHelp("The refresh interval of --watch.", valueName: "duration"))
     var interval = TimeSpan(.seconds(1))
 
     @OptionGroup var options: GlobalOptions

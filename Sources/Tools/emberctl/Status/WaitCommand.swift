@@ -3,21 +3,23 @@ import ArgumentParser
 
 struct WaitCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "wait", abstract: "Waits until the cluster has settled.",
+        commandName: "wait", abstract: "Waits until the cluster is stable.",
         discussion: """
-            A cluster has settled when all members are alive and have applied all changes, the \
-            voters are complete, the replicas are in sync, the primaries hold their leases, and no \
-            operation is running. The command also waits for nodes that have not started yet. At \
-            the timeout it exits with 6, and says what is missing.
+            A cluster is stable when all members are alive and have applied all changes, the set \
+            of Raft voters is complete, the replicas are in sync, the primaries hold their leases, \
+            and no operation is running. The command also waits for nodes that have not started \
+            yet. On timeout it exits with 6 and lists the unmet conditions.
             """)
 
-    @Flag(help: "Also waits for the verdict 'healthy', which needs all slots to be served.")
+    @Flag(help: "Also waits until the cluster is healthy, which requires all slots to be served.")
     var healthy = false
 
     @Flag(help: "Also waits until the cluster matches its spec.")
     var converged = false
 
-    @Option(help: ArgumentHelp("Also waits until so many nodes are alive.", valueName: "count"))
+    @Option(
+        help: ArgumentHelp(
+            "Also waits until at least this many nodes are alive.", valueName: "count"))
     var nodes: Int?
 
     @Flag(help: "Skips members that are dead or stopped, but waits for their failovers.")
@@ -26,7 +28,7 @@ struct WaitCommand: ParsableCommand {
     @Flag(help: "Does not wait for operations on keys and slots, such as migrations and backups.")
     var allowOperations = false
 
-    @Option(help: ArgumentHelp("When to give up.", valueName: "duration"))
+    @Option(help: ArgumentHelp("The maximum time to wait.", valueName: "duration"))
     var timeout = TimeSpan(.seconds(300))
 
     @OptionGroup var options: GlobalOptions
@@ -40,7 +42,7 @@ struct WaitCommand: ParsableCommand {
             switch self {
             case .health: "the cluster is not healthy"
             case .convergence: "the cluster is not converged"
-            case .readiness: "the cluster has not settled"
+            case .readiness: "the cluster is not stable"
             }
         }
     }
@@ -119,6 +121,9 @@ struct WaitCommand: ParsableCommand {
         if let id = try client.identifyCluster(within: .seconds(1)) {
             return client.require(clusterID: id)
         }
+        // The default endpoints are guesses, so one of them may never answer.
+        let addresses = client.endpoints.map { "\($0.host):\($0.port)" }
+        guard Set(addresses) != Set(Context.defaultEndpoints) else { return }
         for endpoint in client.endpoints {
             // A founder refuses this request while it waits for the other founders.
             try client.pinned(to: endpoint).send(check.request("/v1/slots"))
@@ -137,7 +142,7 @@ struct WaitCommand: ParsableCommand {
     private func report(_ cluster: ClusterDocument, _ plan: SpecPlanDocument?) throws {
         if let plan { return try options.output.print(plan) { [SpecPlanDocument.converged] } }
         let verdict = cluster.verdict(shardCount: cluster.serving_shard_count)
-        let line: StyledText = healthy ? verdict : "The cluster has settled."
+        let line: StyledText = healthy ? verdict : "The cluster is stable."
         try options.output.print(cluster) { [line] }
     }
 }

@@ -28,6 +28,19 @@ import Testing
         #expect(ageLimit(at: 60_000) == state.settings.lagMax)
     }
 
+    /// Its index would hide the closings that the new log has recorded at lower ones.
+    @Test func `a closing is forgotten with its log`() throws {
+        let slot = try #require(HashSlot(0))
+        let open = OpenSlot(
+            slot, opening: 1_000, job: JobID(high: 2, low: 1),
+            from: ShardID(high: 1, middle: 0, low: 0), to: ShardID(high: 2, middle: 0, low: 0))
+        var evidence = FailoverEvidence()
+        evidence.closed(open, by: 1_001, at: .zero)
+        #expect(evidence.closings.count == 2)
+        evidence.forgetLog()
+        #expect(evidence.closings.isEmpty)
+    }
+
     /// The node that closes the slot has a wall clock that is an hour behind, or ahead.
     @Test(arguments: [-3_600_000, 3_600_000] as [Int64])
     func `a leader that has seen the closing needs neither wall clocks nor the job`(skew: Int64)

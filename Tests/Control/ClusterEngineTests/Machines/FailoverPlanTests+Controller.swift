@@ -17,7 +17,7 @@ extension FailoverPlanTests {
     private func order(_ mode: FailoverAccount.Mode, to successor: NodeID? = nil) -> Job {
         Job(
             id: JobID(high: 1, low: 1),
-            kind: .failover(FailoverOrder(shard: shard.id, successor: successor, mode: mode)),
+            kind: .failover(FailoverRequest(shard: shard.id, successor: successor, mode: mode)),
             createdAt: 0, createdBy: "test")
     }
 
@@ -57,7 +57,8 @@ extension FailoverPlanTests {
         let job = order(.graceful, to: Self.node(2))
         let view = view(shard, leaseEnd: .zero, hasEnded: hasEnded, job: job, ready: [Self.node(2)])
         let steps = self.steps(in: view, answers: [answer(2, 5), answer(3, 9), answer(4, 1)])
-        #expect(steps.contains(.end(job.id, .failed(.notReady("the primary does not hand over")))))
+        let error = ClusterError.notReady("the primary did not complete the handover")
+        #expect(steps.contains(.end(job.id, .failed(error))))
         guard case .append(let failover)? = steps.last else {
             return #expect(Bool(false), "\(steps)")
         }

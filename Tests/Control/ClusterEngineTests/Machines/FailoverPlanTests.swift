@@ -89,7 +89,7 @@ import WireCodec
         let alone = plan([damaged], hasReturned: true, isLate: true)
         #expect(alone.successor == nil)
         #expect(alone.awaited == [2, 3, 4].map(Self.node))
-        #expect(alone.obstacle.contains("damaged key files"))
+        #expect(alone.blocker.contains("damaged append-only log"))
         let empty = [2, 3, 4].map { answer($0, nil) }
         #expect(plan([damaged] + empty, hasReturned: true, isLate: true).successor == nil)
         let healthy = answer(4, 90, boot: 2, isRecovered: true)
@@ -129,7 +129,7 @@ import WireCodec
         let refused = plan(late, leastOffset: 100)
         #expect(refused.successor == nil)
         #expect(verdicts(refused) == [.lagging, .lagging, .silent])
-        #expect(refused.obstacle.contains("was too far behind its primary"))
+        #expect(refused.blocker.contains("had too much replication lag"))
         #expect(
             plan(late + [answer(3, 100)], leastOffset: 100).inSync.map(\.node) == [Self.node(3)])
         let unsafe = plan(late, mode: .unsafe, leastOffset: 100)
@@ -148,7 +148,7 @@ import WireCodec
         let plan = plan([answer(2, 100, isComplete: false), answer(3, nil)])
         #expect(plan.successor == nil)
         #expect(verdicts(plan) == [.incomplete, .incomplete, .silent])
-        #expect(plan.obstacle.contains("has not finished its first synchronisation"))
+        #expect(plan.blocker.contains("has not finished its first full sync"))
     }
 
     @Test func `an operator may name a replica, and insist on it`() {
@@ -252,7 +252,7 @@ import WireCodec
     @Test func `a restarted replica waits for the last primary, which may have more`() {
         let waiting = plan([recovered(2, 100)])
         #expect(waiting.successor == nil && waiting.awaited == [1, 3].map(Self.node))
-        #expect(waiting.obstacle.contains("waiting for \(Self.node(1).short)"))
+        #expect(waiting.blocker.contains("waiting for \(Self.node(1).short)"))
         #expect(verdicts(waiting) == [.restarted, .silent, .silent])
         let back = plan([recovered(1, 120), recovered(2, 100)], hasReturned: true)
         #expect(back.successor?.process.id == Self.node(1))

@@ -77,6 +77,6 @@ import WireCodec
         ]
         #expect(joined == [true, false])
         #expect(gather.takeRoundsOfMembers().map(\.callers.count) == [2])
-        #expect(!gather.isSurveying)
+        #expect(gather.callerCount() == 0)
     }
 }

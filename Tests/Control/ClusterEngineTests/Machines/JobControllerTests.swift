@@ -48,7 +48,8 @@ struct JobControllerTests {
             return controller.nextSteps(for: job, in: view, at: start)
         }
         var state = state
-        #expect(steps(in: state) == [.setPhase("waiting for node \(joined.short) to serve")])
+        #expect(
+            steps(in: state) == [.setPhase("waiting for node \(joined.short) to start serving")])
         _ = state.apply(.arriveNode(joined, nonce: 1), at: 3)
         #expect(steps(in: state) == [.replicate(joined, shard)])
         var serving = state
@@ -82,7 +83,7 @@ struct JobControllerTests {
         let waiting = controller.nextSteps(for: job, in: view(lagging: joined), at: start)
         #expect(
             waiting
-                == [.setPhase("waiting for node \(joined.short) to serve")])
+                == [.setPhase("waiting for node \(joined.short) to start serving")])
         let last = controller.nextSteps(for: job, in: view(), at: start)
         #expect(last == [.end(.succeeded)])
     }
@@ -130,9 +131,9 @@ struct JobControllerTests {
         _ = controller.takeUp(job, own: own, at: start)
         _ = controller.nextSteps(for: job, in: view(), at: start)
         controller.meetingEnded(of: job.id, target: 0, .failure(.noLeader))
-        let obstacle = JobObstacle(address: target.resp, reason: .noLeader)
+        let blocker = JobBlocker(address: target.resp, reason: .noLeader)
         let reported = controller.nextSteps(for: job, in: view(), at: start)
-        #expect(reported == [.obstruct([obstacle])])
+        #expect(reported == [.addBlocker([blocker])])
         let refusal = ClusterError.joinRefused(.bothHaveSeveralNodes)
         controller.meetingEnded(of: job.id, target: 0, .failure(refusal))
         let ended = controller.nextSteps(for: job, in: view(), at: start)

@@ -92,36 +92,37 @@ import Testing
     @Test func `a maintenance chooses a successor that the leader reaches, or waits`() {
         var cluster = cluster("abc", spares: "a", replicas: 2)
         cluster.voters = [3]
-        let order = MaintenanceOrder(.nodes([PlannedCluster.id(0)]))
-        var handover = FailoverOrder(
+        let order = MaintenanceRequest(.nodes([PlannedCluster.id(0)]))
+        var handover = FailoverRequest(
             shard: cluster.shard(of: 0).id, successor: PlannedCluster.id(2), mode: .graceful)
         handover.expectedPrimary = PlannedCluster.id(0)
         cluster.cut(1, from: 3)
         #expect(MaintenancePlan(for: order, in: cluster.view).steps == [.handOver(handover)])
         cluster.cut(2, from: 3)
         let plan = MaintenancePlan(for: order, in: cluster.view)
-        #expect(plan.steps.isEmpty && plan.obstacles.contains { "\($0.error)".contains("is cut") })
+        #expect(plan.steps.isEmpty)
+        #expect(plan.blockers.contains { "\($0.error)".contains("link between") })
     }
 
-    private func obstacles(toStopping node: Int, in cluster: PlannedCluster) -> [String] {
-        let order = MaintenanceOrder(.nodes([PlannedCluster.id(node)]))
-        return MaintenancePlan(for: order, in: cluster.view).obstacles.map { "\($0.error)" }
+    private func blockers(toStopping node: Int, in cluster: PlannedCluster) -> [String] {
+        let order = MaintenanceRequest(.nodes([PlannedCluster.id(node)]))
+        return MaintenancePlan(for: order, in: cluster.view).blockers.map { "\($0.error)" }
     }
 
     @Test func `the only relay of a primary must not stop`() {
         var cluster = cluster("ab", spares: "ca")
         cluster.voters = [3]
         cluster.cut(0, from: 3)
-        #expect(obstacles(toStopping: 2, in: cluster) == [])
+        #expect(blockers(toStopping: 2, in: cluster) == [])
         cluster.cut(1, from: 3)
-        #expect(obstacles(toStopping: 2, in: cluster).contains { $0.contains("only relay") })
+        #expect(blockers(toStopping: 2, in: cluster).contains { $0.contains("the only node") })
     }
 
     @Test func `a maintenance does not count on a spare that is cut off`() {
         var cluster = cluster("a bc", spares: "b")
         cluster.voters = [1]
         cluster.cut(0, from: 3)
-        #expect(obstacles(toStopping: 0, in: cluster).contains { $0.contains("is cut") })
+        #expect(blockers(toStopping: 0, in: cluster).contains { $0.contains("link between") })
     }
 
     @Test func `the voter that bridges a cut is needed for the quorum`() {
@@ -131,8 +132,8 @@ import Testing
         cluster.cut(0, from: 2)
         #expect(Impact(in: cluster.view).failureTolerance == 0)
         #expect(Impact(stopping: [PlannedCluster.id(2)], in: cluster.view).hasQuorum)
-        let obstacles = obstacles(toStopping: 1, in: cluster)
-        #expect(obstacles.contains { $0.contains("voters") && $0.contains("is cut") })
+        let blockers = blockers(toStopping: 1, in: cluster)
+        #expect(blockers.contains { $0.contains("voters") && $0.contains("link between") })
     }
 
     @Test func `a cut link decides only between otherwise equal successors`() {

@@ -23,7 +23,7 @@ import Testing
             cluster.revive(0)
             cluster.wait(seconds: minutes * 60 - 1)
             cluster.run()
-            #expect(cluster.taken.count == count && cluster.plan.isInShape)
+            #expect(cluster.taken.count == count && cluster.plan.isConverged)
             cluster.wait(seconds: 1)
             cluster.run()
             #expect(cluster.history == Array(repeating: "hand over 0", count: count + 1))
@@ -46,7 +46,7 @@ import Testing
         var cluster = cluster("ab")
         cluster.spec.preferredZones = ["a"]
         if isHold {
-            let order = FailoverOrder(
+            let order = FailoverRequest(
                 shard: cluster.shard(of: 0).id, successor: PlannedCluster.id(1), mode: .graceful)
             cluster.start(.failover(order))
             cluster.finish()
@@ -115,7 +115,7 @@ import Testing
         #expect(cluster.plan.steps.isEmpty)
         cluster.wait(seconds: 1)
         cluster.run()
-        #expect(cluster.history == ["add 3", "release 1"] && cluster.plan.isInShape)
+        #expect(cluster.history == ["add 3", "release 1"] && cluster.plan.isConverged)
     }
 
     @Test(arguments: ["", "c"])
@@ -138,7 +138,7 @@ import Testing
             cluster.step()
         }
         cluster.run()
-        #expect(cluster.history == ["add 4"] && cluster.blockers == [.faultPersists])
+        #expect(cluster.history == ["add 4"] && cluster.blockers == [.impairmentPersists])
     }
 
     @Test func `a shard that refuses writes gets another spare despite the same fault`() {
@@ -217,7 +217,7 @@ import Testing
         cluster.impair(1, .diskSlow)
         cluster.wait(seconds: 600)
         cluster.run()
-        #expect(cluster.history == ["hand over 1"] && cluster.blockers == [.faultPersists])
+        #expect(cluster.history == ["hand over 1"] && cluster.blockers == [.impairmentPersists])
     }
 
     @Test(arguments: [(true, FailoverAccount.Mode.forced), (false, .graceful)])

@@ -24,7 +24,7 @@ private struct LoadedCluster {
     }
 
     var plan: ClusterPlan { cluster.plan }
-    var codes: [ClusterPlan.Obstacle.Code] { plan.obstacles.map(\.code) }
+    var codes: [ClusterPlan.Blocker.Code] { plan.blockers.map(\.code) }
     var shardLoads: [Double] { sums(of: load) }
 
     /// Of the steps that were taken, once for each move.
@@ -135,12 +135,12 @@ private func zipf(stride: Int) -> [Int: Double] {
         #expect(test.shardLoads.max() ?? 0 <= 110)
     }
 
-    @Test func `while the window fills, the cluster is in shape and waits`() {
+    @Test func `while the window fills, the cluster is converged and waits`() {
         var test = LoadedCluster(spread(400, 100, 100, 100))
         test.watch(12)
-        #expect(test.plan.isInShape && test.codes == [.waiting])
+        #expect(test.plan.isConverged && test.codes == [.waiting])
         test.watch(1)
-        #expect(!test.plan.isInShape && test.plan.steps.map(\.goal) == [.load])
+        #expect(!test.plan.isConverged && test.plan.steps.map(\.goal) == [.load])
     }
 
     @Test(arguments: [spread(4, 0, 0, 0), spread(108, 100, 96, 96)])
@@ -186,7 +186,7 @@ private func zipf(stride: Int) -> [Int: Double] {
         var test = LoadedCluster(spread(400, 100, 100, 100))
         test.watch()
         test.cluster.step()
-        #expect(!test.plan.isInShape && test.plan.steps.isEmpty)
+        #expect(!test.plan.isConverged && test.plan.steps.isEmpty)
         test.cluster.finish()
         #expect(test.plan == ClusterPlan())
         test.watch(2)
@@ -241,7 +241,7 @@ private func zipf(stride: Int) -> [Int: Double] {
         var plan = test.plan
         #expect(plan.steps.isEmpty && plan.hotSlots == [slot])
         plan.name(["a", "b"], of: slot)
-        #expect(plan.blockers.map { $0.message.hasSuffix("the hottest: a, b") } == [true])
+        #expect(plan.lastingBlockers.map { $0.message.hasSuffix("hottest keys: a, b") } == [true])
     }
 
     @Test func `a slot is no longer hot after the first report of an idle cluster`() {
@@ -290,7 +290,7 @@ private func zipf(stride: Int) -> [Int: Double] {
         var test = LoadedCluster(shards: 8)
         test.weigh(Dictionary(uniqueKeysWithValues: (0..<16).map { ($0 * 1_024, 475) }))
         #expect(test.plan.steps.isEmpty && test.cluster.blockers == [.needsShards])
-        #expect(test.plan.blockers.first?.message.contains("add 2 shards") == true)
+        #expect(test.plan.lastingBlockers.first?.message.contains("add 2 shards") == true)
     }
 
     @Test func `the other slots leave a slot that nearly fills its shard`() {
@@ -307,7 +307,7 @@ private func zipf(stride: Int) -> [Int: Double] {
         var test = LoadedCluster()
         test.weigh(spread(1_000, 100, 100, 100))
         test.cluster.readings.memory[PlannedCluster.id(0)]?.limit.policy = "allkeys-lru"
-        #expect(test.plan.isInShape)
+        #expect(test.plan.isConverged)
     }
 
     @Test func `slots can be balanced by their memory`() {

@@ -29,14 +29,15 @@ import Testing
 
     @Test func `a zone is one maintenance, and the next zone waits for it`() {
         var cluster = cluster("abc bca cab", isSync: true)
-        let first = cluster.ask(MaintenanceOrder(.zone("a")))
-        let second = cluster.ask(MaintenanceOrder(.zone("b")))
+        let first = cluster.ask(MaintenanceRequest(.zone("a")))
+        let second = cluster.ask(MaintenanceRequest(.zone("b")))
         cluster.serve()
         #expect(cluster.statuses == [.granted, .waiting])
         #expect(!cluster.primaryZones.contains("a"))
         #expect(cluster.reasons(of: second).count == 3)
         #expect(
-            cluster.reasons(of: second).allSatisfy { $0.contains("under maintenance \(first)") })
+            cluster.reasons(of: second).allSatisfy { $0.contains("in maintenance window \(first)") }
+        )
         cluster.end(first)
         cluster.serve()
         #expect(cluster.statuses == [.granted])
@@ -69,12 +70,13 @@ import Testing
         let first = cluster.ask(.of(1))
         let second = cluster.ask(.of(1, accepting: .outage))
         cluster.serve()
-        #expect(cluster.reasons(of: second).first?.contains("under maintenance \(first)") == true)
+        #expect(
+            cluster.reasons(of: second).first?.contains("in maintenance window \(first)") == true)
     }
 
     @Test func `an owner who asks again gets the same maintenance`() {
         var cluster = cluster("abc")
-        var order = MaintenanceOrder.of(1)
+        var order = MaintenanceRequest.of(1)
         order.owner = "ansible"
         let first = cluster.ask(order)
         #expect(cluster.ask(order) == first)
@@ -84,7 +86,7 @@ import Testing
 
     @Test func `a repeat is refused if its zone has got another node since the grant`() {
         var cluster = cluster("ab")
-        var order = MaintenanceOrder(.zone("b"))
+        var order = MaintenanceRequest(.zone("b"))
         order.owner = "ansible"
         let id = cluster.ask(order)
         cluster.serve()
@@ -104,7 +106,7 @@ import Testing
         cluster.end(id)
         cluster.kill(1)
         let next = cluster.ask(.of(0))
-        #expect(cluster.reasons(of: next).first?.hasSuffix("does not answer") == true)
+        #expect(cluster.reasons(of: next).first?.hasSuffix("is not responding") == true)
     }
 
     @Test func `with sync, the replica that stays must have a link to its primary`() {
@@ -124,7 +126,7 @@ import Testing
         let id = cluster.ask(.of(1))
         var readings = MaintenanceReadings()
         readings.linkedReplicas = [PlannedCluster.id(2)]
-        #expect(cluster.plan(of: id, readings).obstacles.map(\.node) == [PlannedCluster.id(1)])
+        #expect(cluster.plan(of: id, readings).blockers.map(\.node) == [PlannedCluster.id(1)])
     }
 
     @Test func `a restarted replica is no copy until it is in sync`() {
@@ -140,23 +142,23 @@ import Testing
         let full = NodeMemory(byteCount: 200, limit: NodeMemory.Limit(byteCount: 100))
         var readings = MaintenanceReadings()
         readings.memory[PlannedCluster.id(1)] = full
-        var order = FailoverOrder(
+        var order = FailoverRequest(
             shard: cluster.shard(of: 0).id, successor: PlannedCluster.id(2), mode: .graceful)
         order.expectedPrimary = PlannedCluster.id(0)
         #expect(cluster.plan(of: id, readings).steps == [.handOver(order)])
         readings.memory[PlannedCluster.id(2)] = full
-        #expect(cluster.plan(of: id, readings).obstacles.count == 1)
+        #expect(cluster.plan(of: id, readings).blockers.count == 1)
     }
 
     @Test func `the node that runs an import waits for its end`() {
         var cluster = cluster("ab")
         let id = cluster.ask(.of(1))
-        let order = ImportOrder(from: .file("dump.rdb"), by: PlannedCluster.id(1), boot: 1)
+        let order = ImportRequest(from: .file("dump.rdb"), by: PlannedCluster.id(1), boot: 1)
         guard case .job(let job) = cluster.start(.keyImport(order)) else {
             Issue.record("no import has begun")
             return
         }
-        #expect(cluster.plan(of: id).obstacles.map(\.error) == [.conflictingJob(job)])
+        #expect(cluster.plan(of: id).blockers.map(\.error) == [.conflictingJob(job)])
         #expect(cluster.grant(id, at: cluster.state.revision) == .refused(.conflictingJob(job)))
     }
 
@@ -182,7 +184,7 @@ import Testing
 
     // MARK: What waiting cannot help
 
-    @Test func `harm that no waiting avoids needs its override`() {
+    @Test func `risk that no waiting avoids needs its override`() {
         var cluster = cluster("ab ab", isSync: true)
         cluster.voters = [0, 1, 2]
         #expect(cluster.refusals(of: .of(3)) == [.stopsWrites])
@@ -210,7 +212,7 @@ import Testing
         #expect(cluster.statuses == [.granted] && cluster.shape == shard + "c")
         cluster.end(id)
         cluster.run()
-        #expect(cluster.shape.count == shard.count && cluster.plan.isInShape)
+        #expect(cluster.shape.count == shard.count && cluster.plan.isConverged)
     }
 
     @Test(arguments: [1, 4])
@@ -289,7 +291,8 @@ import Testing
         let kinds: [Job.Kind] = [
             .migration(MigrationPlan([SlotMove(slots, from: other, to: cluster.shard(of: 4).id)])),
             .membership(MemberChange(.add, PlannedCluster.id(4), shard: other)),
-            .failover(FailoverOrder(shard: own, successor: PlannedCluster.id(1), mode: .graceful)),
+            .failover(
+                FailoverRequest(shard: own, successor: PlannedCluster.id(1), mode: .graceful)),
         ]
         for kind in kinds { #expect(cluster.start(kind) == .refused(.conflictingJob(id))) }
     }
@@ -298,7 +301,7 @@ import Testing
         var cluster = cluster("ab")
         let id = cluster.ask(.of(1))
         cluster.serve()
-        let order = FailoverOrder(shard: cluster.shard(of: 0).id, mode: .graceful)
+        let order = FailoverRequest(shard: cluster.shard(of: 0).id, mode: .graceful)
         #expect(cluster.start(.failover(order)) == .refused(.conflictingJob(id)))
         cluster.start(.failover(order), by: Job.shutdownPrefix + "0")
         #expect(cluster.state.runningFailover(of: order.shard) != nil)
@@ -325,7 +328,7 @@ import Testing
         let failure = ClusterError.preconditionFailed(
             expected: seen, actual: cluster.state.revision)
         #expect(cluster.grant(second, at: seen) == .refused(failure))
-        let order = FailoverOrder(shard: cluster.shard(of: 0).id, mode: .graceful)
+        let order = FailoverRequest(shard: cluster.shard(of: 0).id, mode: .graceful)
         guard case .job(let job) = cluster.start(.failover(order)) else {
             Issue.record("no handover has begun")
             return
@@ -368,7 +371,7 @@ import Testing
     }
 }
 
-extension MaintenanceOrder {
+extension MaintenanceRequest {
     fileprivate static func of(_ numbers: Int..., accepting tolerance: Tolerance = .none) -> Self {
         var order = Self(.nodes(numbers.map(PlannedCluster.id)))
         order.tolerance = tolerance
@@ -378,7 +381,7 @@ extension MaintenanceOrder {
 
 extension PlannedCluster {
     /// Of the open maintenances, in order.
-    fileprivate var statuses: [Maintenance.Status] { state.openMaintenances.map(\.status) }
+    fileprivate var statuses: [Maintenance.State] { state.openMaintenances.map(\.status) }
 
     fileprivate func plan(
         of id: JobID, _ readings: MaintenanceReadings = MaintenanceReadings()
@@ -387,10 +390,10 @@ extension PlannedCluster {
     }
 
     fileprivate func reasons(of id: JobID) -> [String] {
-        plan(of: id).obstacles.map { "\($0.error)" }
+        plan(of: id).blockers.map { "\($0.error)" }
     }
 
-    fileprivate func refusals(of order: MaintenanceOrder) -> [Blocker.Code] {
+    fileprivate func refusals(of order: MaintenanceRequest) -> [Blocker.Code] {
         MaintenanceProspect(of: order, in: view).blockers.map(\.code)
     }
 
@@ -399,7 +402,7 @@ extension PlannedCluster {
     }
 
     @discardableResult
-    fileprivate mutating func ask(_ order: MaintenanceOrder) -> JobID {
+    fileprivate mutating func ask(_ order: MaintenanceRequest) -> JobID {
         let outcome = start(.maintenance(order))
         guard case .job(let id) = outcome else { preconditionFailure("the log answers \(outcome)") }
         return id

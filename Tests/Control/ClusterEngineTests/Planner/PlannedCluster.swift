@@ -67,7 +67,7 @@ struct PlannedCluster {
     }
 
     var plan: ClusterPlan { ClusterPlan(for: spec, in: view, readings: readings, at: now) }
-    var blockers: [ClusterPlan.Obstacle.Code] { plan.blockers.map(\.code) }
+    var blockers: [ClusterPlan.Blocker.Code] { plan.lastingBlockers.map(\.code) }
     var servingShards: [Shard] { state.shards.filter { !state.slots.slots(of: $0.id).isEmpty } }
 
     /// The zones of the members of each shard with slots, all sorted: "ab ac bc".

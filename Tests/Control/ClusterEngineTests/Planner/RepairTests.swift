@@ -15,7 +15,7 @@ import Testing
         PlannedCluster("ab bc ca", spares: spares, Self.spec)
     }
 
-    @Test func `a cluster in shape has an empty plan`() {
+    @Test func `a converged cluster has an empty plan`() {
         #expect(cluster(spares: "ab").plan == ClusterPlan())
     }
 
@@ -23,7 +23,7 @@ import Testing
         var cluster = cluster(spares: "b")
         cluster.kill(1)
         cluster.wait(seconds: 59)
-        #expect(cluster.plan.steps.isEmpty && cluster.blockers.isEmpty && !cluster.plan.isInShape)
+        #expect(cluster.plan.steps.isEmpty && cluster.blockers.isEmpty && !cluster.plan.isConverged)
         cluster.revive(1)
         #expect(cluster.plan == ClusterPlan())
     }
@@ -37,7 +37,7 @@ import Testing
         cluster.step()
         #expect(cluster.history == ["add 7"])
         cluster.run()
-        #expect(cluster.history == ["add 7", "remove 1"] && cluster.plan.isInShape)
+        #expect(cluster.history == ["add 7", "remove 1"] && cluster.plan.isConverged)
         #expect(cluster.state.tombstones[PlannedCluster.id(1)]?.mayReturn == true)
     }
 
@@ -58,7 +58,8 @@ import Testing
         cluster.kill(1)
         cluster.wait(seconds: 60)
         #expect(cluster.plan.steps.isEmpty && cluster.blockers == [.needsNodes])
-        #expect(cluster.plan.blockers[0].message.hasSuffix("needs one more node in zone b or c"))
+        #expect(
+            cluster.plan.lastingBlockers[0].message.hasSuffix("needs one more node in zone b or c"))
     }
 
     @Test func `a surplus replica repairs another shard`() {
@@ -90,7 +91,7 @@ import Testing
         #expect(cluster.history.isEmpty && cluster.blockers.contains(.tooManyDown))
         cluster.addSpare(in: "c")
         cluster.run()
-        #expect(cluster.plan.isInShape)
+        #expect(cluster.plan.isConverged)
     }
 
     @Test func `a pause stops all steps until it runs out`() {
@@ -104,7 +105,7 @@ import Testing
         #expect(cluster.history.isEmpty && cluster.blockers == [.paused])
         cluster.wait(seconds: 10)
         cluster.run()
-        #expect(cluster.plan.isInShape)
+        #expect(cluster.plan.isConverged)
     }
 
     @Test func `nothing is emptied while slots have no owner`() {
@@ -124,7 +125,8 @@ import Testing
         var cluster = cluster(spares: "a")
         cluster.describe(0) { $0.isLeaving = true }
         cluster.run()
-        #expect(cluster.history == ["hand over 1", "add 6", "release 0"] && cluster.plan.isInShape)
+        #expect(
+            cluster.history == ["hand over 1", "add 6", "release 0"] && cluster.plan.isConverged)
         cluster.kill(3)
         cluster.wait(seconds: 60)
         #expect(cluster.blockers == [.needsNodes])
@@ -134,7 +136,7 @@ import Testing
         var cluster = PlannedCluster("a a a", spares: "aaa", Self.spec)
         cluster.run()
         #expect(cluster.shape == "aa aa aa" && Set(cluster.blockers) == [.tooFewDomains])
-        #expect(cluster.plan.isInShape)
+        #expect(cluster.plan.isConverged)
         cluster.spec.failureDomain = .host
         #expect(cluster.plan == ClusterPlan())
     }
@@ -149,7 +151,7 @@ import Testing
     func `one spare is enough to separate all members`(shards: String, spare: String) {
         var cluster = PlannedCluster(shards, spares: spare, Self.spec)
         cluster.run()
-        #expect(cluster.plan.isInShape, "\(cluster.shape) after \(cluster.history)")
+        #expect(cluster.plan.isConverged, "\(cluster.shape) after \(cluster.history)")
     }
 
     @Test func `copies have a budget`() {
@@ -195,8 +197,8 @@ import Testing
         cluster.spec.shapeMode = .advise
         cluster.run()
         #expect(cluster.history.isEmpty && cluster.plan.steps.count == 1)
-        cluster.start(.plan(PlanOrder(specRevision: cluster.state.automation.specRevision)))
+        cluster.start(.plan(PlanRequest(specRevision: cluster.state.automation.specRevision)))
         cluster.run()
-        #expect(cluster.plan.isInShape)
+        #expect(cluster.plan.isConverged)
     }
 }

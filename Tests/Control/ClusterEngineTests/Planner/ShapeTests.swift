@@ -28,7 +28,7 @@ import Testing
         #expect(cluster.history == ["add 4"])
         cluster.finish()
         cluster.step()
-        #expect(cluster.history == ["add 4", "move"] && !cluster.plan.isInShape)
+        #expect(cluster.history == ["add 4", "move"] && !cluster.plan.isConverged)
     }
 
     @Test func `the nodes of emptied shards become the replicas of the others`() {
@@ -42,7 +42,7 @@ import Testing
         var cluster = PlannedCluster("ab ba", spares: "aba", spec(5, 1))
         cluster.run()
         #expect(cluster.shape == "ab ab ab")
-        #expect(cluster.plan.blockers.map(\.message) == ["the cluster needs 3 more nodes"])
+        #expect(cluster.plan.lastingBlockers.map(\.message) == ["the cluster needs 3 more nodes"])
     }
 
     @Test func `scaling in empties the leaving nodes, wherever they are`() {
@@ -76,7 +76,8 @@ import Testing
         for (primary, successor) in [(0, 1), (3, 4)] {
             let shard = cluster.shard(of: primary).id
             let heir = PlannedCluster.id(successor)
-            cluster.start(.failover(FailoverOrder(shard: shard, successor: heir, mode: .graceful)))
+            cluster.start(
+                .failover(FailoverRequest(shard: shard, successor: heir, mode: .graceful)))
         }
         #expect(cluster.plan.steps.count >= 4 && !cluster.plan.steps.contains(where: \.isReady))
         cluster.run()
@@ -134,11 +135,11 @@ import Testing
     @Test func `a primary that an operator has chosen stays for an hour`() {
         var cluster = PlannedCluster("ab bc", spec(2, 1))
         cluster.describe(3) { $0.promotion = .mustNot }
-        let order = FailoverOrder(
+        let order = FailoverRequest(
             shard: cluster.shard(of: 0).id, successor: PlannedCluster.id(1), mode: .graceful)
         cluster.start(.failover(order))
         cluster.run()
-        #expect(cluster.primaryZones == "bb" && cluster.plan.isInShape)
+        #expect(cluster.primaryZones == "bb" && cluster.plan.isConverged)
         #expect(OperatorHold.all(in: cluster.view).map(\.subject) == [.primary(order.shard)])
         cluster.wait(seconds: 3_600)
         #expect(OperatorHold.all(in: cluster.view) == [])
@@ -156,7 +157,7 @@ import Testing
             cluster.wait(seconds: 1)
         }
         cluster.run()
-        #expect(cluster.taken.count == 3 && cluster.plan.isInShape)
+        #expect(cluster.taken.count == 3 && cluster.plan.isConverged)
     }
 
     // MARK: Any cluster
@@ -194,7 +195,7 @@ import Testing
             \(shards) + \(spares), \(leaving) leaves, \(dead) dies, to \(spec): \
             \(cluster.shape) after \(cluster.history), \(plan)
             """
-        #expect(plan.isInShape ? plan.steps.isEmpty : !plan.blockers.isEmpty, name)
+        #expect(plan.isConverged ? plan.steps.isEmpty : !plan.lastingBlockers.isEmpty, name)
         guard Set(cluster.blockers).isDisjoint(with: [.noPrimary, .tooManyDown]) else { return }
         let usableCount = count - Set([leaving, dead]).count { $0 < count }
         let hasEnough = usableCount >= (spec.shardCount ?? 0) * (spec.replicasPerShard + 1)

@@ -2,10 +2,10 @@ import Foundation
 
 /// What a contract promises to clients of `/v1`, without its prose and examples.
 ///
-/// A *location* is an operation, a parameter, a body, a reply or a field. The text has one line for
-/// each: the name, a tab, and its facts as JSON. An object with a name in the contract stands once
-/// for requests (`in Name`) and once for replies (`out Name`), because their rules differ.
-struct Baseline: Equatable {
+/// A *location* is an operation, a parameter, a body, a reply or a field. An object with a name in
+/// the contract stands once for requests (`in Name`) and once for replies (`out Name`), because
+/// their rules differ.
+struct Baseline {
     typealias Facts = [String: JSONValue]
 
     private(set) var locations: [String: Facts] = [:]
@@ -13,21 +13,6 @@ struct Baseline: Equatable {
     private static let lowerLimits = ["minimum", "minLength", "minItems"]
     private static let upperLimits = ["maximum", "maxLength", "maxItems"]
     private static let roles = ["anybody", "none", "viewer", "operator", "admin"]
-
-    // MARK: Text
-
-    init(text: String) throws {
-        for line in text.split(separator: "\n") where !line.hasPrefix("#") {
-            let parts = line.split(separator: "\t", maxSplits: 1)
-            locations[String(parts[0])] = try JSONValue(parsing: parts[parts.count - 1].utf8).object
-        }
-    }
-
-    var text: String {
-        "# What /v1 has promised. CompatibilityTests writes and checks this; see README.md.\n"
-            + locations.sorted { $0.key < $1.key }.map { "\($0)\t\(JSONValue.object($1).text)\n" }
-            .joined()
-    }
 
     // MARK: Reading a contract
 

@@ -27,7 +27,7 @@ struct Contract: Sendable {
     /// By path and method.
     let operations: [Operation]
 
-    private init(reading path: String) throws {
+    init(reading path: String) throws {
         try self.init(bytes: [UInt8](Data(contentsOf: Repository.url(path))))
     }
 

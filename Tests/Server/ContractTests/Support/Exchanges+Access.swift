@@ -12,12 +12,12 @@ extension StubCluster {
             var user = User(name: role?.name ?? "none")
             user.isEnabled = true
             user.role = role
-            apply(.changeAccess(.putUsers([user])))
+            apply(.changeAccess(.setUsers([user])))
             let token = Token(
                 name: user.name, user: user.name, role: role ?? .viewer,
                 hash: SecretHash(hashing: user.name.utf8), createdAt: Self.created,
                 createdBy: "bootstrap", expiresAt: nil)
-            apply(.changeAccess(.addToken(token)))
+            apply(.changeAccess(.createToken(token)))
         }
     }
 

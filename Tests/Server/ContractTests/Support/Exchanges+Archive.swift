@@ -59,17 +59,17 @@ extension Exchanges {
     @Sendable static func fillArchive(_ cluster: StubCluster) {
         cluster.archive.fill(cluster)
         let schedule = BackupSchedule("nightly", cron: "30 2 * * *", createdAt: StubCluster.created)
-        cluster.apply(.archive(.putSchedule(schedule)))
+        cluster.apply(.archive(.setSchedule(schedule)))
     }
 
     @Sendable static func runRestore(_ cluster: StubCluster) {
         fillArchive(cluster)
-        var order = RestoreOrder(
+        var order = RestoreRequest(
             ArchiveReading(
                 StubArchive.backups[0], of: StubCluster.initialState.id, at: StubArchive.windowStart
             )
         )
         order.pattern = Array("secret".utf8)
-        start(.archive(ArchiveOrder(.restore(order))), cluster)
+        start(.archive(ArchiveRequest(.restore(order))), cluster)
     }
 }

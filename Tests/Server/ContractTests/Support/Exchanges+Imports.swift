@@ -44,7 +44,7 @@ extension Exchanges {
     @Sendable private static func run(_ cluster: StubCluster, _ phase: String) {
         prepare(cluster)
         cluster.follow { $0.holdsJobs = true }
-        let order = ImportOrder(
+        let order = ImportRequest(
             from: .server(host: "10.0.0.5", port: 6379), by: StubCluster.nodeIDs[0], boot: 3)
         cluster.apply(
             .createJob(

@@ -6,6 +6,7 @@ extension Exchanges {
     static let keyOperations: [Exchange] = {
         let path = "/v1/key_operations"
         let one = "/v1/key_operations/\(job)"
+        let operation = "/v1/operations/\(job)"
         let body = #"{"action":"delete","pattern":"a:*"}"#
         let rate = #"{"keys_per_second":5}"#
         return readsOfJob("KeyOperation", path, runKeyJob) + [
@@ -22,9 +23,9 @@ extension Exchanges {
             },
             Exchange("startKeyOperation", 400, .post(path, #"{"action":"count","database":1}"#)),
             Exchange("listKeyOperations", 404, .get(path + "?shard_id=eeee")),
-            Exchange("updateKeyOperation", 200, .patch(one, rate), setUp: runKeyJob),
-            Exchange("updateKeyOperation", 404, .patch(one, rate)),
-            Exchange("updateKeyOperation", 409, .patch(one, rate)) {
+            Exchange("updateOperation", 200, .patch(operation, rate), setUp: runKeyJob),
+            Exchange("updateOperation", 404, .patch(operation, rate)),
+            Exchange("updateOperation", 409, .patch(operation, rate)) {
                 runKeyJob($0)
                 $0.apply(.endJob(job, .cancelled, at: StubCluster.created))
             },
@@ -43,7 +44,7 @@ extension Exchanges {
     /// An analysis, of which the first shard has reported one slot.
     @Sendable private static func runKeyJob(_ cluster: StubCluster) {
         allowKeyJobs(cluster)
-        let order = KeyJobOrder(.analyze(AnalysisOptions()), matching: [0xFF, 0x2A])
+        let order = KeyJobRequest(.analyze(AnalysisOptions()), matching: [0xFF, 0x2A])
         cluster.apply(
             .createJob(
                 Job(

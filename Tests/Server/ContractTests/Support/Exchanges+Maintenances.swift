@@ -51,7 +51,7 @@ extension Exchanges {
 
     /// A maintenance of the last node waits.
     static func askForMaintenance(_ cluster: StubCluster) {
-        var order = MaintenanceOrder(.nodes([StubCluster.nodeIDs[3]]))
+        var order = MaintenanceRequest(.nodes([StubCluster.nodeIDs[3]]))
         order.owner = "ann"
         order.isOfAdmin = true
         start(.maintenance(order), cluster)

@@ -108,7 +108,7 @@ extension Exchanges {
     static let filters =
         [
             ("listNodes", "nodes"), ("listSlots", "slots"), ("listOperations", "operations"),
-            ("listSlotAssignments", "slots/assignments"), ("listFailovers", "failovers"),
+            ("listFailovers", "failovers"),
             ("listMigrations", "migrations"), ("listImports", "imports"), ("listDrains", "drains"),
             ("listRebalances", "rebalances"),
         ].map { Exchange($0.0, 404, .get("/v1/\($0.1)?shard_id=eeee")) }

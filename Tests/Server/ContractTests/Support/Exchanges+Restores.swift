@@ -25,7 +25,7 @@ extension Exchanges {
     static func startUpload(in cluster: StubCluster, at position: Int = 0, merges: Bool = false) {
         prepare(cluster)
         cluster.follow { $0.holdsJobs = true }
-        let order = ImportOrder(
+        let order = ImportRequest(
             from: .upload(ImportUpload(name: "monday", byteCount: 10, keyCount: 100)),
             by: StubCluster.nodeIDs[position], boot: 3, merges: merges)
         cluster.apply(

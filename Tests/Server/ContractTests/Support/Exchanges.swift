@@ -40,7 +40,7 @@ enum Exchanges {
     static let failover = JobID(high: UInt64(StubCluster.created) << 16 | 0x7000, low: 1 << 63 | 8)
     static let joinBody = #"{"address":"127.0.0.1:7005"}"#
     static let manifest =
-        #"{"nodes":[{"address":"127.0.0.1:7001"},{"address":"127.0.0.1:7002","bus_port":17002}]}"#
+        #"{"nodes":["127.0.0.1:7001","127.0.0.1:7002@17002"]}"#
 
     static func assignment(_ ranges: String, shard: String = shard, epoch: Int? = nil) -> String {
         let epoch = epoch.map { ",\"expected_shard_epoch\":\($0)" } ?? ""
@@ -103,7 +103,8 @@ enum Exchanges {
         let order = "{\"shard_id\":\"\(shard)\"}"
         let running: @Sendable (StubCluster) -> Void = { cluster in
             replicate(cluster)
-            start(.failover(FailoverOrder(shard: StubCluster.shardIDs[0], mode: .forced)), cluster)
+            start(
+                .failover(FailoverRequest(shard: StubCluster.shardIDs[0], mode: .forced)), cluster)
         }
         let successor =
             "{\"shard_id\":\"\(shard)\",\"target_node_id\":\"\(emptyNode)\",\"mode\":\"forced\"}"
@@ -229,6 +230,7 @@ enum Exchanges {
         Exchange("getShardReplication", 200, .get("/v1/shards/\(shard)/replication")),
         Exchange("getShardReplication", 404, .get("/v1/shards/\(unknown)/replication")),
         Exchange("listNodeStatistics", 200, .get("/v1/nodes/stats?shard_id=\(shard)")),
+        Exchange("listNodeStatistics", 200, .get("/v1/nodes/stats?include_history=true")),
         Exchange("listNodeStatistics", 404, .get("/v1/nodes/stats?shard_id=eeee")),
         Exchange("getSlotWeights", 200, .get("/v1/slots/weights?measure=keys")),
         Exchange("getNodeHealth", 200, .get("/v1/nodes/self/health")),
@@ -259,7 +261,6 @@ enum Exchanges {
     private static let slots: [Exchange] = [
         Exchange("listSlots", 200, .get("/v1/slots")),
         Exchange("listSlots", 200, .get("/v1/slots?state=unassigned")),
-        Exchange("listSlotAssignments", 200, .get("/v1/slots/assignments")),
         Exchange("getSlot", 200, .get("/v1/slots/5061")),
         Exchange("getSlot", 200, .get("/v1/slots/16383")),
         Exchange("listSlotStatistics", 200, .get("/v1/slots/stats?page_size=2")),

@@ -166,12 +166,12 @@ struct Provocation {
             summary.maintenanceError = code == .archiveDamaged ? nil : "it cannot delete"
             cluster.apply(.archive(.record(summary, through: 0, by: summary.writer)))
         case .backupFailed:
-            Exchanges.start(.archive(ArchiveOrder(.backup(BackupOrder()))), cluster)
+            Exchanges.start(.archive(ArchiveRequest(.backup(BackupRequest()))), cluster)
             cluster.apply(.endJob(Exchanges.job, .failed(.notReady("it is full")), at: now))
             return "operation:\(Exchanges.job)"
         case .backupOverdue:
             let schedule = BackupSchedule("often", cron: "* * * * *", createdAt: now - 1_000_000)
-            cluster.apply(.archive(.putSchedule(schedule)))
+            cluster.apply(.archive(.setSchedule(schedule)))
             return "schedule:often"
         default: break
         }

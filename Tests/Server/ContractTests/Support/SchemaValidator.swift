@@ -11,7 +11,7 @@ struct SchemaValidator {
         "type", "description", "enum", "pattern", "format", "minimum", "maximum", "minLength",
         "maxLength", "minItems", "maxItems", "items", "required", "properties", "nullable", "allOf",
         "oneOf", "additionalProperties", "default", "x-ember-problems", "x-extensible-enum",
-        "x-swift-type", "x-swift-default", "x-swift-writes-null",
+        "x-swift-type", "x-swift-default", "x-swift-writes-null", "discriminator",
     ]
 
     /// What does not fit, each with its location; empty if the document fits.
@@ -26,6 +26,12 @@ struct SchemaValidator {
         }
         if let parts = schema["allOf"]?.array {
             return parts.flatMap { issues(value, $0, at: location) }
+        }
+        if let discriminator = schema["discriminator"] {
+            let property = discriminator["propertyName"]?.string ?? ""
+            guard let name = value[property]?.string, let target = discriminator["mapping"]?[name]
+            else { return ["\(location): \(property) selects no schema"] }
+            return issues(value, .object(["$ref": target]), at: location)
         }
         if let choices = schema["oneOf"]?.array {
             let results = choices.map { issues(value, $0, at: location) }

@@ -86,7 +86,7 @@ final class StubArchive: Sendable {
                 Self.cut(of: $0, in: view.state, at: Self.flushTime + 1)
             }
             let point = RestorePoint(Self.point, createdBy: "rest:127.0.0.1", cuts: cuts)
-            cluster.apply(.archive(.request(.addPoint(point))))
+            cluster.apply(.archive(.request(.createPoint(point))))
             state.time = end
             record(cluster, &state)
         }
@@ -124,7 +124,7 @@ final class StubArchive: Sendable {
     }
 
     private func backUp(_ cluster: StubCluster, as id: JobID, _ state: inout State) {
-        let kind = Job.Kind.archive(ArchiveOrder(.backup(BackupOrder())))
+        let kind = Job.Kind.archive(ArchiveRequest(.backup(BackupRequest())))
         cluster.apply(.createJob(Job(id: id, kind: kind, createdAt: state.time, createdBy: "test")))
         record(cluster, &state)
         let known = cluster.published.view.state
@@ -252,7 +252,7 @@ final class StubArchive: Sendable {
 
 /// The stream of a node without slots.
 private struct IdleStream: PrimaryStream {
-    var hasKeyLog: Bool { true }
+    var hasAppendOnlyLog: Bool { true }
 
     func status(comparedWith history: History?) -> StreamStatus? { nil }
     func read(_ history: History, from offset: UInt64, byteLimit: Int) -> [UInt8]? { nil }

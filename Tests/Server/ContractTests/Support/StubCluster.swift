@@ -239,7 +239,7 @@ extension StubCluster {
     }
 
     /// All nodes run an imaginary next release, so the level can rise.
-    static let nextLevel = FeatureLevel(number: 8, release: "0.8.0")
+    static let nextLevel = FeatureLevel(number: 8, release: "0.9.0")
 
     /// Three shards share the slots; the last 384 have no owner, and 16300-16383 were just taken
     /// from the third.

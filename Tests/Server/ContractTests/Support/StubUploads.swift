@@ -24,13 +24,13 @@ final class StubUploads: KeyImports {
     }
 
     func begin(
-        _ job: JobID, _ order: ImportOrder, _ credentials: ImportCredentials,
+        _ job: JobID, _ order: ImportRequest, _ credentials: ImportCredentials,
         reportingTo service: ClusterService
     ) {}
-    func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService) {}
+    func resume(_ job: JobID, _ order: ImportRequest, reportingTo service: ClusterService) {}
     func fence(_ routes: ImportRoutes) async {}
     func survey(
-        _ order: ImportOrder, _ credentials: ImportCredentials, _ routes: ImportRoutes
+        _ order: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey {
         var survey = await NoImports().survey(order, credentials, routes)
         for address in routes.addresses {

@@ -102,7 +102,7 @@ struct RandomRequest {
         let limit = Self.repeatedStringLimit / (includesValues ? 2 : 1)
         guard count >= -limit else {
             return reply.error(
-                text: "ERR value is out of range; ask for at most \(limit) at a time")
+                text: "ERR value is out of range; request at most \(limit) elements at a time")
         }
         let isNested = includesValues && reply.version == .three
         reply.array(includesValues && !isNested ? 2 * total : total)

@@ -72,7 +72,10 @@ extension Command {
             reply.error(
                 call.database == nil
                     ? "ERR MOVE is not allowed in cluster mode"
-                    : "ERR MOVE is not supported: use DUMP, SELECT and RESTORE to cross databases")
+                    : """
+                    ERR MOVE is not supported: use DUMP, SELECT and RESTORE to copy a key to \
+                    another database
+                    """)
         },
         Command(
             "touch", -2, [.readOnly, .fast], keys: [.at(1, through: -1, [.readOnly])], .keyspace,

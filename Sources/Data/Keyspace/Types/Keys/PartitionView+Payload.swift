@@ -111,12 +111,18 @@ extension PartitionView {
         case .badFormat: reply.error("ERR Bad data format")
         case .moduleType(let name):
             reply.error(
-                text: "ERR the payload holds a value of the module type \(name), which this server "
-                    + "does not store")
+                text:
+                    """
+                    ERR the payload contains a value of the module type \(name), which this server \
+                    does not support
+                    """)
         case .unsupportedType(let type):
             reply.error(
-                text: "ERR the payload holds a value of type \(type.rawValue), which this server "
-                    + "does not store")
+                text:
+                    """
+                    ERR the payload contains a value of type \(type.rawValue), which this server \
+                    does not support
+                    """)
         }
     }
 }

@@ -108,7 +108,7 @@ private struct SortedElements {
 /// The state of the lookups that the patterns of one `SORT` make.
 private struct PatternLookups {
     static let refusal = ArgumentError(
-        "ERR the patterns of SORT would read too much; sort fewer elements")
+        "ERR the BY and GET patterns of SORT would read too much data; sort fewer elements")
 
     /// Memory for the name of a key.
     var name: [UInt8] = []

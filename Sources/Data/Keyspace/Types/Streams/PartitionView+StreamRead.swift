@@ -128,7 +128,7 @@ extension PartitionView {
         var repeats = RepeatedKeys()
         for entry in streams { repeats.add(entry, elementCount: entry.stream.count) }
         if repeats.isExcessive {
-            reply.error("ERR the repeated streams are too large; name each once")
+            reply.error("ERR the repeated streams are too large; list each stream only once")
         }
         return !repeats.isExcessive
     }

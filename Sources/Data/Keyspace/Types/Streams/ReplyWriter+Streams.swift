@@ -45,7 +45,7 @@ extension ReplyWriter {
 
     mutating func refuseLongStreamName() {
         let limit = ConsumerGroup.nameByteLimit
-        error(text: "ERR the name of a group or a consumer may have at most \(limit) bytes")
+        error(text: "ERR a group or consumer name cannot be longer than \(limit) bytes")
     }
 
     /// The error of a command that needs a key and a group.

@@ -11,12 +11,12 @@ enum ArchiveMetrics {
         let archive = view.state.archive
         let summary = view.state.archive.summary
         page.stateSet(
-            "ember_archive_state", "The state of the archive; off without a location.",
+            "ember_archive_state", "State of the archive; off if no archive is configured.",
             label: "state", view.state.archiveStateName(at: now))
         guard archive.isOn else { return }
         page.gauge("ember_backups", "Backups in the archive.", summary.backupCount)
         page.gauge(
-            "ember_archive_bytes", "Size of all backups and archived writes in the location.",
+            "ember_archive_bytes", "Total size of the backups and writes in the archive.",
             summary.byteCount)
         page.gauge(
             "ember_archive_damaged", "1 while a missing or unreadable object is reported.",
@@ -28,29 +28,30 @@ enum ArchiveMetrics {
         if let time = summary.lastBackupAt {
             page.gauge(
                 "ember_backup_last_success_timestamp_seconds",
-                "Start of the newest backup in the archive; left out without one.",
+                "Start time of the newest backup in the archive. Absent if there is no backup.",
                 Double(time) / 1e3)
         }
         if let time = archive.schedules.compactMap(view.dueTime).min() {
             page.gauge(
                 "ember_backup_due_timestamp_seconds",
-                "When the next scheduled backup is due; in the past while it does not go on.",
+                "Time when the next scheduled backup is due. In the past if the backup is overdue.",
                 Double(time) / 1e3)
         }
         if let time = archive.lastUnresolvedFlushTime {
             page.gauge(
                 "ember_unresolved_flush_timestamp_seconds",
-                "The latest FLUSHALL or FLUSHDB that was neither undone nor dismissed, if any.",
+                "Time of the latest FLUSHALL or FLUSHDB that was neither undone nor dismissed, "
+                    + "if any.",
                 Double(time) / 1e3)
         }
         guard let window = summary.window, view.state.archivesStreams else { return }
         page.gauge(
             "ember_archive_window_start_timestamp_seconds",
-            "Start of the latest restorable window; left out without one that grows.",
+            "Start of the current restorable window. Absent unless writes are being archived.",
             Double(window.lowerBound) / 1e3)
         page.gauge(
             "ember_archive_window_end_timestamp_seconds",
-            "The latest time that can be restored; left out without a window that grows.",
+            "Latest restorable time. Absent unless writes are being archived.",
             Double(window.upperBound) / 1e3)
     }
 }

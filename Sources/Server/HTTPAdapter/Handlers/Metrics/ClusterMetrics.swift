@@ -20,7 +20,8 @@ enum ClusterMetrics {
             "ember_disk_write_age_seconds", "Age of the oldest unfinished write or fsync.",
             Double(writing.wholeMilliseconds) / 1e3)
         page.gauge(
-            "ember_node_lease_remaining_seconds", "For how long this node may serve its slots.",
+            "ember_node_lease_remaining_seconds",
+            "Time left on the lease that allows this node to serve its slots.",
             Double(max(0, now.duration(to: service.published.leaseDeadline).wholeMilliseconds))
                 / 1e3)
         writeRaft(view, now: now, to: &page)
@@ -31,7 +32,7 @@ enum ClusterMetrics {
         _ view: ClusterView, holdsLease: Bool, checks: [ReadinessCheck], to page: inout MetricsText
     ) {
         let role = view.selfNode.map { MemberRole(of: $0.id, in: view.state).rawValue } ?? "none"
-        page.family("ember_node_info", .gauge, "Who this node is; always 1.")
+        page.family("ember_node_info", .gauge, "Identity of this node, in the labels; always 1.")
         page.sample(
             [
                 "cluster_id": view.state.id.description, "node_id": view.selfID.description,
@@ -39,10 +40,11 @@ enum ClusterMetrics {
                 "address": view.selfAddress.respAuthority, "zone": view.selfNode?.zone ?? "",
             ], 1)
         page.gauge(
-            "ember_node_boot_epoch", "How often this node's process has been started.",
+            "ember_node_boot_epoch", "Number of times this node has been started.",
             view.boot.epoch)
         page.family(
-            "ember_node_check_ok", .gauge, "Whether a check of /readyz is well; see there for why.")
+            "ember_node_check_ok", .gauge,
+            "Whether a readiness check passes. See /readyz for details.")
         for check in checks { page.sample(["check": check.name], check.ok) }
         page.family("ember_node_holds_lease", .gauge, "Whether this node may serve its slots.")
         page.sample([:], holdsLease)
@@ -75,26 +77,31 @@ enum ClusterMetrics {
         page.sample(
             ["state": "empty"], view.state.shardsWithoutSpares.count - summary.shardsWithSlots)
         page.gauge(
-            "ember_cluster_wanted_replicas", "Replicas that each shard with slots should have.",
+            "ember_cluster_desired_replicas", "Replicas that each shard with slots should have.",
             summary.wantedReplicaCount)
         page.gauge(
-            "ember_cluster_revision", "Log index of the last change of the topology.",
+            "ember_cluster_revision", "Raft log index of the last topology change.",
             view.state.revision)
         page.gauge(
-            "ember_cluster_feature_level", "What every binary of the cluster must know.",
+            "ember_cluster_feature_level",
+            "Feature level that every node of the cluster must support.",
             view.state.featureLevel.number)
         page.family(
-            "ember_cluster_sync", .gauge, "Whether writes wait for all replicas that are in sync.")
+            "ember_cluster_sync_durability", .gauge,
+            "Whether writes wait for all replicas that are in sync.")
         page.sample([:], view.state.settings.durability == .sync)
         page.gauge(
-            "ember_raft_failure_tolerance", "Voters that may be lost before nothing is decided.",
+            "ember_raft_failure_tolerance",
+            "Number of voters that can fail without loss of quorum.",
             summary.failureTolerance)
-        page.family("ember_gossip_members", .gauge, "Other members as gossip sees them.")
+        page.family(
+            "ember_gossip_members", .gauge,
+            "Other nodes by their health according to gossip.")
         for health in MemberHealth.allCases {
             page.sample(
                 ["state": health.name], view.members.count { $0.health == health })
         }
-        page.family("ember_operations", .gauge, "Operations on record by kind and state.")
+        page.family("ember_operations", .gauge, "Recorded operations by kind and state.")
         for kind in OperationKind.allCases {
             for state in OperationState.allCases {
                 let count = view.state.jobs.count {
@@ -109,26 +116,29 @@ enum ClusterMetrics {
         _ view: ClusterView, now: Instant, to page: inout MetricsText
     ) {
         let raft = view.raft
-        page.family("ember_raft_has_leader", .gauge, "Whether a leader is known here.")
+        page.family("ember_raft_has_leader", .gauge, "Whether this node knows a Raft leader.")
         page.sample([:], raft.leader != nil)
-        page.family("ember_raft_is_leader", .gauge, "Whether this node leads.")
+        page.family("ember_raft_is_leader", .gauge, "Whether this node is the Raft leader.")
         page.sample([:], raft.role == .leader)
         page.stateSet(
-            "ember_raft_role", "This node's part in the Raft group.", label: "role", raft.role)
-        page.gauge("ember_raft_term", "The current term.", raft.term.rawValue)
+            "ember_raft_role", "Raft role of this node.", label: "role", raft.role)
+        page.gauge("ember_raft_term", "Current Raft term.", raft.term.rawValue)
         page.gauge(
-            "ember_raft_commit_index", "Last entry known to be committed.", raft.commit.rawValue)
+            "ember_raft_commit_index",
+            "Index of the last Raft entry known to be committed.", raft.commit.rawValue)
         page.gauge(
-            "ember_raft_applied_index", "Last entry applied here.", raft.applied.rawValue)
+            "ember_raft_applied_index",
+            "Index of the last Raft entry applied on this node.", raft.applied.rawValue)
         page.gauge(
-            "ember_raft_last_log_index", "Last entry of this node's log.", raft.lastIndex.rawValue)
+            "ember_raft_last_log_index",
+            "Index of the last entry in this node's Raft log.", raft.lastIndex.rawValue)
         page.gauge(
-            "ember_raft_snapshot_index", "Last entry that the snapshot covers.",
+            "ember_raft_snapshot_index", "Index of the last entry in the Raft snapshot.",
             raft.snapshotIndex.rawValue)
-        page.family("ember_raft_members", .gauge, "Members of the Raft group by status.")
+        page.family("ember_raft_members", .gauge, "Members of the Raft group by role.")
         let voters = raft.members.count(where: \.isVoter)
-        page.sample(["status": "voter"], voters)
-        page.sample(["status": "learner"], raft.members.count - voters)
+        page.sample(["role": "voter"], voters)
+        page.sample(["role": "learner"], raft.members.count - voters)
         writeRaftPeers(view, now: now, to: &page)
     }
 
@@ -142,14 +152,15 @@ enum ClusterMetrics {
                 .map { (member: member, name: $0.id.description) }
         }
         page.family(
-            "ember_raft_peer_lag_entries", .gauge, "Entries that the peer has not confirmed yet.")
+            "ember_raft_peer_lag_entries", .gauge,
+            "Raft entries that the peer has not acknowledged yet.")
         for peer in peers {
             guard let match = peer.member.match?.rawValue else { continue }
             let last = view.raft.lastIndex.rawValue
             page.sample(["peer": peer.name], last - min(last, match))
         }
         page.family(
-            "ember_raft_peer_last_contact_seconds", .gauge, "Time since the peer last answered.")
+            "ember_raft_peer_last_contact_seconds", .gauge, "Time since the peer last responded.")
         for peer in peers {
             guard let contact = peer.member.lastContact else { continue }
             page.sample(["peer": peer.name], Double(contact.age(at: now)) / 1e3)
@@ -159,34 +170,43 @@ enum ClusterMetrics {
     private static func writeGossip(_ view: ClusterView, to page: inout MetricsText) {
         let counters = view.gossip
         page.gauge(
-            "ember_gossip_local_health_score", "Lifeguard's local health; 0 is well.",
+            "ember_gossip_local_health_score",
+            "Gossip's estimate of this node's own slowness (Lifeguard score); 0 is healthy.",
             view.localHealthScore)
-        page.family("ember_gossip_probes_total", .counter, "Probes that ended, by result.")
+        page.family("ember_gossip_probes_total", .counter, "Completed gossip probes by result.")
         let helped = counters.probesAckedByHelper + counters.probesAckedByStream
         page.sample(["result": "acked"], counters.probesAcked - min(counters.probesAcked, helped))
         page.sample(["result": "acked_by_helper"], counters.probesAckedByHelper)
         page.sample(["result": "acked_by_stream"], counters.probesAckedByStream)
         page.sample(["result": "failed"], counters.probesFailed)
         page.counter(
-            "ember_gossip_suspicions_total", "Members seen to become suspect.", counters.suspicions)
-        page.counter("ember_gossip_deaths_total", "Members seen to become dead.", counters.deaths)
+            "ember_gossip_suspicions_total",
+            "Times a node was marked as suspect.", counters.suspicions)
         page.counter(
-            "ember_gossip_recoveries_total", "Suspect and dead members that came back.",
+            "ember_gossip_deaths_total",
+            "Times a node was marked as dead.", counters.deaths)
+        page.counter(
+            "ember_gossip_recoveries_total", "Times a suspect or dead node became alive again.",
             counters.recoveries)
         page.counter(
-            "ember_gossip_refutations_total", "Accusations of itself that this node contradicted.",
+            "ember_gossip_refutations_total",
+            "Times this node refuted a report that it was suspect or dead.",
             counters.refutations)
         page.counter(
-            "ember_gossip_stalls_total", "Late ticks that voided what they would have timed out.",
+            "ember_gossip_stalls_total",
+            "Times gossip ignored its timeouts because this node itself had stalled.",
             counters.stalls)
-        page.family("ember_gossip_packets_total", .counter, "Datagrams by direction.")
+        page.family("ember_gossip_packets_total", .counter, "Gossip datagrams by direction.")
         page.sample(["direction": "sent"], counters.packetsSent)
         page.sample(["direction": "received"], counters.packetsReceived)
-        page.family("ember_gossip_syncs_total", .counter, "Push/pull exchanges by direction.")
+        page.family(
+            "ember_gossip_syncs_total", .counter,
+            "Full exchanges of gossip state by direction.")
         page.sample(["direction": "sent"], counters.syncsSent)
         page.sample(["direction": "received"], counters.syncsReceived)
         page.counter(
-            "ember_gossip_rumors_dropped_total", "Rumors dropped because the queue was full.",
+            "ember_gossip_rumors_dropped_total",
+            "Gossip updates dropped because the queue was full.",
             counters.rumorsDropped)
     }
 }

@@ -66,63 +66,70 @@ final class FailoverMetrics: Sendable {
 
     private func writeTotals(_ totals: Totals, to page: inout MetricsText) {
         page.family(
-            "ember_failovers_total", .counter, "Shards that got another primary, by cause.")
+            "ember_failovers_total", .counter, "Completed failovers by cause.")
         for cause in FailoverAccount.Cause.allCases {
             page.sample(["cause": cause.name], totals.decided[cause] ?? 0)
         }
         page.family(
             "ember_failovers_skipped_total", .counter,
-            "Shards that stayed without a primary for seconds, by the reason.")
+            "Times a shard stayed without a primary for several seconds, by reason.")
         for reason in SkippedFailover.Reason.allCases {
             page.sample(["reason": reason.name], totals.skipped[reason] ?? 0)
         }
         page.counter(
             "ember_failover_lost_bytes_total",
-            "Bytes of the stream that new primaries are known to lack. The loss may be higher.",
+            "Bytes of the replication stream known to be lost in failovers. The actual loss may "
+                + "be higher.",
             totals.lostBytes)
         page.counter(
             "ember_failover_estimated_lost_bytes_total",
-            "Bytes of the stream that new primaries lack if clients wrote at their last rate.",
+            "Bytes of the replication stream lost in failovers, estimated from the last write "
+                + "rate.",
             totals.estimatedLostBytes)
         page.family(
             "ember_failover_phase_duration_seconds", .histogram,
-            "Until the failover began, the old primary was fenced, and its successor was chosen.")
+            "Duration of each failover phase: detecting the failure, fencing the old primary "
+                + "and choosing the new one.")
         totals.detecting.write(["phase": "detect"], to: &page)
         totals.fencing.write(["phase": "fence"], to: &page)
         totals.collecting.write(["phase": "collect"], to: &page)
         page.family(
             "ember_failover_duration_seconds", .histogram,
-            "From the beginning of a failover until the successor was chosen.")
+            "Time from the start of a failover until the new primary was chosen.")
         totals.whole.write([:], to: &page)
     }
 
     private static func writeShards(_ view: ClusterView, to page: inout MetricsText) {
         let shards = view.exportedShards
         page.family(
-            "ember_shard_has_primary", .gauge, "Whether the shard's primary is there, by gossip.")
+            "ember_shard_has_primary", .gauge,
+            "Whether the shard's primary is up according to gossip.")
         for shard in shards {
             page.sample(["shard_id": "\(shard.id)"], view.service(of: shard).isPresent)
         }
         page.family(
             "ember_shard_writes_refused", .gauge,
-            "Whether clients can only read: no replica is in sync, or disk or memory is full.")
+            "Whether the shard refuses writes because no replica is in sync, or its disk or "
+                + "memory is full.")
         let readOnly = ClusterSummary(view).readOnlyShards
         for shard in shards {
             page.sample(["shard_id": "\(shard.id)"], readOnly.contains(shard.id))
         }
         var slots: [ShardID: Int] = [:]
         for run in view.state.slots.runs { slots[run.shard, default: 0] += run.range.count }
-        page.family("ember_shard_slots", .gauge, "Slots of the shard.")
+        page.family("ember_shard_slots", .gauge, "Slots assigned to the shard.")
         for shard in shards {
             page.sample(["shard_id": "\(shard.id)"], slots[shard.id] ?? 0)
         }
-        page.family("ember_shard_epoch", .gauge, "Changes of the shard's primary or members.")
+        page.family(
+            "ember_shard_epoch", .gauge,
+            "Shard epoch, which increases when the primary or the members change.")
         for shard in shards {
             page.sample(["shard_id": "\(shard.id)"], shard.epoch.rawValue)
         }
         page.family(
             "ember_failover_last_timestamp_seconds", .gauge,
-            "When the shard's last failover on record began.")
+            "Start time of the shard's last recorded failover.")
         for shard in shards {
             guard let last = view.state.failovers.last(where: { $0.shard == shard.id }) else {
                 continue
@@ -146,7 +153,7 @@ final class FailoverMetrics: Sendable {
         }
         page.family(
             "ember_replication_promotable", .gauge,
-            "Whether the replica has all data of its primary and may take over.")
+            "Whether the replica has all of its primary's data and can be promoted.")
         for shard in shards {
             for replica in shard.replicas {
                 page.sample(
@@ -163,7 +170,7 @@ final class FailoverMetrics: Sendable {
         let state = view.state
         page.family(
             "ember_failover_blocked", .gauge,
-            "Whether the shard has had too many failovers to get another one by itself.")
+            "Whether automatic failover is blocked because the shard failed over too often.")
         for shard in view.exportedShards {
             page.sample(
                 ["shard_id": "\(shard.id)"], state.failoverBlock(of: shard.id, at: now) != nil)
@@ -174,7 +181,7 @@ final class FailoverMetrics: Sendable {
         }
         page.family(
             "ember_cluster_pause_expires_timestamp_seconds", .gauge,
-            "When the pause ends by itself.")
+            "Time when the pause expires.")
         for pause in state.automation.pauses where pause.expiresAt > now {
             page.sample(["scope": pause.id.name], Double(pause.expiresAt) / 1e3)
         }

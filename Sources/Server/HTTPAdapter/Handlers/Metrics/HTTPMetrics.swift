@@ -109,7 +109,7 @@ final class HTTPMetrics: Sendable {
         }
         page.family(
             "ember_http_request_seconds_total", .counter,
-            "Time of the requests to a route, waiting included.")
+            "Total time spent on requests by route, including waiting.")
         let used = Dictionary(grouping: series.filter { $0.count > 0 }) {
             [$0.key.template, $0.key.method]
         }
@@ -119,7 +119,7 @@ final class HTTPMetrics: Sendable {
         }
         page.family(
             "ember_http_request_duration_seconds", .histogram,
-            "Time from a request's header to the end of its reply, waiting included.")
+            "Duration of HTTP requests, including waiting.")
         for timing in timings {
             page.histogram(
                 ["method": timing.method], bounds: Self.bounds, counts: timing.counts,

@@ -9,18 +9,18 @@ enum MaintenanceMetrics {
     /// - Parameter now: Wall-clock milliseconds since 1970.
     static func write(_ view: ClusterView, at now: Int64, to page: inout MetricsText) {
         let all = view.state.maintenances
-        page.family("ember_maintenance_windows", .gauge, "Maintenance windows on record by state.")
-        for status in Maintenance.Status.allCases {
+        page.family("ember_maintenance_windows", .gauge, "Recorded maintenance windows by state.")
+        for status in Maintenance.State.allCases {
             page.sample(["state": status.rawValue], all.count { $0.status == status })
         }
         let start = all.filter { $0.status == .waiting }.map(\.job.createdAt).min() ?? now
         page.gauge(
             "ember_maintenance_longest_wait_seconds",
-            "Age of the oldest maintenance that is not granted yet; 0 without one.",
+            "Age of the oldest maintenance window that is not granted yet; 0 if there is none.",
             max(0, Double(now) - Double(start)) / 1e3)
         page.family(
             "ember_maintenance_node_down", .gauge,
-            "A node that is not alive, and whose maintenance is granted or has expired; always 1.")
+            "1 for each node that is down and has a granted or expired maintenance window.")
         for (maintenance, nodes) in view.downtimes(at: now) {
             for node in nodes where view.exports(node.shard) {
                 page.sample(

@@ -42,7 +42,7 @@ final class OperationMetrics: Sendable {
         let running = state.jobs.filter { !$0.status.isEnded }
         page.family(
             "ember_operation_oldest_age_seconds", .gauge,
-            "Age of the oldest operation of the kind that has not ended; 0 without one.")
+            "Age of the oldest unfinished operation by kind; 0 if there is none.")
         for kind in OperationKind.allCases {
             let open = running.filter { $0.kindName == kind }
             let start = open.map(\.createdAt).min() ?? now
@@ -71,7 +71,7 @@ final class OperationMetrics: Sendable {
     private func writeDurations(_ totals: Totals, to page: inout MetricsText) {
         page.family(
             "ember_operation_duration_seconds", .histogram,
-            "Operations that have ended since the first scrape, by kind and outcome.")
+            "Duration of operations that ended since the first scrape, by kind and outcome.")
         for kind in OperationKind.allCases {
             // Each series begins at 0. Otherwise `increase` would miss the first operation.
             for outcome in [OperationState.succeeded, .failed, .cancelled] {
@@ -84,7 +84,7 @@ final class OperationMetrics: Sendable {
     private func writeSteps(_ totals: Totals, to page: inout MetricsText) {
         page.family(
             "ember_autopilot_operations_total", .counter,
-            "Steps towards the spec that have ended since the first scrape, by goal and outcome.")
+            "Autopilot operations that ended since the first scrape, by goal and outcome.")
         for goal in ClusterSpec.Goal.allCases {
             for outcome in [OperationState.succeeded, .failed, .cancelled] {
                 let count = totals.steps[goal]?[outcome] ?? 0
@@ -106,17 +106,18 @@ final class OperationMetrics: Sendable {
                     ["source_shard_id": "\(shards[0])", "target_shard_id": "\(shards[1])"], value)
             }
         }
-        family("slots_remaining", "Slots that the source still has to hand over.") {
+        family("slots_remaining", "Slots that remain to be migrated.") {
             Double($0.remainingCount)
         }
-        family("progress_ratio", "Share of the ordered slots that have left the source.") {
+        family("progress_ratio", "Fraction of the requested slots that have been migrated.") {
             1 - Double($0.remainingCount) / Double(max(1, $0.slotCount))
         }
-        family("rate_limit_bytes_per_second", "The source copies no faster; 0: no limit.") {
+        family("rate_limit_bytes_per_second", "Rate limit of the migration; 0 means unlimited.") {
             $0.rateLimit.map { Double($0) }
         }
         page.gauge(
-            "ember_migration_slots_paused", "Slots whose clients wait, because they change hands.",
+            "ember_migration_slots_paused",
+            "Slots whose commands are paused for a migration cutover.",
             view.state.pausedSlots.reduce(0) { $0 + $1.move.slots.count })
     }
 

@@ -17,10 +17,11 @@ enum ProcessMetrics {
                 "process_virtual_memory_bytes", "Virtual memory size.", process.virtualBytes)
             if let start = process.startSeconds {
                 page.gauge(
-                    "process_start_time_seconds", "Start of the process, in seconds since 1970.",
+                    "process_start_time_seconds",
+                    "Start time of the process, in seconds since the Unix epoch.",
                     start)
             }
-            page.gauge("process_threads", "Threads of the process.", process.threads)
+            page.gauge("process_threads", "Number of OS threads.", process.threads)
         }
         if let count = openDescriptors {
             page.gauge("process_open_fds", "Open file descriptors.", count)
@@ -28,7 +29,7 @@ enum ProcessMetrics {
         var limit = rlimit()
         if getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 {
             page.gauge(
-                "process_max_fds", "Most file descriptors that may be open.", limit.rlim_cur)
+                "process_max_fds", "Maximum number of open file descriptors.", limit.rlim_cur)
         }
     }
 

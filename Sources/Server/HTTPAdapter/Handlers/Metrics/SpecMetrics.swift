@@ -14,25 +14,27 @@ enum SpecMetrics {
         page.family("ember_cluster_has_spec", .gauge, "Whether the cluster has a spec.")
         page.sample([:], spec != nil)
         page.gauge(
-            "ember_cluster_spares", "Live members with no slots and no replicas, unless leaving.",
+            "ember_cluster_spares",
+            "Spares: live nodes that have no slots or replicas and are not leaving.",
             state.nodes.count {
                 !$0.isLeaving && view.health(of: $0.id) == .alive && state.isSpare($0.id)
             })
         page.family(
             "ember_spec_differences", .gauge,
-            "Ways in which the cluster differs from its spec. Only the leader knows the load.")
+            "Differences between the cluster and its spec. Only the leader reports load imbalance.")
         for goal in ClusterSpec.Goal.allCases {
             page.sample(["goal": goal.name], plan?.differences.count { $0.goal == goal } ?? 0)
         }
         page.family(
             "ember_spec_blockers", .gauge,
-            "Blockers of the plan that need an operator. Only the leader knows all.")
-        for code in ClusterPlan.Obstacle.Code.allCases where code != .waiting {
-            page.sample(["code": code.rawValue], plan?.obstacles.count { $0.code == code } ?? 0)
+            "Autopilot blockers that need an operator. Only the leader reports all of them.")
+        for code in ClusterPlan.Blocker.Code.allCases where code != .waiting {
+            page.sample(["code": code.rawValue], plan?.blockers.count { $0.code == code } ?? 0)
         }
         page.family(
             "ember_spec_steps", .gauge,
-            "Steps of the plan that have not started. In mode advise they wait for an operator.")
+            "Planned autopilot steps that have not started. In advise mode, an operator must "
+                + "apply them.")
         for goal in ClusterSpec.Goal.allCases {
             let count = plan?.steps.count { $0.goal == goal } ?? 0
             let isAutomatic = spec.map { state.isAutomatic(goal, by: $0) } ?? false

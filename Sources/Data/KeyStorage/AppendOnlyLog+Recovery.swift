@@ -1,0 +1,172 @@
+package import DurableLog
+import EmberCluster
+import Keyspace
+package import ShardReplication
+
+/// A log that is ready for more, and how it was found.
+package struct RecoveredAppendOnlyLog<Storage: Disk> {
+    package let log: AppendOnlyLog<Storage>
+    /// Records that were replayed, from the last whole base on.
+    package let recordCount: UInt64
+    /// Size of these records on the disk.
+    package let byteCount: Int
+    /// A description of what a crash had left; nil when nothing had to be repaired.
+    package let repair: String?
+    /// What the log lacks.
+    package let loss: JournalLoss
+    /// A description of the damage, and the name of the files that it has made useless.
+    package let damage: (reason: String, setAside: SetAsideID)?
+}
+
+extension RecoveredAppendOnlyLog: Sendable where Storage: Sendable {}
+
+extension AppendOnlyLog {
+    /// Reads the log of a former process, and repairs what a crash has left at its end.
+    ///
+    /// A damaged log is cut, and the rest is set aside, if the shard has other members or the
+    /// operator accepts the loss. Otherwise no file is changed.
+    ///
+    /// - Parameters:
+    ///   - acceptsLoss: Whether the operator wants the node to go on with what is left.
+    ///   - take: Gets the records that make up the store, in order.
+    ///   - endFile: Called behind the last record of each file. What `take` has put off is done
+    ///     here, so that an error names the right file.
+    /// - Throws: ``AppendOnlyLogError``, also for damage that is not repaired.
+    package static func recover(
+        on disk: Storage, settings: AppendOnlyLogSettings = AppendOnlyLogSettings(),
+        acceptsLoss: Bool = false,
+        _ take: (StoreJournal.Kind, UnsafeRawBufferPointer) throws(LinkEnd) -> Void,
+        endFile: () throws(LinkEnd) -> Void = {}
+    ) throws(AppendOnlyLogError) -> RecoveredAppendOnlyLog<Storage> {
+        let scan = try AppendOnlyLogScan(disk)
+        if let damage = scan.damage, !acceptsLoss, !scan.hasPeers { throw damage }
+        let id = scan.damage == nil ? nil : try setAsideID(for: scan, on: disk)
+        try repair(scan, settingAside: id, on: disk)
+        try replay(scan, on: disk, take, endFile)
+        let hasCheckpoint = try id == nil ? ensureCheckpoint(for: scan, on: disk) : true
+        return RecoveredAppendOnlyLog(
+            log: AppendOnlyLog(disk, settings, scan, hasCheckpoint: hasCheckpoint),
+            recordCount: scan.nextNumber - scan.bases.start.number,
+            byteCount: scan.position - scan.bases.start.position,
+            repair: id == nil ? scan.repair : nil, loss: scan.loss,
+            damage: id.map { (scan.damage?.fault ?? "", $0) })
+    }
+
+    /// Gives a new log, or one of an older version, its first checkpoint. One that no record
+    /// mentions yet is written again, because its flush may have failed.
+    ///
+    /// - Returns: False if the disk has no room for it.
+    private static func ensureCheckpoint(
+        for scan: AppendOnlyLogScan, on disk: Storage
+    ) throws(AppendOnlyLogError) -> Bool {
+        guard !scan.hadCheckpoint else { return true }
+        do throws(AppendOnlyLogError) {
+            try KeyCheckpoint(flushed: scan.nextNumber - 1, hasPeers: scan.hasPeers)
+                .write(to: disk, flushing: true)
+            return true
+        } catch {
+            guard error.isRetryable else { throw error }
+            return false
+        }
+    }
+
+    /// Also makes sure that the checkpoint proves the damage. The records that do may go now, and
+    /// the log does not say yet that it was cut.
+    private static func setAsideID(
+        for scan: AppendOnlyLogScan, on disk: Storage
+    ) throws(AppendOnlyLogError) -> SetAsideID {
+        let flushed = max(scan.checkpoint?.flushed ?? 0, scan.nextNumber)
+        try KeyCheckpoint(flushed: flushed, hasPeers: scan.hasPeers)
+            .write(to: disk, flushing: true)
+        var mixer = SplitMix64(seed: flushed &<< 32 ^ scan.nextNumber ^ UInt64(scan.position) << 16)
+        return SetAsideID(.damaged, mixer.next())
+    }
+
+    /// Each step leaves a log that the next process reads in the same way.
+    private static func repair(
+        _ scan: AppendOnlyLogScan, settingAside id: SetAsideID?, on disk: Storage
+    ) throws(AppendOnlyLogError) {
+        for name in scan.surplus.reversed() { try remove(name, settingAside: id, on: disk) }
+        try onDisk { () throws(DiskError) in
+            for name in try disk.list() where name.hasPrefix(SpillFile.prefix) {
+                try disk.remove(name)
+            }
+            if let last = scan.segments.last, let size = try disk.byteCount(of: last.name),
+                size != last.byteCount
+            {
+                if let id {
+                    try SetAsideFiles.write(
+                        disk.read(last.name, from: last.byteCount, count: size - last.byteCount),
+                        to: "\(last.name).from-\(last.byteCount)", of: id, on: disk)
+                }
+                try disk.truncate(last.name, to: last.byteCount)
+            }
+            try writeUnflushedAgain(scan, on: disk)
+            // A killed process may have left bytes that only the kernel has.
+            for segment in scan.segments { try disk.flush(segment.name) }
+            if !scan.segments.isEmpty { try disk.flushDirectory() }
+        }
+    }
+
+    /// After a failed flush, Linux keeps pages that look written, and later flushes pass over them.
+    /// The next power cut would leave a hole among records that count as flushed.
+    private static func writeUnflushedAgain(
+        _ scan: AppendOnlyLogScan, on disk: Storage
+    ) throws(DiskError) {
+        guard let mark = scan.firstUnflushed, mark.number < scan.nextNumber else { return }
+        let portion = 1 << 20
+        for segment in scan.segments[scan.segment(of: mark)...] {
+            let start = segment.firstNumber < mark.number ? mark.offset : 0
+            for offset in stride(from: start, to: segment.byteCount, by: portion) {
+                let bytes = try disk.read(segment.name, from: offset, count: portion)
+                do throws(DiskError) {
+                    try disk.write(bytes, to: segment.name, at: offset)
+                } catch {
+                    // A file system that copies on write needs room. A full one must still start.
+                    guard error.reason == .full else { throw error }
+                    return
+                }
+            }
+        }
+    }
+
+    private static func replay(
+        _ scan: AppendOnlyLogScan, on disk: Storage,
+        _ take: (StoreJournal.Kind, UnsafeRawBufferPointer) throws(LinkEnd) -> Void,
+        _ endFile: () throws(LinkEnd) -> Void
+    ) throws(AppendOnlyLogError) {
+        let start = scan.bases.start
+        let first = scan.segment(of: start)
+        for index in scan.segments.indices[first...] {
+            var reader = try KeySegmentReader(scan.segments[index].name, on: disk)
+            if index == first { reader.go(to: start.offset) }
+            while !reader.isAtEnd {
+                let offset = reader.position
+                let name = reader.name
+                let isThere = try reader.next(isChecked: true) {
+                    record, payload throws(AppendOnlyLogError) in
+                    let kind = StoreJournal.Kind(rawValue: UInt8(truncatingIfNeeded: record.kind))!
+                    try restore(from: name, offset) { () throws(LinkEnd) in
+                        try take(kind, payload)
+                    }
+                }
+                guard isThere else {
+                    throw .damaged(
+                        file: name, offset: offset,
+                        why: "the file changed while it was being loaded")
+                }
+            }
+            try restore(from: reader.name, reader.position, endFile)
+        }
+    }
+
+    private static func restore(
+        from file: String, _ offset: Int, _ step: () throws(LinkEnd) -> Void
+    ) throws(AppendOnlyLogError) {
+        do throws(LinkEnd) {
+            try step()
+        } catch {
+            throw .contradictory(file: file, offset: offset, why: "\(error)")
+        }
+    }
+}

@@ -1,0 +1,321 @@
+// The keys of a node on its disk (DESIGN D15): the records of the store's journal, in segments.
+//
+// Writing hands bytes to the kernel, so they survive the end of the process. Flushing makes them
+// survive the end of the machine. The two may run on different threads: whoever writes does not
+// wait for a flush. Now and then the journal has copies of all keys, a *base*. When a base is whole
+// and flushed, the segments before it are removed, oldest first, or kept for the archive.
+
+package import DurableLog
+@_spi(Mutants) import EmberCluster
+package import ShardReplication
+
+package struct AppendOnlyLogSettings: Sendable {
+    /// Lower: more files. Higher: space is given back later.
+    package var segmentByteLimit = 64 << 20
+    /// A log of this size is worth a new base, if it has also doubled since the last one, or is
+    /// four times as large as the keys. The same as Redis' `auto-aof-rewrite-min-size`.
+    package var baseByteLimit = 64 << 20
+    /// Bytes between two checks of the free space, at most. A disk that fills up is checked more
+    /// often.
+    package var checkInterval = 16 << 20
+    /// Obsolete segments that are kept for the archive, at most. Lower: a shorter outage of its
+    /// location leaves a gap.
+    package var keptByteLimit = 16 << 30
+
+    package init() {}
+}
+
+extension AppendOnlyLog: Sendable where Storage: Sendable {}
+
+/// Invariants: `segments` follow each other without a gap; `flushed < nextNumber`; all records from
+/// the start of the last whole base on are in `segments`.
+package struct AppendOnlyLog<Storage: Disk> {
+    /// The part of the log that one flush makes durable.
+    package struct Flush: Sendable {
+        fileprivate let files: [String]
+        fileprivate let hasNewNames: Bool
+        fileprivate let through: UInt64
+        fileprivate let checkpoint: KeyCheckpoint?
+        fileprivate let flushesCheckpoint: Bool
+        /// The stream's offset that is safe when the flush is done.
+        package let offset: UInt64
+    }
+
+    /// Segments that a whole base has made obsolete, oldest first.
+    package struct Obsolete: Sendable {
+        /// Files that were kept for the archive. They are older than the others.
+        fileprivate let surplus: [String]
+        fileprivate let files: [(name: String, setAside: SetAsideID?, keptName: String?)]
+
+        package var isEmpty: Bool { surplus.isEmpty && files.isEmpty }
+        /// The name under which some of them are kept.
+        var setAside: SetAsideID? { files.first?.setAside }
+    }
+
+    private let disk: Storage
+    private let settings: AppendOnlyLogSettings
+    private(set) var segments: [AppendOnlyLogPart]
+    private(set) var nextNumber: UInt64
+    /// Records up to this one are on stable storage.
+    private(set) var flushed: UInt64
+    private var bases: AppendOnlyLogBases
+    var index: AppendOnlyLogIndex
+    private var position: Int
+    private var offset: UInt64 = 0
+    private var dirty: [String] = []
+    private var hasNewNames = false
+    /// Written since the last flush began.
+    package private(set) var unflushedByteCount = 0
+    private var output: [UInt8] = []
+    private var hasPeers: Bool
+    /// Whether the device may have an older checkpoint than the next flush would write.
+    private var isCheckpointDirty: Bool
+    /// Whether a checkpoint was ever on stable storage.
+    private let hasCheckpoint: Bool
+    /// A lost checkpoint is not replaced before the log has the position that records the loss.
+    private var withholdsCheckpoint: Bool
+
+    init(
+        _ disk: Storage, _ settings: AppendOnlyLogSettings, _ found: AppendOnlyLogScan,
+        hasCheckpoint: Bool
+    ) {
+        self.disk = disk
+        self.settings = settings
+        segments = found.segments
+        nextNumber = found.nextNumber
+        flushed = found.nextNumber - 1
+        bases = found.bases
+        index = found.index
+        position = found.position
+        hasPeers = found.hasPeers
+        self.hasCheckpoint = hasCheckpoint
+        withholdsCheckpoint = found.isCheckpointLost
+        // Recovery has flushed all records.
+        isCheckpointDirty = found.checkpoint?.flushed ?? 0 < found.nextNumber - 1
+    }
+
+    /// Size of all segments.
+    package var byteCount: Int { segments.reduce(0) { $0 + $1.byteCount } }
+
+    /// Size of the files that are kept for the archive. ``byteCount`` does not include them.
+    package var keptByteCount: Int { index.keptByteCount }
+
+    /// Size of the part that begins with the last whole base.
+    package var usedByteCount: Int { position - bases.start.position }
+
+    /// Size of the last whole base.
+    package var baseByteCount: Int { bases.byteCount }
+
+    /// Bytes of the keys in that base, without the effects between them.
+    var baseKeyByteCount: Int { bases.keyByteCount }
+
+    /// Whether a segment was written since the last flush began.
+    package var isFlushDue: Bool { !dirty.isEmpty }
+
+    /// Whether a base or a copy has begun, and its end is not flushed yet.
+    package var isBaseUnderWay: Bool { bases.isBaseUnderWay }
+
+    /// Whether a copy of another store has begun and is not whole.
+    var isCopyUnderWay: Bool { bases.unfinished != nil }
+
+    /// Whether a flush would make segments obsolete.
+    var freesByFlush: Bool { bases.awaitsFlush || hasObsoleteFiles }
+
+    /// Bytes that were written since the end of the last whole base.
+    var grownByteCount: Int { usedByteCount - bases.byteCount }
+
+    /// Bytes of the keys that the unfinished base has; nil without one.
+    var rewrittenByteCount: Int? { bases.begun.map { _ in bases.copiedByteCount } }
+
+    /// Bytes that the unfinished base makes obsolete; nil without one.
+    var replacedByteCount: Int? { bases.begun.map { byteCount - (position - $0.position) } }
+
+    /// Whether a new base would free much space.
+    ///
+    /// - Parameter keyByteCount: About the size of a new base.
+    package func needsBase(for keyByteCount: Int) -> Bool {
+        let worthwhile = min(2 * bases.byteCount, 4 * keyByteCount)
+        return !isBaseUnderWay && usedByteCount >= max(settings.baseByteLimit, worthwhile)
+    }
+
+    func extent(of history: History, at offset: UInt64) -> StreamExtent? {
+        index.extent(of: history, at: offset, in: segments)
+    }
+
+    // MARK: Writing
+
+    /// Hands the records to the kernel.
+    ///
+    /// - Throws: Nothing was written. If the error is retryable, the same records may be written
+    ///   later, and must be before others.
+    package mutating func write(_ batch: StoreJournal.Batch) throws(AppendOnlyLogError) {
+        guard !batch.isEmpty else { return }
+        if needsSegment(for: batch) { try beginSegment() }
+        let last = segments.count - 1
+        let before = (nextNumber, bases)
+        output.removeAll(keepingCapacity: output.capacity <= 2 << 20)
+        batch.forEach { add($0, $1) }
+        do throws(DiskError) {
+            try disk.write(output, to: segments[last].name, at: segments[last].byteCount)
+        } catch {
+            (nextNumber, bases) = before
+            // The part that the kernel has taken would use the reserve, and look like a torn end.
+            try? disk.truncate(segments[last].name, to: segments[last].byteCount)
+            throw .disk(LogError(error))
+        }
+        let number = segments[last].firstNumber
+        var end = segments[last].byteCount
+        batch.forEach { kind, payload in
+            index.note(kind, payload, in: number, at: end)
+            end += KeyRecord.headByteCount + payload.count
+        }
+        segments[last].byteCount = end
+        position += output.count
+        unflushedByteCount += output.count
+        offset = batch.end
+        hasPeers = batch.hasPeers ?? hasPeers
+        withholdsCheckpoint = false
+        noteDirty(segments[last].name)
+    }
+
+    /// A base begins a segment, so that all older records can be removed when it is whole.
+    private func needsSegment(for batch: StoreJournal.Batch) -> Bool {
+        guard let last = segments.last else { return true }
+        return last.byteCount >= settings.segmentByteLimit
+            || last.firstNumber < nextNumber && batch.beginsBase
+    }
+
+    private mutating func add(_ kind: StoreJournal.Kind, _ payload: UnsafeRawBufferPointer) {
+        let mark = AppendOnlyLogMark(
+            number: nextNumber, offset: segments[segments.count - 1].byteCount + output.count,
+            position: position + output.count)
+        KeyRecord.append(
+            kind, payload, number: nextNumber, flushed: flushed,
+            hasCheckpoint: hasCheckpoint && kind != .effects && kind != .copy, to: &output)
+        nextNumber += 1
+        bases.note(kind, payload, at: mark)
+    }
+
+    private mutating func noteDirty(_ name: String) {
+        if dirty.last != name { dirty.append(name) }
+    }
+
+    private mutating func beginSegment() throws(AppendOnlyLogError) {
+        let segment = AppendOnlyLogPart(
+            firstNumber: nextNumber, byteCount: KeySegment.preambleByteCount)
+        try onDisk { () throws(DiskError) in
+            try disk.create(segment.name)
+            try disk.write(KeySegment.preamble, to: segment.name, at: 0)
+        }
+        segments.append(segment)
+        position += segment.byteCount
+        hasNewNames = true
+        noteDirty(segment.name)
+    }
+
+    // MARK: Flushing
+
+    /// The work of the next flush; nil when there is none.
+    ///
+    /// - Parameter withCheckpoint: Whether the checkpoint is flushed too. That doubles the time.
+    package mutating func beginFlush(withCheckpoint: Bool = true) -> Flush? {
+        guard !dirty.isEmpty || hasObsoleteFiles || withCheckpoint && isCheckpointDirty else {
+            return nil
+        }
+        defer {
+            dirty = []
+            hasNewNames = false
+            unflushedByteCount = 0
+        }
+        isCheckpointDirty = !withCheckpoint
+        // Recovery removes an unfinished copy, so the checkpoint ends before it.
+        let end = bases.unfinished?.first.number ?? nextNumber
+        let checkpoint = KeyCheckpoint(flushed: end - 1, hasPeers: hasPeers)
+        return Flush(
+            files: dirty, hasNewNames: hasNewNames, through: nextNumber - 1,
+            checkpoint: withholdsCheckpoint ? nil : checkpoint,
+            flushesCheckpoint: withCheckpoint, offset: offset)
+    }
+
+    /// Waits for the disk. May run while others write. After an error the process must end.
+    package static func carryOut(_ flush: Flush, on disk: Storage) throws(AppendOnlyLogError) {
+        try onDisk { () throws(DiskError) in
+            for file in flush.files {
+                if Mutant.keysNotFlushed.isPlanted { continue }
+                try disk.flush(file)
+            }
+            if flush.hasNewNames { try disk.flushDirectory() }
+        }
+        do throws(AppendOnlyLogError) {
+            try flush.checkpoint?.write(to: disk, flushing: flush.flushesCheckpoint)
+        } catch {
+            // The former checkpoint is still true.
+            guard error.isRetryable else { throw error }
+        }
+    }
+
+    /// - Returns: The files to hand to ``remove(_:from:)``.
+    package mutating func endFlush(_ flush: Flush) -> Obsolete {
+        flushed = max(flushed, flush.through)
+        // The end of a base may have been written since the flush began.
+        bases.flushed(through: flushed)
+        if Mutant.oldKeysRemovedEarly.isPlanted { bases.flushed(through: nextNumber - 1) }
+        let count = obsoleteCount
+        defer { segments.removeFirst(count) }
+        let (surplus, keptNames) = index.retire(segments[..<count])
+        return Obsolete(
+            surplus: surplus,
+            files: zip(segments, keptNames).map { segment, keptName in
+                let isSetAside = segment.firstNumber < bases.setAside?.before ?? 0
+                return (segment.name, isSetAside ? bases.setAside?.id : nil, keptName)
+            })
+    }
+
+    private var hasObsoleteFiles: Bool { obsoleteCount > 0 || index.hasSurplus }
+
+    private var obsoleteCount: Int {
+        segments.dropFirst().prefix { $0.firstNumber <= bases.start.number }.count
+    }
+
+    /// Each removal is durable before the next one, so that no gap can be left.
+    package static func remove(_ obsolete: Obsolete, from disk: Storage) throws(AppendOnlyLogError)
+    {
+        for name in obsolete.surplus { try remove(name, settingAside: nil, on: disk) }
+        for file in obsolete.files {
+            // A full disk may have no room for the new name. The archive has a gap then.
+            if let name = file.keptName, (try? disk.rename(file.name, to: name)) != nil {
+                disk.release(name)
+                try onDisk { () throws(DiskError) in try disk.flushDirectory() }
+            } else {
+                try remove(file.name, settingAside: file.setAside, on: disk)
+            }
+        }
+    }
+
+    static func remove(
+        _ name: String, settingAside id: SetAsideID?, on disk: Storage
+    ) throws(AppendOnlyLogError) {
+        try onDisk { () throws(DiskError) in
+            if let id {
+                try disk.rename(name, to: id.name(of: name))
+                disk.release(id.name(of: name))
+            } else {
+                try disk.remove(name)
+            }
+            try disk.flushDirectory()
+        }
+    }
+
+    package func checkInvariants() {
+        precondition(flushed < nextNumber, "record \(flushed) is flushed, and not written")
+        for (earlier, later) in zip(segments, segments.dropFirst()) {
+            precondition(earlier.firstNumber < later.firstNumber, "\(later.name) is out of order")
+        }
+        precondition(
+            (segments.first?.firstNumber ?? 1) <= bases.start.number,
+            "the segment of record \(bases.start.number) is removed")
+        precondition(
+            dirty.allSatisfy { name in segments.contains { $0.name == name } },
+            "a removed segment is not flushed")
+    }
+}

@@ -1,0 +1,43 @@
+import EmberCluster
+
+/// The blockers that the records of migration jobs show. Each blocker is proposed once.
+struct MoveBlockers: Sendable {
+    private var reported: Set<JobID> = []
+    /// The batch that a target has to make safe, and the time of the question.
+    private var awaited: (phase: SlotSender.Phase, batch: SlotSet, since: Instant)?
+
+    /// - Parameter assignment: That of a new primary. The former one may have reported some
+    ///   blockers.
+    init(reportedBefore assignment: MigrationAssignment?) {
+        reported = Set((assignment?.moves ?? []).filter(\.isObstructed).map(\.job))
+    }
+
+    mutating func report(_ reason: String, of move: MigrationAssignment.Move) -> [MoverAction] {
+        guard reported.insert(move.job).inserted else { return [] }
+        let blocker = JobBlocker(address: move.address, reason: .notReady(reason))
+        return [.propose(.blockJob(move.job, [blocker]))]
+    }
+
+    /// The job goes on.
+    mutating func end(of job: JobID) -> [MoverAction] {
+        reported.remove(job) == nil ? [] : [.propose(.blockJob(job, []))]
+    }
+
+    /// A target that cannot make keys safe keeps the link open, so nothing fails.
+    mutating func watch(
+        _ sender: SlotSender?, timeout: Duration, at now: Instant
+    ) -> [MoverAction] {
+        guard let sender, case .securing = sender.phase else {
+            awaited = nil
+            return []
+        }
+        guard let awaited, awaited.phase == sender.phase, awaited.batch == sender.batch else {
+            awaited = (sender.phase, sender.batch, now)
+            return []
+        }
+        guard awaited.since.duration(to: now) >= timeout else { return [] }
+        return report(
+            "the keys have reached the target; waiting for its replicas or its disk to store them",
+            of: sender.move)
+    }
+}

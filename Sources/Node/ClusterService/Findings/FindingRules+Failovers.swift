@@ -1,0 +1,41 @@
+// Findings about automatic failover: it is suspended for a shard, disabled, or paused.
+
+import EmberCluster
+
+extension FindingRules {
+    func failoverBlocked(_ shard: Shard) -> Finding? {
+        guard let block = state.failoverBlock(of: shard.id, at: wallTime),
+            let last = state.failovers[block.failover]?.operationID
+        else { return nil }
+        return Finding(
+            .failoverBlocked, of: "shard:\(shard.id)",
+            """
+            automatic failover is suspended for shard \(shard.id.short), because it has had too \
+            many failovers
+            """,
+            remedy: "find the cause of the failovers, then acknowledge the latest failover",
+            [.request(method: "POST", path: "/v1/failovers/\(last)/acknowledge")])
+    }
+
+    var failoverDisabled: [Finding] {
+        guard !state.settings.failsOver else { return [] }
+        let body = #"{"automatic_failover": true}"#
+        return [
+            Finding(
+                .failoverDisabled, of: cluster, "automatic failover is disabled",
+                remedy: "set the cluster setting automatic_failover to true",
+                [.request(method: "PATCH", path: "/v1/cluster/config", body: body)])
+        ]
+    }
+
+    var failoverPaused: [Finding] {
+        guard let pause = state.pause(of: .failover, at: wallTime) else { return [] }
+        return [
+            Finding(
+                .failoverPaused, of: cluster, since: pause.createdAt,
+                "failovers are paused by \(pause.createdBy): \(pause.reason)",
+                remedy: "resume failovers when you no longer need the pause",
+                [.request(method: "DELETE", path: "/v1/cluster/pauses/failover")])
+        ]
+    }
+}

@@ -1,0 +1,82 @@
+package import ClusterEngine
+package import EmberCluster
+import GossipProtocol
+
+extension ClusterView {
+    /// The reasons why a job does not go on, causes first.
+    package func blockers(of job: Job) -> [JobBlocker] {
+        guard !job.status.isEnded, let kind = job.kind.served else { return job.blockers }
+        return kind.blockers(of: job, in: self)
+    }
+
+    /// The error of a failed job, or the first blocker of a running one.
+    package func trouble(of job: Job) -> String? {
+        if case .failed(let error) = job.status { return "\(error)" }
+        return blockers(of: job).first.map { "\($0.reason)" }
+    }
+
+    /// Nil if the shard has a primary that does its work.
+    func blocker(in shard: Shard, to work: String) -> JobBlocker? {
+        let address = state.address(of: shard.primary) ?? "its primary"
+        let message: String
+        if !([shard.primary] + shard.replicas).contains(where: { health(of: $0).isPresent }) {
+            message = """
+                all nodes of shard \(shard.id.short) are down; the \(work) resumes when \
+                \(address) is back, or you can cancel it
+                """
+        } else if !health(of: shard.primary).isPresent {
+            message = """
+                the primary of shard \(shard.id.short) is not responding; the \(work) resumes \
+                when a replica takes over or \(address) is back; see GET \
+                /v1/shards/\(shard.id)/failover_preview
+                """
+        } else if state.outage(of: shard)?.kind == .unserved {
+            message = """
+                the primary of shard \(shard.id.short) is alive but not serving requests; check \
+                /readyz?verbose on \(address)
+                """
+        } else {
+            return nil
+        }
+        return JobBlocker(
+            address: address,
+            reason: .blocked(by: .primaryUnreachable, of: "shard:\(shard.id)", message: message))
+    }
+}
+
+extension ClusterView {
+    /// Work on the keys of these slots waits for shards without a working primary.
+    ///
+    /// - Parameter writes: Whether it also waits for a replica that writes need.
+    func blockers(
+        in slots: SlotSet, writes: Bool = false, waitsForOpenSlots: Bool = true
+    ) -> [JobBlocker] {
+        let shards = state.shards.compactMap { shard -> JobBlocker? in
+            let replica = writes ? missingReplica(in: shard) : nil
+            guard let found = blocker(in: shard, to: "operation") ?? replica else { return nil }
+            return state.slots.slots(of: shard.id).intersection(slots).isEmpty ? nil : found
+        }
+        let open = state.openSlots.filter { waitsForOpenSlots && slots.contains($0.slot) }.map {
+            open in
+            let blocker = Blocker(
+                code: .servesSlots, subject: "shard:\(open.source)",
+                message: """
+                    slot \(open.slot) is open for a manual migration; its keys will be processed \
+                    when operation \(open.job) finishes or is cancelled
+                    """)
+            return JobBlocker(
+                address: state.primary(of: open.slot)?.address.resp ?? "",
+                reason: .blocked([blocker]))
+        }
+        return Array((shards + open).prefix(JobBlocker.countLimit))
+    }
+
+    private func missingReplica(in shard: Shard) -> JobBlocker? {
+        guard state.settings.requiresReplicas, !shard.hasOtherInSync else { return nil }
+        let blocker = Blocker(
+            code: .noCandidate, subject: "shard:\(shard.id)",
+            message: "shard \(shard.id.short) has no replica in sync, so it refuses writes")
+        return JobBlocker(
+            address: state.nodes[shard.primary]?.address.resp ?? "", reason: .blocked([blocker]))
+    }
+}

@@ -1,0 +1,143 @@
+// The changes that take several steps. Each becomes a job in the log, can be a dry run, and can be
+// repeated safely with an idempotency key.
+
+import ClusterEngine
+package import EmberCluster
+
+/// A job that a client asks for.
+package enum JobSubmission: Sendable {
+    case bootstrap(BootstrapManifest)
+    case join(JoinTarget)
+    case failover(FailoverRequest)
+    /// A failover or a migration that leaves the node without slots to serve.
+    case drain(NodeID)
+    case migration(MigrationRequest)
+    case keyImport(ImportSubmission)
+    case keyJob(KeyJobRequest)
+    /// Takes the steps toward the spec, also those that the planner only advises.
+    case plan(PlanRequest)
+    /// Asks for leave to stop nodes. Wait for it with ``ClusterService/waitForGrant(of:within:)``.
+    case maintenance(MaintenanceRequest)
+    /// A backup, a verification, or a restore whose moment is resolved.
+    case archive(ArchiveRequest)
+    case keyRestore(KeyRestoreRequest)
+}
+
+/// What the service does differently for the jobs of one kind.
+protocol ServedJob {
+    typealias Request = () throws -> JobSubmission
+
+    /// The phase in which a cancelled job waits for ``stop(_:by:)``; by default nil, for none.
+    var stoppingPhase: String? { get }
+    /// The role of a client that may cancel it; by default that of an operator.
+    var cancellingRole: AccessRole { get }
+
+    /// Why a running job does not go on. By default what its record says.
+    func blockers(of job: Job, in view: ClusterView) -> [JobBlocker]
+    /// The entry for an operator's change of options; by default nil, because none applies.
+    func update(for change: MigrationOptionsChange) -> Job.Update?
+    /// Called for a repeated request. The first one may not have heard that the log has the job.
+    func resume(_ job: Job, for request: Request, by service: ClusterService) throws
+    /// Called before a cancelled job is ended.
+    func stop(_ id: JobID, by service: ClusterService) async throws(ClusterError)
+}
+
+extension ServedJob {
+    var stoppingPhase: String? { nil }
+    var cancellingRole: AccessRole { .operator }
+    func blockers(of job: Job, in view: ClusterView) -> [JobBlocker] { job.blockers }
+    func update(for change: MigrationOptionsChange) -> Job.Update? { nil }
+    func resume(_ job: Job, for request: Request, by service: ClusterService) throws {}
+    func stop(_ id: JobID, by service: ClusterService) async throws(ClusterError) {}
+}
+
+extension Job.Kind {
+    /// Nil for the kinds that need nothing of the service once they have started.
+    var served: (any ServedJob)? {
+        switch self {
+        case .bootstrap, .join, .failover, .membership, .plan, .maintenance: nil
+        case .migration(let plan): plan
+        case .keyImport(let order): order
+        case .keyJob(let order): order
+        case .archive(let order): order
+        }
+    }
+}
+
+extension ClusterService {
+    /// The change that starts the job, or finds the one that the same request has started before.
+    ///
+    /// - Parameters:
+    ///   - request: A repeat does not evaluate it, because its names may mean nothing by now.
+    ///   - author: Who asks, for the record.
+    ///   - timeout: How long to wait for the job's end. Zero: the job is returned at once.
+    /// - Throws: A ``ClusterError``, or what `request` throws.
+    package func submit(
+        _ request: @autoclosure () throws -> JobSubmission, createdBy author: String,
+        waiting timeout: Duration
+    ) async throws -> PlannedChange<Job> {
+        if case .job(let id)? = receipt?.outcome {
+            let job = try job(id.description)
+            try job.kind.served?.resume(job, for: request, by: self)
+            return .unchanged(try await unconditional.follow(job, for: timeout))
+        }
+        // The job keeps the key too. It needs it if it goes on in another cluster.
+        let key = context?.key?.text
+        let change = try await change(request(), createdBy: author, idempotencyKey: key)
+        return change.then { job throws(ClusterError) in
+            // A job that was found under way is the result of this key too. That takes a receipt.
+            if key != nil, context?.isOpen == true { try await commit(.createJob(job)) }
+            return try await unconditional.follow(job, for: timeout)
+        }
+    }
+
+    /// Like ``waitForEnd(of:within:)``, but returns the job as it is if there is no time to wait.
+    package func follow(_ job: Job, for timeout: Duration) async throws(ClusterError) -> Job {
+        guard timeout > .zero, !job.status.isEnded else { return job }
+        return try await waitForEnd(of: job, within: timeout)
+    }
+
+    /// In a dry run the change must have a plan, also if its job exists already.
+    private func change(
+        _ request: JobSubmission, createdBy author: String, idempotencyKey key: String?
+    ) async throws(ClusterError) -> PlannedChange<Job> {
+        switch request {
+        case .bootstrap(let manifest):
+            PlannedChange { view throws(ClusterError) in
+                let zones = await zones(of: manifest, in: view)
+                return try Self.planBootstrap(manifest, zones: zones, idempotencyKey: key, in: view)
+            } commit: { () throws(ClusterError) in
+                try await startBootstrap(manifest, createdBy: author, idempotencyKey: key)
+            }
+        case .join(let target): join(target, createdBy: author, idempotencyKey: key)
+        case .failover(let order):
+            reviewed { view throws(ClusterError) in
+                try await planFailoverWithRisk(order, idempotencyKey: key, in: view)
+            } commit: { () throws(ClusterError) in
+                try await startFailover(order, createdBy: author, idempotencyKey: key)
+            }
+        case .drain(let node):
+            reviewed { view throws(ClusterError) in
+                try await planDrain(of: node, idempotencyKey: key, in: view)
+            } commit: { () throws(ClusterError) in
+                try await startDrain(of: node, createdBy: author, idempotencyKey: key)
+            }
+        case .migration(let order): try await migrate(order, createdBy: author, idempotencyKey: key)
+        case .keyImport(let order):
+            PlannedChange { _ throws(ClusterError) in
+                try await planImport(order, idempotencyKey: key)
+            } commit: { () throws(ClusterError) in
+                try await startImport(order, createdBy: author, idempotencyKey: key)
+            }
+        case .keyJob(let order): visitKeys(order, createdBy: author, idempotencyKey: key)
+        case .plan(let order): applyPlan(order, createdBy: author, idempotencyKey: key)
+        case .maintenance(let order):
+            try requestMaintenance(order, createdBy: author, idempotencyKey: key)
+        case .archive(let order):
+            try await startArchiveJob(order, createdBy: author, idempotencyKey: key)
+        case .keyRestore(let request):
+            try await startArchiveJob(
+                order(for: request, idempotencyKey: key), createdBy: author, idempotencyKey: key)
+        }
+    }
+}

@@ -1,0 +1,209 @@
+// A plan names the risk of its change. One that stops writes or loses keys blocks the dry run and
+// the real request alike, unless the client overrides it by name (DESIGN D26).
+
+import ClusterEngine
+import EmberCluster
+import GossipProtocol
+
+extension ClusterService {
+    /// Whether this is the first run of a client's request. The node's own changes have their own
+    /// rules.
+    private var checksRisk: Bool { receipt == nil && (context != nil || !caller.isNode) }
+
+    /// A change that is refused for the risk that its plan names.
+    ///
+    /// - Parameter view: The one that the use case has read already; nil for the latest.
+    func reviewed<Value>(
+        in view: ClusterView? = nil, plan: @escaping PlannedChange<Value>.Plan,
+        commit: @escaping () async throws(ClusterError) -> Value
+    ) -> PlannedChange<Value> {
+        PlannedChange(plan: plan) { () throws(ClusterError) in
+            try await review(plan, in: view)
+            return try await commit()
+        }
+    }
+
+    /// Checks what the plan would harm in the view, or in the latest one.
+    ///
+    /// - Parameter implied: The overrides of a command of Redis, which has no way to name any.
+    /// - Throws: ``ClusterError/blocked(_:)`` with the risk that the client has not overridden, or
+    ///   for a change that contradicts the spec.
+    func review(
+        _ plan: PlannedChange<Void>.Plan, in view: ClusterView? = nil,
+        implying implied: Set<Blocker.Code> = []
+    ) async throws(ClusterError) {
+        guard checksRisk else { return }
+        let view = if let view { view } else { try await planningView() }
+        let errors = try await plan(view).overriding(context?.overrides ?? implied).blockers
+        let risks = errors.flatMap(\.overridable)
+        guard !risks.isEmpty || errors.contains(where: \.contradictsSpec) else { return }
+        // An override would not help against any other blocker, so that one comes first.
+        throw errors.first { $0.overridable.isEmpty && !$0.isRetryable } ?? .blocked(risks)
+    }
+
+    /// For a step that commands of Redis take without a plan, because no risk may stop them.
+    ///
+    /// - Throws: ``ClusterError/blocked(_:)`` if it contradicts the spec.
+    func checkSpec(allows step: Impact.Step) throws(ClusterError) {
+        let view = view
+        guard checksRisk, view.state.enforcedSpec != nil else { return }
+        var plan = ChangePlan(revision: view.state.revision)
+        plan.addRisk(of: step, in: view)
+        if let refusal = plan.blockers.first(where: \.contradictsSpec) { throw refusal }
+    }
+
+    /// Commits an entry that takes a member from its shard, unless that does harm.
+    ///
+    /// Two requests could each leave the replica that the other one takes. So the entry holds only
+    /// for the members that the plan has seen.
+    func commit(
+        _ command: ClusterCommand, taking node: NodeID,
+        plannedBy plan: (ClusterView) throws(ClusterError) -> ChangePlan
+    ) async throws(ClusterError) {
+        try await commit(command) { () throws(ClusterError) in
+            let view = view
+            // `redis-cli --cluster` forgets failed nodes, and resets those that it has emptied.
+            let isLiveCopy =
+                view.state.role(of: node) == .replica && view.health(of: node).isPresent
+            try await review(plan, in: view, implying: isLiveCopy ? [] : [.losesKeys])
+            return view.state.conditionOnGrants ?? view.state.condition(onShardOfReplica: node)
+        }
+    }
+
+    /// Commits an entry unless its plan names a risk, also to a maintenance granted meanwhile.
+    func commit(
+        _ command: ClusterCommand, plannedBy plan: PlannedChange<Void>.Plan
+    ) async throws(ClusterError) {
+        try await commit(command) { () throws(ClusterError) in
+            let view = try await planningView()
+            try await review(plan, in: view)
+            return view.state.conditionOnGrants
+        }
+    }
+
+    /// - Parameter check: Reviews the change, and returns the condition that it has relied on.
+    private func commit(
+        _ command: ClusterCommand, after check: () async throws(ClusterError) -> Precondition?
+    ) async throws(ClusterError) {
+        var attemptsLeft = 3
+        while true {
+            let condition = checksRisk ? try await check() : nil
+            do {
+                try await commit(command.expecting(condition))
+                return
+            } catch {
+                attemptsLeft -= 1
+                guard case .preconditionFailed = error, context?.condition == nil, attemptsLeft > 0
+                else { throw error }
+            }
+        }
+    }
+}
+
+extension ChangePlan {
+    mutating func addRisk(
+        of step: Impact.Step, in view: ClusterView, memory: [NodeID: NodeMemory] = [:]
+    ) {
+        let before = Impact(of: step.baseline, in: view, memory: memory)
+        let after = Impact(of: step, in: view, memory: memory)
+        if let refusal = after.contradiction(of: step, since: before, in: view) {
+            blockers.append(refusal)
+        }
+        let risks = after.risks(since: before)
+        for risk in risks { add(risk) }
+        // A grant has relied on the members and the settings that this step may change.
+        let granted = Set(view.state.nodesUnderMaintenance.keys)
+        guard !granted.isEmpty, !risks.contains(where: { $0.code == .stopsWrites }) else { return }
+        for risk in Impact.risks(of: step, stopping: granted, in: view, memory: memory)
+        where risk.code == .stopsWrites {
+            let message = "while the nodes under maintenance are stopped, \(risk.message)"
+            add(Risk(code: risk.code, subject: risk.subject, message: message))
+        }
+    }
+
+    /// Adds warnings only, because the node may never be stopped.
+    mutating func addRisk(ofStopping node: NodeID, after step: Impact.Step, in view: ClusterView) {
+        let risks = Impact(of: step, stopping: [node], in: view)
+            .risks(since: Impact(of: step, in: view))
+        warnings += risks.map { .risk("while this node is stopped, \($0.message)") }
+    }
+
+    /// Voters leave the Raft group one at a time, a removed one first. If one of three is down and
+    /// another is removed, the two that stay have no quorum. So the group keeps the removed node,
+    /// and depends on it until the other voter is back.
+    mutating func addRisk(ofRemovingVoter node: NodeID, in view: ClusterView) {
+        let voters = view.voters
+        let granted = view.state.nodesUnderMaintenance
+        func isUp(_ id: NodeID) -> Bool { granted[id] == nil && view.health(of: id).isPresent }
+        guard blockers.isEmpty, voters.contains(node), isUp(node),
+            voters.count(where: isUp) > voters.count / 2,
+            let absent = voters.first(where: { !isUp($0) })
+        else { return }
+        let others = view.state.nodes.count { $0.id != node && $0.voting != .never && isUp($0.id) }
+        guard others <= (voters.count - 1) / 2 else { return }
+        let reason = granted[absent] == nil ? "down" : "under maintenance"
+        let message = """
+            the quorum depends on node \(node.short) while node \(absent.short) is \(reason); \
+            wait until node \(absent.short) is back, or add another node first
+            """
+        add(Risk(code: .stopsWrites, subject: "node:\(node)", message: message))
+    }
+
+    /// Keys of slots without an owner are served again if their shard gets the slots back. That
+    /// ends when the node gives the shard up.
+    mutating func addRisk(ofDissolvingShardOf node: NodeID, in state: ClusterState) {
+        guard blockers.isEmpty, state.role(of: node) == .primary else { return }
+        let held = state.generations.formerOwners(besides: state.slots)
+            .filter { $0.shard == state.nodes[node]?.shard }
+        guard !held.isEmpty else { return }
+        let count = SlotSet(held.map(\.range)).count
+        let message = """
+            node \(node.short) may hold the only copy of keys in \(count) unassigned slots; \
+            assign these slots first
+            """
+        add(Risk(code: .losesKeys, subject: "node:\(node)", message: message))
+    }
+
+    mutating func add(_ risk: Risk) {
+        guard let code = risk.code else { return warnings.append(.risk(risk.message)) }
+        let blocker = Blocker(
+            code: code, subject: risk.subject, message: risk.message, isOverridable: true)
+        blockers.append(.blocked([blocker]))
+    }
+
+    /// The same plan, in which the blockers with these names are only warnings.
+    func overriding(_ codes: Set<Blocker.Code>) -> ChangePlan {
+        var plan = self
+        plan.blockers = []
+        for error in blockers {
+            if let blocker = error.overridable.first, codes.contains(blocker.code) {
+                plan.warnings.append(.risk(blocker.message))
+            } else {
+                plan.blockers.append(error)
+            }
+        }
+        return plan
+    }
+}
+
+extension ClusterError {
+    fileprivate var overridable: [Blocker] {
+        if case .blocked(let blockers) = self { blockers.filter(\.isOverridable) } else { [] }
+    }
+}
+
+extension ClusterState {
+    /// A condition that any later grant breaks; nil if no maintenance waits.
+    fileprivate var conditionOnGrants: Precondition? {
+        guard openMaintenances.contains(where: { $0.status == .waiting }) else { return nil }
+        return Precondition(cluster: id, subject: .topology, revisions: [revision])
+    }
+
+    /// That the shard keeps its members; nil if the node is no replica.
+    fileprivate func condition(onShardOfReplica node: NodeID) -> Precondition? {
+        guard let shard = nodes[node].flatMap({ shards[$0.shard] }), shard.primary != node else {
+            return nil
+        }
+        return Precondition(cluster: id, subject: .shard(shard.id), revisions: [shard.revision])
+    }
+}

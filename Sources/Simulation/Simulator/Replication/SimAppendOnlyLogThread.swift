@@ -1,0 +1,243 @@
+import ClusterEngine
+import ClusterService
+import DataPath
+import EmberCluster
+import KeyStorage
+import Keyspace
+import NodeDriver
+import ShardReplication
+
+typealias SimStore = ReplicatedStore<UnguardedPartitions, UnguardedBacklog>
+
+/// The virtual thread and timer of a node's ``AppendOnlyLogWriter``. It does nothing when the
+/// process has ended, which a failing disk can bring about within a step.
+final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
+    let flushing: PersistenceStatus.Flushing
+    let disk: SimDisk
+    let journal: UnguardedBacklog
+    private unowned let world: World
+    private unowned let node: SimNode
+    private unowned let store: SimStore
+    private let id: ProcessID
+    private let signature: JournalWriter
+    private var writer: AppendOnlyLogWriter<SimDisk>
+    private var state = KeyDiskState()
+    private var cursor = AppendOnlyLogCursor()
+    private var isFlushPlanned = false
+    /// With the device now, and since when. The number distinguishes its event from an outdated
+    /// one.
+    private var flush: (work: AppendOnlyLogWriter<SimDisk>.Flush, begin: Int64, covers: Int64)?
+    private(set) var flushNumber = 0
+    /// The device has everything that was written before this time; 0 while it lacks a part of
+    /// another store's copy.
+    private(set) var flushedTime: Int64
+    private var copyCount = 0
+    /// The time of the last write that has blocked its thread.
+    private(set) var slowWrite: Range<Int64>?
+    /// The size of each file when the last completed flush began; nil before the first one.
+    private(set) var flushedSizes: [String: Int]?
+    private var flushingSizes: [String: Int] = [:]
+    /// A base of few keys is whole before a flush ends. One of many takes seconds.
+    private var rewritePauseMean: Int64 = 0
+
+    /// Small segments and bases, so that a run has many.
+    private static var settings: AppendOnlyLogSettings {
+        var settings = AppendOnlyLogSettings()
+        settings.segmentByteLimit = 4_000
+        settings.baseByteLimit = 10_000
+        return settings
+    }
+
+    /// Reads what former processes have left.
+    init(
+        _ flushing: PersistenceStatus.Flushing, for store: SimStore, of node: SimNode,
+        in world: World
+    ) throws(AppendOnlyLogError) {
+        self.flushing = flushing
+        self.store = store
+        self.node = node
+        self.world = world
+        disk = node.volume.keys
+        journal = store.log
+        id = node.processID
+        flushedTime = world.time
+        signature = JournalWriter(place: node.place, flushesFirst: flushing == .always)
+        store.keyspace.takeRecovered(in: nil)
+        let log = try Self.recover(store, from: disk, as: signature, node.acceptsKeyLoss)
+        writer = AppendOnlyLogWriter(
+            log, at: store.offset, on: disk, flushesFirst: flushing == .always, Self.settings)
+        store.disk = self
+    }
+
+    private static func recover(
+        _ store: SimStore, from disk: SimDisk, as writer: JournalWriter, _ acceptsLoss: Bool
+    ) throws(AppendOnlyLogError) -> AppendOnlyLog<SimDisk> {
+        let recovered = try AppendOnlyLog.recover(
+            on: disk, settings: settings, acceptsLoss: acceptsLoss
+        ) {
+            kind, body throws(LinkEnd) in try store.recover(kind, body)
+        }
+        store.endRecovery(as: writer, lacking: recovered.loss, acceptsLoss: acceptsLoss)
+        return recovered.log
+    }
+
+    private var process: SimProcess? { world.process(id) }
+
+    // MARK: AppendOnlyLogHost
+
+    var keyByteCount: Int { store.keyspace.copyByteCount }
+
+    func saveOrphans(hasRoom: (Int) -> Bool, write: ([UInt8], UInt64) -> Bool) {
+        store.keyspace.saveOrphans(hasRoom: hasRoom, write: write)
+    }
+
+    func withWriter<Result: Sendable>(_ body: (inout AppendOnlyLogWriter<SimDisk>) -> Result)
+        -> Result
+    {
+        body(&writer)
+    }
+
+    func publish(_ state: KeyDiskState, after old: KeyDiskState) {
+        self.state = state
+        guard let process else { return }
+        let effects = process.published.effects
+        effects.admit(state.admission, through: state.admittedOffset)
+        if flushing == .always, state.flushedOffset != old.flushedOffset {
+            effects.flush(through: state.flushedOffset)
+        }
+        let isReplica = process.replicator.assignment?.isPrimary == false
+        if state.wakesDataThread(after: old, awaitsEachFlush: flushing == .always && isReplica) {
+            world.hand(.task(.disk(.changed)), to: process, of: node)
+        }
+        if state.admission.refusesWrites != old.admission.refusesWrites {
+            world.trace(.disk, node, 4) {
+                "key disk refuses writes: \(state.admission.refusesWrites)"
+            }
+        }
+    }
+
+    func scheduleFlush() {
+        guard !isFlushPlanned else { return }
+        isFlushPlanned = true
+        world.schedule(.process(id, .keys(.flush)), at: world.time + 10_000)
+    }
+
+    func didSetAside(_ id: SetAsideID) { world.trace(.disk, node, 5) { "set aside: \(id)" } }
+
+    func makeSpillFile() -> SpillFile {
+        world.trace(.disk, node, 7) { "the effects of a copy spill to the disk" }
+        world.counters.spills += 1
+        return writer.makeSpillFile()
+    }
+
+    // MARK: StoreDisk and KeyDiskPort
+
+    var kept: UInt64 { flushing == .always ? state.flushed : state.written }
+    var flushed: UInt64 { state.flushed }
+    var admission: DiskAdmission { state.admission }
+    var mayRewrite: Bool { state.mayRewrite }
+
+    @discardableResult
+    func commit() -> Bool {
+        guard process != nil else { return false }
+        if store.histories == nil || copyCount != store.copyCount {
+            flushedTime = 0
+            copyCount = store.copyCount
+            flush?.covers = 0
+        }
+        let written = state.written
+        defer { if state.written > written { waitForWrite() } }
+        return writeJournal()
+    }
+
+    /// A slow disk blocks the I/O thread of a primary, and the data thread of a replica.
+    private func waitForWrite() {
+        guard node.writeLatency > 0, let process else { return }
+        let isPrimary = process.replicator.assignment?.isPrimary == true
+        world.stall(isPrimary ? .io : .data, of: node, for: node.writeLatency)
+        // The other thread may write meanwhile. In the runtime it would wait for the lock.
+        guard slowWrite?.contains(world.time) != true else { return }
+        slowWrite = world.time..<world.time + node.writeLatency
+    }
+
+    func requestRewriteStep() {
+        if !store.isRewriting {
+            rewritePauseMean = world.storage.drawRewritePace()
+            // Each piece of a large value is a step.
+            if world.plan.workload.largeValueShare > 0 { rewritePauseMean /= 40 }
+        }
+        // Writes wait for a rewrite on a small disk.
+        let mean = disk.capacity == nil ? rewritePauseMean : min(rewritePauseMean, 2_000_000)
+        world.schedule(
+            .process(id, .dataWork(.task(.disk(.rewriteMayContinue)))),
+            at: world.time + world.storage.drawRewritePause(mean: mean))
+    }
+
+    func reload() {
+        endFlush()
+        guard process != nil else { return }
+        world.trace(.disk, node, 6) { "the former keys are read again" }
+        reload { () throws(AppendOnlyLogError) in
+            store.beginRecovery()
+            return try Self.recover(store, from: disk, as: signature, false)
+        }
+    }
+
+    func fail(_ message: String) {
+        guard process != nil else { return }
+        world.trace(.disk, node, 1) { message }
+        // The operator reads the message.
+        if store.isDamaged { node.acceptsKeyLoss = true }
+        world.end(node, .killed)
+        world.scheduleStart(of: node)
+    }
+
+    // MARK: The archiver
+
+    /// Of the files that are kept for it.
+    var keptByteCount: Int { writer.log.keptByteCount }
+
+    func readStream(
+        of history: EmberCluster.History, from offset: UInt64, byteLimit: Int
+    ) -> [UInt8]? {
+        readStream(of: history, from: offset, byteLimit: byteLimit, &cursor)
+    }
+
+    // MARK: The device
+
+    /// - Returns: Whether the device has got work.
+    func startFlush() -> Bool {
+        isFlushPlanned = false
+        guard let work = beginFlush() else { return false }
+        // A stalled writer has not got the latest effects.
+        let covers = store.histories == nil ? 0 : admission.isStalled ? flushedTime : world.time
+        flush = (work, world.time, covers)
+        flushingSizes = disk.sizes
+        flushNumber += 1
+        return true
+    }
+
+    /// The device has done what it was asked for, if anything.
+    func endFlush() {
+        guard let (work, _, covers) = flush.take() else { return }
+        complete(work)
+        guard process != nil else { return }
+        flushedTime = covers
+        flushedSizes = flushingSizes
+    }
+
+    /// When the flush began that is under way.
+    var flushBegin: Int64? { flush?.begin }
+
+    var writtenByteCount: UInt64 { state.written }
+
+    /// The process ends in order.
+    func stop() {
+        endFlush()
+        guard process != nil else { return }
+        store.noteStop()
+        _ = flushForStop()
+    }
+
+    func checkInvariants() { writer.checkInvariants() }
+}
