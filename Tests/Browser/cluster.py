@@ -15,15 +15,16 @@ def until(claim):
 
 
 class BusyCluster(Cluster):
-    def __init__(self):
+    def __init__(self, **node_settings):
         super().__init__(replicas=1)
+        self.node_settings = node_settings
         self.numbers = random.Random(1)
 
     def make_node(self, port):
         number = self.ports.index(port) if port in self.ports else len(self.ports)
         zone = "eu-west-" + "abc"[number % 3]
         return Node(port=port, zone=zone, host_label=f"host-{number + 1}", max_memory=32 << 20,
-                    **with_token())
+                    **with_token(), **self.node_settings)
 
     def launch(self):
         super().launch()

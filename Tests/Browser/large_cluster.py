@@ -34,14 +34,25 @@ def shard(number):
         "slots": [{"start": start, "end": end}]}
 
 
-def usage(number):
+def usage(number, age_ms=0):
+    then = time.time() - age_ms / 1_000
     link = {"node_id": name(number + SHARDS), "link": "connected", "lag_ms": number % 7,
             "lag_bytes": 0}
-    return {"node_id": name(number), "usage": {
+    return {
         "key_count": 1_000_000 + number, "memory_bytes": 2**30, "connected_clients": 40,
-        "commands_total": int(time.time() * 9_000), "errors_total": 0,
-        "duration_counts": [int(time.time() * rate) for rate in (8_000, 900, 100)],
-        "memory_limit_bytes": 2**30 + number * 2**23, "replicas": [link] * (number < SHARDS)}}
+        "commands_total": int(then * 9_000), "errors_total": 0,
+        "duration_counts": [int(then * rate) for rate in (8_000, 900, 100)],
+        "memory_limit_bytes": 2**30 + number * 2**23, "replicas": [link] * (number < SHARDS)}
+
+
+def statistics(has_history=False):
+    """Each node takes its samples at its own times."""
+    nodes = [{"node_id": name(number), "usage": usage(number)} for number in range(499)]
+    if has_history:
+        for number, one in enumerate(nodes):
+            one["history"] = [{"age_ms": age, "usage": usage(number, age)}
+                              for age in range(300_000 + 20 * number, -1, -10_000)]
+    return {"nodes": nodes}
 
 
 DOCUMENTS = {
@@ -54,7 +65,7 @@ DOCUMENTS = {
         "failure_tolerance": 2, "durability": "async"},
     "/v1/nodes": lambda: {"nodes": [node(number) for number in range(500)]},
     "/v1/shards": lambda: {"shards": [shard(number) for number in range(SHARDS)]},
-    "/v1/nodes/stats": lambda: {"nodes": [usage(number) for number in range(499)]},
+    "/v1/nodes/stats": statistics,
     "/v1/cluster/findings": lambda: {"findings": []},
     "/v1/operations": lambda: {"operations": []},
 }
@@ -65,6 +76,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         path = self.path.partition("?")[0]
         if path == "/v1/events":
             return self.stream()
+        if "include_history=true" in self.path:
+            return self.reply("application/json", json.dumps(statistics(has_history=True)).encode())
         if path in DOCUMENTS:
             return self.reply("application/json", json.dumps(DOCUMENTS[path]()).encode())
         if path.startswith("/v1/"):

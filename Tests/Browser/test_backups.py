@@ -111,7 +111,7 @@ def test_a_backup_is_made_verified_and_deleted(page, cluster, location):
     page.see("succeeded", ".title")
     page.open("/backups")
     page.wait(f"!!$('{row} .badge.good')")
-    page.act("Delete", f"Remove backup {backup}", row)
+    page.act("Delete", f"Delete backup {backup}", row)
     page.wait(f"!$('{row}')")
     assert backup not in [one["id"] for one in cluster.list("/v1/backups", "backups")]
     # The window needs the one that is left.
@@ -135,15 +135,15 @@ def test_a_schedule_is_added_edited_and_deleted(page, cluster):
                  time="30d")
     page.act("Edit", "schedule nightly", 'tr:has([title$=" nightly"])', "Save schedule",
              cron="5 4 * * 0", keep="3")
-    page.see("keeps 3, and all of 30 days")
-    page.act("Delete", "Remove backup schedule other", 'tr:has([title$=" other"])')
+    page.see("keeps the last 3, and all from the last 30 days")
+    page.act("Delete", "Delete backup schedule other", 'tr:has([title$=" other"])')
     assert [(one["name"], one["cron"], one["keep_count"], one["keep_ms"])
             for one in cluster.list("/v1/backup_schedules", "backup_schedules")] == [
         ("nightly", "5 4 * * 0", 3, 30 * 86_400_000)]
 
 
 def test_a_point_replaces_the_keys_of_a_pattern(page, cluster):
-    page.act("Create point", "Add restore point", name="before-deployment")
+    page.act("Create point", "Create restore point", name="before-deployment")
     page.see("before-deployment")
     write(cluster, USERS, "broken")
     click_on(page, ".point")
@@ -204,8 +204,8 @@ def test_a_gap_is_shown_and_cannot_be_chosen(page, cluster):
     page.size(NARROW[0], 2000)
     page.screenshot("backups-narrow-whole")
     page.size(*WIDE)
-    page.act("Delete", "Remove restore point", 'tr:has([title$=" before-deployment"])')
-    page.see("A point names an exact moment")
+    page.act("Delete", "Delete restore point", 'tr:has([title$=" before-deployment"])')
+    page.see("No restore points")
 
 
 def test_another_cluster_restores_from_the_same_location(page, cluster, location):
@@ -230,14 +230,18 @@ def test_another_cluster_restores_from_the_same_location(page, cluster, location
 def test_a_failed_location_is_shown_and_an_emptied_one_is_reset(page, cluster, location):
     page.visit(cluster.nodes[0].url)
     location.fail()
-    page.open("/backups", "The archive cannot be used now")
+    page.open("/backups", "The archive is unavailable")
+    page.see("Archive unavailable", ".finding")
+    # No page may say "ok" while there is a finding about backups.
+    assert page.run("import('/console/findings.js')"
+                    ".then(({backupState}) => backupState('ok'))") == "needs_attention"
     page.portraits("backups-unavailable")
     page.open("/", "Archive unavailable")
-    page.click("Try the location")
+    page.click("Test archive access")
     page.wait("!!$('dialog .notice.bad') && $('dialog .primary').disabled")
     page.dismiss()
     location.replace()
-    page.open("/backups", "The archive has stopped")
+    page.open("/backups", "Archiving has stopped")
     page.portraits("backups-diverged")
     page.open("/", "Archive diverged")
     page.act("Reset archive", "Reset the archive", ".finding")

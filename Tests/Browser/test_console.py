@@ -196,7 +196,8 @@ def test_pages(page, cluster):
             ("shard", f"/shards/{shard['id']}", "takes over"),
             ("operations", "/operations", "Bootstrap"), ("events", "/events", "has joined"),
             ("users", "/users", "watcher"), ("no-archive", "/backups", "--archive-url"),
-            ("audit", "/audit", "POST /v1/tokens"), ("unknown", "/nodes/../users", "No such node")):
+            ("audit", "/audit", "POST /v1/tokens"),
+            ("unknown", "/nodes/../users", "Node not found")):
         page.open(path, text)
         page.portraits(name)
 
@@ -208,7 +209,7 @@ def test_settings(page, cluster):
     def change(name, label, plan, **values):
         page.act(label, plan, f'tr:has([title="{label} {name}"])', **values)
 
-    page.open("/settings", "None is set")
+    page.open("/settings", "No cluster-wide parameters")
     change("max_lag_ms", "Change", "max_lag_ms from 10000 to 20000", value="20000")
     page.see("20000")
     change("automatic_failover", "Change", "from true to false", value="false")
@@ -217,7 +218,7 @@ def test_settings(page, cluster):
 
     page.click("Set a parameter")
     page.type("dialog [name=parameter]", "port")
-    page.see("cannot have 'port'", "dialog")
+    page.see("unsupported parameter 'port'", "dialog")
     page.dismiss()
     page.click("Set a parameter")
     page.type("dialog [name=parameter]", "maxmemory")
@@ -238,7 +239,7 @@ def test_settings(page, cluster):
     page.size(*WIDE)
     for name in config()["parameters"]:
         change(name, "Unset", "to unset")
-    page.see("None is set")
+    page.see("No cluster-wide parameters")
 
 
 def test_functions(page, cluster):
@@ -406,7 +407,7 @@ def test_deletion_by_pattern(page, cluster):
     page.open("/keys")
     page.click("Delete keys")
     page.type("dialog [name=pattern]", "*")
-    page.see("nothing but wildcards", "dialog")
+    page.see("contains only wildcards", "dialog")
     page.type("dialog [name=pattern]", "doomed:*")
     page.see("Found 3 keys", "dialog")
     page.see(ATTACK, "dialog")
@@ -473,6 +474,9 @@ def test_handovers(page, cluster):
     page.open(f"/shards/{shard['id']}")
     page.act("Fail over", "Fail over")
     page.see("Nothing was lost")
+    page.open("/operations", "Planned failover")
+    page.see("ada (REST API, 127.0.0.1)", "tbody tr")
+    page.see("a user requested the failover", "tbody tr")
     assert cluster.shards()[1]["primary_id"] == shard["replica_ids"][0]
     cluster.await_health()
     page.open(f"/nodes/{shard['replica_ids'][0]}")
@@ -493,7 +497,7 @@ def test_spare(page, cluster):
     page.run("$('.spares a').click()")
     page.see("spare", ".title")
     page.act("Remove node", "Remove node")
-    page.see("No such node")
+    page.see("Node not found")
     end([cluster.nodes.pop()])
 
 
@@ -517,7 +521,7 @@ def test_spec(page, cluster):
     page.see(f"The primary of {chosen['id'][:8]}")
     page.portraits("spec")
     page.open("/", "Steps advised")
-    page.act("Apply plan", "Hand", ".finding")
+    page.act("Apply plan", "Fail shard", ".finding")
     page.see("succeeded", ".title")
     assert cluster.shards()[2]["primary_id"] == successor["id"]
 
@@ -543,14 +547,17 @@ def test_maintenances(page, cluster):
     shard = cluster.shards()[1]
     replica = cluster.node(shard["replica_ids"][0])
     page.open(f"/nodes/{replica['id']}")
-    page.act("Safe to stop?", "It is safe", confirmation="Request maintenance", end="owner")
+    page.act("Safe to stop?", "Stopping is safe",
+             confirmation="Request maintenance window", end="owner")
     page.see("granted", ".title")
-    page.open("/maintenances", "1 node may stop")
+    page.open("/maintenance", "You can stop 1 node")
     host = cluster.node(shard["primary_id"])["host_label"]
-    page.act("Request maintenance", "It is not safe now", scope=f"host:{host}")
+    page.act("Request maintenance window", "Stopping is not safe now", scope=f"host:{host}")
     page.see("waiting", ".title")
     waiting, granted = cluster.get("/v1/maintenance_windows")["maintenance_windows"]
-    page.open("/maintenances", waiting["blockers"][0]["message"])
+    message = json.dumps(waiting["blockers"][0]["message"])
+    page.open("/maintenance", page.run(
+        f"import('/console/widgets.js').then(({{withAddresses}}) => withAddresses({message}))"))
     page.portraits("maintenances")
     page.click("Renew", "tbody tr:first-child")
     renewed = page.shell(page.wait("$('dialog pre')?.textContent") + " -o json")
@@ -561,14 +568,14 @@ def test_maintenances(page, cluster):
     page.act("End", "", "tbody tr:nth-child(2)")
     assert statuses() == ["cancelled", "granted"]
     page.act("End", "", "tbody tr:first-child")
-    page.see("No maintenance is open")
+    page.see("No maintenance window is open")
     assert statuses() == ["cancelled", "ended"]
 
     cluster.configure(durability="sync")
-    page.click("Request maintenance")
+    page.click("Request maintenance window")
     page.type("dialog [name=scope]", f"zone:{replica['zone']}")
-    page.see("It is not safe now", "dialog")
-    page.click("Request maintenance", "dialog")
+    page.see("Stopping is not safe now", "dialog")
+    page.click("Request maintenance window", "dialog")
     page.see("Waiting would not help", "dialog")
     assert page.run("$('dialog .primary').disabled")
     page.screenshot("dialog-unsafe")
@@ -607,7 +614,7 @@ def test_dead_primary(page, cluster):
     page.open("/?color=keys", "not reported")
     page.act("Resume failover", "Resume automatic", ".finding")
     page.see("Degraded", "h1")
-    page.see("has failed over")
+    page.see("failed over at")
     page.wait("$$('.finding.warn strong').map((one) => one.textContent).join() === 'Node down'")
     page.portraits("degraded")
 
@@ -644,7 +651,7 @@ def test_lost_node(page, cluster):
     node, *others = cluster.nodes
 
     def is_reported():
-        page.see(f"The node {node.address} is gone")
+        page.see(f"The node {node.address} is unreachable")
         assert page.run("$$('.verdict button').every((button) => button.disabled)")
         assert page.run("$('.others a').origin") in [other.url for other in others]
 
@@ -673,6 +680,13 @@ def test_500_nodes(page, cluster):
     rate = (len(page.requests()) - count) / (time.monotonic() - start)
     print(f"500 nodes, 50 events a second: {rate:.1f} requests a second")
     assert rate < 5 and page.run("$$('*').length") < 2_000
+    page.see("5 min ago", ".chart")
+    page.wait("$$('.chart .line').every((line) => line.getBBox().width > 270)")
+    rates = page.run("import('/console/model.js').then(({cluster}) => cluster.samples.slice(0, 25)"
+                     ".map(({usages}) => [...usages.values()][7].rate))")
+    assert rates == pytest.approx([9_000] * 25, rel=0.01)
+    assert sum(one["url"].startswith(f"{page.origins[-1]}/v1/nodes/stats?include_history")
+               for one in page.requests()) == 1
     page.portraits("large")
     page.open("/zones", "Show all 167 hosts")
     page.see("1 down")

@@ -12,7 +12,8 @@
 // - `preview(plan)`: elements above the steps, such as the counts of a dry run.
 // - `needsKey`: a repeat would be refused, so the request has an `Idempotency-Key`.
 // - `role`: the role that it needs, if that is not operator.
-// - `startsOperation`, `needsReason`, `commandLacksReason`, `isDangerous(values)`.
+// - `startsOperation`, `needsReason`, `commandLacksReason`, `isDangerous(values)`,
+//   `worksWithoutLeader`.
 
 import { field, openChange, select } from "./change-dialog.js";
 import { el } from "./dom.js";
@@ -23,6 +24,13 @@ import { hasRole } from "./session.js";
 import { option } from "./shell.js";
 import { holdings, nodeName } from "./widgets.js";
 
+/** Why the action cannot succeed at the moment; null if it can. */
+function whyDisabled(action) {
+  if (live.lostAt) return "The console has lost the connection to its node.";
+  if (cluster.summary.leader_id || action.worksWithoutLeader) return null;
+  return "The cluster cannot be changed until it has a Raft leader again.";
+}
+
 /** Nothing for a viewer, or without an action. */
 export const actionButton = (action) =>
   action &&
@@ -31,8 +39,8 @@ export const actionButton = (action) =>
     "button",
     {
       key: action.title ?? action.label,
-      title: action.title,
-      disabled: live.lostAt !== null,
+      title: whyDisabled(action) ?? action.title,
+      disabled: whyDisabled(action) !== null,
       onclick: () => openChange(action),
     },
     action.label,
@@ -45,7 +53,7 @@ export const ifUnchanged = (plan) => ({ headers: { "If-Match": `"${plan.based_on
 const RATES = { "": undefined, "10MB": 1e7, "1MB": 1e6, "100kB": 1e5 };
 const rateField = () =>
   field(
-    "Copy at most",
+    "Rate limit",
     select(
       "rate",
       Object.keys(RATES).map((rate) => [rate, `${rate || "100MB"}/s`]),
@@ -70,7 +78,7 @@ export function moveSlots(ranges = [], chosen = "") {
   return {
     label: "Move slots",
     startsOperation: true,
-    about: "The keys are copied while clients go on. Then the slots change hands.",
+    about: "Copies the keys while clients keep working, then gives the slots to the target shard.",
     fields: () => [
       field(
         "Slots",
@@ -112,9 +120,9 @@ export const rebalance = (chosen = "slots") => (hasDatabases() ? null : rebalanc
 const rebalanceBy = (chosen) => ({
   label: "Rebalance",
   startsOperation: true,
-  about: "Moves as few slots as it takes to give every shard the same share.",
+  about: "Moves as few slots as possible so that every shard has an equal share.",
   fields: () => [
-    field("Even out", select("strategy", ["slots", "keys", "memory", "traffic"], { chosen })),
+    field("Balance by", select("strategy", ["slots", "keys", "memory", "traffic"], { chosen })),
     rateField(),
   ],
   request: ({ strategy, rate }) => post("/v1/rebalances", { strategy, options: rateOptions(rate) }),
@@ -124,21 +132,24 @@ const rebalanceBy = (chosen) => ({
   }),
 });
 
+export const canFailOver = (shard) =>
+  shard.members.some((node) => node.id !== shard.primary_id && !isDown(node));
+
 /** If `node` is a replica, the form proposes it as the next primary. */
 export function failOver(shard, node, chosen = isDown(shard) ? "forced" : "graceful") {
   const modes = [
-    ["graceful", "graceful: the primary hands over, nothing is lost"],
-    ["forced", "forced: the primary is not asked"],
-    ["unsafe", "unsafe: any replica, even if it lacks writes"],
+    ["graceful", "graceful: wait for the replica, lose no writes"],
+    ["forced", "forced: do not contact the primary"],
+    ["unsafe", "unsafe: allow a replica that is missing writes"],
   ];
   return {
     label: "Fail over",
     title: `Fail over shard ${shortID(shard.id)}`,
     startsOperation: true,
-    about: `A replica takes the place of the primary ${nodeName(shard.primary_id)}.`,
+    about: `Promotes a replica to replace the primary ${nodeName(shard.primary_id)}.`,
     fields: () => [
       field(
-        "Next primary",
+        "New primary",
         select(
           "target",
           [["", "The best replica"], ...shard.replica_ids.map((id) => [id, nodeName(id)])],
@@ -164,7 +175,7 @@ export const drain = (node) => ({
   label: "Drain",
   title: `Drain ${node.address}`,
   startsOperation: true,
-  about: "Other nodes take over what it serves, so that it can be stopped or removed.",
+  about: "Moves this node's work to other nodes, so that you can stop or remove the node.",
   request: () => post("/v1/drains", { node_id: node.id }),
   command: () => ["node", "drain", node.address],
   pin: ifUnchanged,
@@ -173,7 +184,7 @@ export const drain = (node) => ({
 export const addNode = () => ({
   label: "Add node",
   startsOperation: true,
-  about: "An empty node that runs already joins the cluster as a spare.",
+  about: "Adds a node to the cluster as a spare. The node must be running and empty.",
   fields: addressField,
   request: ({ address }) => post("/v1/nodes", { address }),
   command: ({ address }) => ["node", "add", address],
@@ -185,9 +196,9 @@ const addressField = () =>
 export const removeNode = (id) => ({
   label: "Remove node",
   title: `Remove ${nodeName(id)}`,
-  about: "It leaves the cluster, and stays out if it starts again.",
+  about: "Removes the node from the cluster. The node does not rejoin when it restarts.",
   request: () => ({ method: "DELETE", path: `/v1/nodes/${id}` }),
-  command: () => ["node", "remove", shortID(id)],
+  command: () => ["node", "remove", nodeName(id)],
   isDangerous: () => true,
 });
 
@@ -199,11 +210,11 @@ export function replicate(id, chosen = "") {
   return {
     label: "Make replica",
     title: id ? `Make ${nodeName(id)} a replica` : undefined,
-    about: "It copies the keys of the shard, and gives up those that it has.",
+    about: "The node discards its own keys and copies the keys of the chosen shard.",
     fields: () => [
       !id && addressField(),
       field(
-        "Of shard",
+        "Shard",
         select("primary", [["", "Choose a shard"], ...primaries], { chosen, required: true }),
       ),
     ],
@@ -224,7 +235,7 @@ export function replicate(id, chosen = "") {
 export const markLeaving = ({ id, address, is_leaving }) => ({
   label: is_leaving ? "Mark as staying" : "Mark as leaving",
   title: `Mark ${address} as ${is_leaving ? "staying" : "leaving"}`,
-  about: "The autopilot gives a leaving node a successor, and then nothing more.",
+  about: "The autopilot replaces a node that is marked as leaving, and gives it no new work.",
   request: () => ({ method: "PATCH", path: `/v1/nodes/${id}`, body: { is_leaving: !is_leaving } }),
   command: () => ["node", "set", address, is_leaving ? "--staying" : "--leaving"],
 });
@@ -238,10 +249,10 @@ const pause = (scope, name, about) => ({
   label: `Pause ${scope}`,
   title: `Pause ${name}`,
   needsReason: true,
-  about: `${about} The pause ends by itself.`,
+  about: `${about} The pause ends automatically after the chosen time.`,
   fields: () =>
     field(
-      "For",
+      "Duration",
       select("minutes", [
         ["15", "15 minutes"],
         ["60", "1 hour"],
@@ -267,16 +278,24 @@ const resume = (scope, name, about) => ({
 });
 
 export const pauseFailover = () =>
-  pause("failover", "automatic failover", "A primary that fails meanwhile is not replaced.");
+  pause("failover", "automatic failover", "A primary that fails during the pause is not replaced.");
 
 export const resumeFailover = () =>
-  resume("failover", "automatic failover", "Primaries that have failed are replaced again.");
+  resume(
+    "failover",
+    "automatic failover",
+    "Failed primaries will be replaced automatically again.",
+  );
 
 export const pauseAutopilot = () =>
-  pause("autopilot", "the autopilot", "It starts no step. Failovers and steps under way go on.");
+  pause(
+    "autopilot",
+    "the autopilot",
+    "The autopilot starts no new steps. Running steps and automatic failovers continue.",
+  );
 
 export const resumeAutopilot = () =>
-  resume("autopilot", "the autopilot", "It takes the steps of its plan again.");
+  resume("autopilot", "the autopilot", "The autopilot continues to carry out its plan.");
 
 /** What can be done to an operation that runs. */
 export function steering(operation) {
@@ -291,21 +310,21 @@ export function steering(operation) {
   });
   return [
     (keyImport || (migration && migration.options.cutover !== "automatic")) &&
-      action("cutover", "Cut over", "What was copied changes hands as soon as it is complete."),
+      action("cutover", "Cut over", "Switches over to the target as soon as the copy is complete."),
     migration &&
       (migration.is_paused
-        ? action("resume", "Resume", "The slots that are left go on moving.")
-        : action("pause", "Pause", "No more slots move until you resume it.")),
+        ? action("resume", "Resume", "Continues to move the remaining slots.")
+        : action("pause", "Pause", "No more slots move until you resume the operation.")),
     key_operation &&
       (key_operation.is_paused
-        ? { ...action("resume", "Resume", "The keys that are left are visited."), role: "admin" }
-        : action("pause", "Pause", "No more keys are visited until an admin resumes it.")),
+        ? { ...action("resume", "Resume", "Continues with the remaining keys."), role: "admin" }
+        : action(
+            "pause",
+            "Pause",
+            "No more keys are processed until an admin resumes the operation.",
+          )),
     is_cancellable &&
-      action(
-        "cancel",
-        "Cancel operation",
-        "It starts no further step. Finished steps are not undone.",
-      ),
+      action("cancel", "Cancel operation", "Stops the operation. Finished steps are not undone."),
   ];
 }
 
@@ -315,7 +334,7 @@ export const acknowledge = ({ id, kind, failover }) =>
   !failover.is_acknowledged && {
     label: "Acknowledge",
     title: `Acknowledge failover ${shortOperationID(id)}`,
-    about: "This and earlier failovers of the shard no longer count towards its limit.",
+    about: "This and earlier failovers stop counting towards the shard's failover limit.",
     request: () => post(`/v1/failovers/${id}/acknowledge`),
     command: () => ["operation", "acknowledge", id],
   };

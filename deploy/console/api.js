@@ -17,7 +17,8 @@ export const token = {
 export class APIError extends Error {
   constructor(status, problem) {
     super(
-      problem?.detail ?? (status ? `The reply has status ${status}.` : "The node does not answer."),
+      problem?.detail ??
+        (status ? `The request failed with HTTP status ${status}.` : "The node is not responding."),
     );
     Object.assign(this, { status, problem });
   }

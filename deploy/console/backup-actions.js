@@ -56,7 +56,7 @@ export function flushMoments({ flushes }) {
 
 export const backUp = () => ({
   label: "Back up now",
-  about: "Each primary writes its keys to the archive while clients go on.",
+  about: "Each primary writes its keys to the archive while clients keep working.",
   role: "admin",
   startsOperation: true,
   request: () => post("/v1/backups", {}),
@@ -66,7 +66,7 @@ export const backUp = () => ({
 export const verifyBackup = ({ id, cluster_id }) => ({
   label: "Verify",
   title: `Verify backup ${shortOperationID(id)}`,
-  about: "The primaries read every byte of it. No key changes.",
+  about: "Reads the whole backup to check that it is intact. No keys are changed.",
   role: "admin",
   startsOperation: true,
   commandLacksReason: true,
@@ -87,7 +87,7 @@ const removal = (title, about, path, command) => ({
 export const deleteBackup = ({ id }) =>
   removal(
     `Delete backup ${shortOperationID(id)}`,
-    "Its objects leave the archive. That cannot be undone.",
+    "Deletes the backup's files from the archive. This cannot be undone.",
     `/v1/backups/${id}`,
     ["backup", "delete", id],
   );
@@ -95,7 +95,7 @@ export const deleteBackup = ({ id }) =>
 export const createPoint = () => ({
   label: "Create point",
   title: "Create a restore point",
-  about: "It names one exact moment of all shards. Writes pause briefly for it.",
+  about: "Marks a consistent point in time across all shards. Writes pause briefly.",
   role: "admin",
   needsKey: true,
   fields: () => nameField("", "before-deployment"),
@@ -106,7 +106,7 @@ export const createPoint = () => ({
 export const deletePoint = ({ name }) =>
   removal(
     `Delete restore point ${name}`,
-    "Only the name goes. Its time can still be restored.",
+    "Deletes only the name. You can still restore to the same time.",
     `/v1/restore_points/${name}`,
     ["restore-point", "delete", name],
   );
@@ -122,14 +122,14 @@ export const setSchedule = ({ name = "", cron = "0 3 * * *", keep_count = 7, kee
   label: name ? "Edit" : "Add schedule",
   title: name ? `Edit schedule ${name}` : undefined,
   confirmation: "Save schedule",
-  about: "The leader starts a backup at these times, and deletes the ones that it need not keep.",
+  about: "The cluster takes a backup at these times, and deletes the schedule's old backups.",
   role: "admin",
   fields: () => [
     nameField(name, "nightly"),
-    field("Cron line, in UTC", input("cron", cron, { required: true })),
-    field("Keep the newest", input("keep", keep_count, { required: true, type: "number", min: 1 })),
+    field("Cron expression (UTC)", input("cron", cron, { required: true })),
+    field("Backups to keep", input("keep", keep_count, { required: true, type: "number", min: 1 })),
     field(
-      "Keep older ones for",
+      "Keep every backup for at least",
       input("time", durationText(keep_ms), {
         pattern: "[0-9]+[smhd]",
         placeholder: "Optional, such as 12h or 30d",
@@ -154,7 +154,7 @@ export const setSchedule = ({ name = "", cron = "0 3 * * *", keep_count = 7, kee
 export const deleteSchedule = ({ name }) =>
   removal(
     `Delete schedule ${name}`,
-    "It starts no further backup. Those that it has made stay.",
+    "Stops the scheduled backups. Existing backups are kept.",
     `/v1/backup_schedules/${name}`,
     ["backup", "schedule", "delete", name],
   );
@@ -162,8 +162,8 @@ export const deleteSchedule = ({ name }) =>
 export const resetArchive = () => ({
   label: "Reset archive",
   about:
-    "The cluster goes on with what the location has. " +
-    "First stop any copy of it that writes there.",
+    "Archiving restarts from the current contents of the archive location. " +
+    "First stop any copy of this cluster that writes there.",
   role: "admin",
   request: () => post("/v1/archive/reset"),
   command: () => ["archive", "reset"],
@@ -174,12 +174,12 @@ export const resetArchive = () => ({
 const momentOptions = ({ archive, backups, points }) => [
   ...(archive.windows.length > 0
     ? [
-        ["latest", "The latest moment"],
-        ["time", "A time"],
+        ["latest", "As recent as possible"],
+        ["time", "A specific time"],
       ]
     : []),
   ...flushMoments(archive).map(({ at }) => [`flush:${at}`, `Before the flush at ${clock(at)}`]),
-  ...points.map(({ name, at }) => [`point:${name}`, `Point ${name}, ${clock(at)}`]),
+  ...points.map(({ name, at }) => [`point:${name}`, `Restore point ${name}, ${clock(at)}`]),
   ...backups.map(({ id, started_at }) => [
     `backup:${id}`,
     `Backup ${shortOperationID(id)}, ${clock(started_at)}`,
@@ -223,17 +223,19 @@ function momentFields(contents, moment, time) {
       (error) => [["", error.message]],
     );
     if (sources.value !== id) return;
-    patch(moments, [...select("", options.length > 0 ? options : [["", "It has none"]]).children]);
+    patch(moments, [
+      ...select("", options.length > 0 ? options : [["", "Nothing to restore"]]).children,
+    ]);
     moments.dispatchEvent(new Event("input", { bubbles: true }));
   };
   moments.oninput();
-  return [field("From", sources), field("Moment", moments), whenField];
+  return [field("From", sources), field("Point in time", moments), whenField];
 }
 
 const PART_CHOICES = [
   ["", "Only into a new, empty cluster"],
   ["with", "Restore"],
-  ["skip", "Leave out"],
+  ["skip", "Skip"],
 ];
 
 const chosenParts = (values, choice = "with") => PARTS.filter((part) => values[part] === choice);
@@ -242,14 +244,14 @@ const chosenParts = (values, choice = "with") => PARTS.filter((part) => values[p
 export const restore = (contents, moment, time) => ({
   label: "Restore",
   title: "Restore keys",
-  about: "The keys of that moment are written into this cluster. No other key is deleted.",
+  about: "Restores keys as they were at the chosen time. Keys created since then are kept.",
   role: "admin",
   startsOperation: true,
   fields: () => [
     momentFields(contents, moment, time),
-    field("Pattern", input("pattern", "", { placeholder: "All keys, or such as session:*" })),
+    field("Pattern", input("pattern", "", { placeholder: "Optional, such as session:*" })),
     field(
-      "Keys that exist",
+      "Existing keys",
       select("on_conflict", Object.entries(CONFLICTS), {
         chosen: foreign(contents.archive.cluster_id) ? "refuse" : "keep",
       }),
@@ -276,7 +278,7 @@ export const restore = (contents, moment, time) => ({
     ...option("--match", values.pattern.replace(/^-/, "\\-")),
     ...option("--on-conflict", values.on_conflict !== "refuse" && values.on_conflict),
     ...chosenParts(values).flatMap((part) => ["--with", part]),
-    ...chosenParts(values, "skip").map((part) => `--skip-${part}`),
+    ...chosenParts(values, "skip").flatMap((part) => ["--skip", part]),
   ],
   preview: (plan) => plan.restore && restoreCounts(plan.restore),
   isDangerous: (values) => values.on_conflict === "replace" || chosenParts(values).length > 0,
@@ -296,7 +298,7 @@ const restoreCounts = (counts) =>
       "p",
       el("strong", `${counts.is_complete ? "" : "At least "}${plural(counts.key_count, "key")}`),
       ` with ${bytes(counts.byte_count)}, as of ${preciseClock(counts.at)}. `,
-      counts.with && `It also restores the ${counts.with.join(", ")}. `,
+      counts.with && `The restore also includes the ${counts.with.join(", ")}. `,
       !counts.is_complete &&
         muted(`${count(counts.slots_counted)} of ${count(SLOT_COUNT)} slots were counted.`),
     ),

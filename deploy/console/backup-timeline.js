@@ -61,7 +61,7 @@ export function timelineCard(contents) {
         "div.reading",
         chosen
           ? [el("strong", preciseClock(chosen.time)), el("span", chosen.label)]
-          : muted("Click a moment or a mark to restore it."),
+          : muted("Click the timeline or a marker to restore to that time."),
       ),
       el(
         "div.plot",
@@ -76,7 +76,8 @@ export function timelineCard(contents) {
             role: "slider",
             tabIndex: 0,
             ariaLabel:
-              "Moment to restore. Arrows move, with Shift to the next mark. Enter opens it.",
+              "Time to restore to. Arrow keys change the time, and jump between markers " +
+              "with Shift. Enter opens the restore dialog.",
             ariaValueMin: axis.start,
             ariaValueMax: axis.end,
             ariaValueNow: chosen?.time ?? axis.end,

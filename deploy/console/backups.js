@@ -20,6 +20,7 @@ import {
 import { timelineCard } from "./backup-timeline.js";
 import { select } from "./change-dialog.js";
 import { el } from "./dom.js";
+import { backupFindingsCard, backupState } from "./findings.js";
 import {
   age,
   bytes,
@@ -48,8 +49,10 @@ import {
   notice,
   pageHead,
   pending,
+  requester,
   shardLink,
   time,
+  withAddresses,
 } from "./widgets.js";
 
 const BACKUPS_PER_PAGE = 10;
@@ -58,14 +61,17 @@ const FLUSH_LIMIT = 5;
 const GAP_LIMIT = 3;
 const TROUBLES = {
   degraded: ["warn", "The archive needs attention. "],
-  unavailable: ["warn", "The archive cannot be used now. "],
-  diverged: ["bad", "The archive has stopped. "],
+  unavailable: ["warn", "The archive is unavailable. "],
+  diverged: ["bad", "Archiving has stopped. "],
 };
 
 export function backupsPage() {
   const title = "Backups";
   if (!hasRole("admin")) {
-    return [pageHead({ title }), empty("Only an admin can see the backups: they have all keys.")];
+    return [
+      pageHead({ title }),
+      empty("Only an admin can see backups, because they contain all keys."),
+    ];
   }
   const source = foreign(route().query.cluster);
   const readOfSource = (path, isList) =>
@@ -77,7 +83,7 @@ export function backupsPage() {
     return [
       pageHead({ title, badges: badge("off") }),
       archive.location
-        ? notice("info", `The archive has not begun: ${archive.message}.`)
+        ? notice("info", `Archiving has not started yet: ${archive.message}.`)
         : setupCard(),
     ];
   }
@@ -94,13 +100,14 @@ export function backupsPage() {
   return [
     pageHead({
       title,
-      badges: badge(archive.state),
+      badges: badge(source ? archive.state : backupState(archive.state)),
       actions: [
         sourceChoice(archive),
         [canRestore && restore(contents), !source && backUp()].map(actionButton),
       ],
     }),
     troubleNotice(archive),
+    !source && backupFindingsCard(),
     stateCard(archive),
     running.length > 0 && card("Running", {}, operationsTable(running)),
     canRestore && timelineCard(contents),
@@ -129,8 +136,8 @@ const setupCard = () =>
       "div.prose",
       el(
         "p",
-        "With an archive the cluster makes backups, and can restore any recent moment. ",
-        "Start all nodes with the same location, one after the other: ",
+        "An archive gives you automatic backups and point-in-time recovery. ",
+        "To set one up, restart the nodes one at a time with the same archive location: ",
         "an S3 bucket, or a directory that they share.",
       ),
       commandBlock("ember-node --archive-url s3://BUCKET/PREFIX"),
@@ -162,8 +169,8 @@ function troubleNotice({ state, message }) {
     notice(
       tone,
       el("strong", verdict),
-      message && `${capitalized(message)}. `,
-      "The location may no longer have what this page shows. ",
+      message && `${capitalized(withAddresses(message))}. `,
+      "Some of the backups on this page may not be restorable. ",
       state === "diverged" && actionButton(resetArchive()),
     )
   );
@@ -181,7 +188,7 @@ function stateCard({ location, windows, gaps, is_continuous, last_backup_at, byt
             ["Restorable from", time(windows[0].start_at)],
             ["Restorable until", time(windows.at(-1).end_at)],
           ]
-        : [["Restorable", is_continuous ? "no window yet" : "only backups"]]),
+        : [["Restorable", is_continuous ? "nothing yet" : "only backups"]]),
       ["Size", bytes(byte_count)],
     ),
     gaps.length > 0 &&
@@ -246,9 +253,12 @@ const BACKUP_COLUMNS = [
     title: "Backup",
     cell: ({ id, is_base, is_partial, is_damaged }) => [
       el("code", { title: id }, shortOperationID(id)),
-      is_base && [" ", el("span.tag", { title: "The restorable window needs it" }, "base")],
-      is_partial && [" ", el("span.tag", { title: "It lacks slots that had no owner" }, "partial")],
-      is_damaged && [" ", el("span.tag", { title: "It could not be read" }, "damaged")],
+      is_base && [" ", el("span.tag", { title: "Needed for point-in-time recovery" }, "base")],
+      is_partial && [
+        " ",
+        el("span.tag", { title: "Does not include slots that were unassigned" }, "partial"),
+      ],
+      is_damaged && [" ", el("span.tag", { title: "This backup could not be read" }, "damaged")],
     ],
   },
   { title: "Started", kind: "minor", cell: ({ started_at }) => time(started_at) },
@@ -299,7 +309,7 @@ function pointsTable(contents) {
     {
       title: "Name",
       kind: "text",
-      cell: ({ name, created_by }) => [name, el("div.hint", `by ${created_by}`)],
+      cell: ({ name, created_by }) => [name, el("div.hint", "by ", requester(created_by))],
     },
     { title: "Time", kind: "corner", cell: ({ at }) => time(at) },
     buttons((point) => [
@@ -307,7 +317,7 @@ function pointsTable(contents) {
       !foreign(contents.archive.cluster_id) && deletePoint(point),
     ]),
   ];
-  const none = "None. A point names an exact moment, such as before a deployment.";
+  const none = "No restore points. Create one before a risky change, such as a deployment.";
   return el("div.stacked", table(columns, contents.points, { key: ({ name }) => name, none }));
 }
 
@@ -319,8 +329,8 @@ const SCHEDULE_COLUMNS = [
       name,
       el(
         "div.hint",
-        `keeps ${count(keep_count)}`,
-        keep_ms > 0 && `, and all of ${duration(keep_ms)}`,
+        `keeps the last ${count(keep_count)}`,
+        keep_ms > 0 && `, and all from the last ${duration(keep_ms)}`,
       ),
     ],
   },
@@ -331,7 +341,10 @@ const SCHEDULE_COLUMNS = [
 
 function schedulesCard() {
   const list = read("/v1/backup_schedules", { isList: true });
-  const options = { key: ({ name }) => name, none: "None. A schedule makes backups by itself." };
+  const options = {
+    key: ({ name }) => name,
+    none: "No schedules. Add one to take backups at regular times.",
+  };
   return card(
     "Schedules",
     { tools: actionButton(setSchedule()) },
@@ -349,9 +362,9 @@ export function archiveCard({ kind, archive }) {
       ["Backup", el("code", { title: backup_id }, shortOperationID(backup_id))],
       origin && ["Origin", origin],
       foreign(source_cluster_id) && ["From cluster", el("code", shortID(source_cluster_id))],
-      kind === "restore" && at && ["Moment", preciseClock(at)],
+      kind === "restore" && at && ["Point in time", preciseClock(at)],
       pattern && ["Pattern", el("code", pattern)],
-      on_conflict && ["Keys that exist", words(on_conflict)],
+      on_conflict && ["Existing keys", words(on_conflict)],
       ["Keys", count(archive.key_count)],
       ["Size", bytes(archive.byte_count)],
       ...(kind === "restore" ? restoredKeys(archive) : []),

@@ -8,7 +8,7 @@ import { el, patch } from "./dom.js";
 import { capitalized, plural, slotCount, slotRanges, words } from "./format.js";
 import { invalidate } from "./live.js";
 import { curl, quoted } from "./shell.js";
-import { commandBlock, muted, notice, shardLink, subjectLink } from "./widgets.js";
+import { commandBlock, muted, notice, shardLink, subjectLink, withAddresses } from "./widgets.js";
 
 /** In milliseconds: the pause in typing after which the plan is asked for. */
 const TYPING_DELAY = 250;
@@ -66,7 +66,7 @@ class ChangeDialog {
             autocomplete: "off",
             placeholder: action.needsReason
               ? "Shown to other operators"
-              : "Optional, for the audit",
+              : "Optional, for the audit log",
           }),
         ),
       ),
@@ -113,7 +113,7 @@ class ChangeDialog {
       .map(({ code }) => code);
     const accept = (code) => {
       this.overrides = [...this.overrides, code];
-      this.plan(0, "You have overridden a blocker. Its risk is now among the warnings.");
+      this.plan(0, "You have overridden a blocker. The risk is now listed as a warning.");
     };
     return [...new Set(codes)].map((code) =>
       el(
@@ -214,7 +214,7 @@ function planView({ values, plan, error, remark }, { title, describe, preview, v
   const isRefused = error?.problem?.blockers?.length > 0;
   return [
     remark && notice("info", remark),
-    !plan && !error && muted("Asking the cluster…"),
+    !plan && !error && muted("Running a dry run…"),
     plan && verdict?.(plan, isRefused),
     plan && preview?.(plan),
     plan?.plan.length === 0 &&
@@ -227,11 +227,15 @@ function planView({ values, plan, error, remark }, { title, describe, preview, v
           "ol.steps",
           plan.plan.map((one) => el("li", stepView(one, title))),
         )),
-    plan?.warnings.map((warning) => notice("warn", `${capitalized(warning)}.`)),
+    plan?.warnings.map((warning) => notice("warn", `${capitalized(withAddresses(warning))}.`)),
     blockers.map((one) =>
-      notice(verdict && !isRefused ? "warn" : "bad", subjectLink(one.subject), `: ${one.message}`),
+      notice(
+        verdict && !isRefused ? "warn" : "bad",
+        subjectLink(one.subject),
+        `: ${withAddresses(one.message)}`,
+      ),
     ),
-    error && blockers.length === 0 && notice("bad", error.message),
+    error && blockers.length === 0 && notice("bad", withAddresses(error.message)),
   ];
 }
 
@@ -250,14 +254,17 @@ export function stepView({ action, subject, shard_id, slots, slot_count, reason 
     ],
     add_replica: ["Make ", it, " a replica of ", shard],
     release_replica: ["Release ", it, " from ", shard],
-    hand_over: ["Hand ", shard, " over to ", it],
-    put_spec: "Store the spec",
+    hand_over: ["Fail shard ", shard, " over to ", it],
+    set_spec: "Store the spec",
     back_up: "Back up all shards",
-    import_keys: ["Write the keys of shard ", it],
-    put_backup_schedule: ["Store the schedule ", it],
+    import_keys: ["Import the keys of shard ", it],
+    set_backup_schedule: ["Store the schedule ", it],
     reset_archive: "Reset the archive",
   }[action];
-  return [sentence ?? [`${capitalized(words(action))} `, it], reason && muted(`: ${reason}`)];
+  return [
+    sentence ?? [`${capitalized(words(action))} `, it],
+    reason && muted(`: ${withAddresses(reason)}`),
+  ];
 }
 
 function commands(action, { values, change: { method, path, body } }, overrides) {
@@ -270,8 +277,11 @@ function commands(action, { values, change: { method, path, body } }, overrides)
   ].map((line) => line.map(quoted).join(" "));
   const headers = reason ? { "X-Reason": reason } : {};
   return [
-    action.command && [el("h3", "The same with emberctl"), commandBlock(emberctl.join(" \\\n  "))],
-    el("h3", "The same with curl"),
+    action.command && [
+      el("h3", "Equivalent emberctl command"),
+      commandBlock(emberctl.join(" \\\n  ")),
+    ],
+    el("h3", "Equivalent curl command"),
     commandBlock(
       curl(
         { method, url: location.origin + path, headers, body: JSON.stringify(body, null, 1) },

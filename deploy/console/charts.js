@@ -1,7 +1,7 @@
-// Small live charts of the load. They begin when the page is opened: a node keeps no history.
+// Small live charts of the load. They start with the history that each node keeps of itself.
 
 import { el } from "./dom.js";
-import { bytes, clock, compact, latency, rate, sum } from "./format.js";
+import { bytes, clock, compact, latency, plural, rate, sum } from "./format.js";
 import { redraw } from "./live.js";
 import { HISTORY_LIMIT, cluster } from "./model.js";
 
@@ -14,6 +14,9 @@ let pointer = null;
 
 /** Each is of all nodes with these ids together. */
 export function loadCharts(ids) {
+  const hasData = cluster.samples.some(({ usages }) => ids.some((id) => usages.has(id)));
+  if (!hasData) return null;
+  const silent = ids.filter((id) => !cluster.nodes.get(id)?.usage).length;
   const series = (measure, combine = sum) =>
     cluster.samples.map(({ time, isAfterGap, usages }) => {
       const values = ids
@@ -42,6 +45,8 @@ export function loadCharts(ids) {
     chart("Memory", bytes, total("memory_bytes"), { unit: 1_024 }),
     chart("Keys", compact, series(keys)),
     chart("Clients", compact, total("connected_clients")),
+    silent > 0 &&
+      el("p.hint", `The charts lack data from ${plural(silent, "node")} that did not respond.`),
   );
 }
 

@@ -34,7 +34,7 @@ export function databaseSelector() {
 const COLUMNS = [
   { title: "Database", cell: ({ database }) => slotLink(database, database) },
   { title: "Keys", kind: "number", cell: (row) => count(row.key_count) },
-  { title: "That expire", kind: "number.minor", cell: (row) => count(row.expiring_key_count) },
+  { title: "Keys with a TTL", kind: "number.minor", cell: (row) => count(row.expiring_key_count) },
   { title: "Memory", kind: "number", cell: (row) => bytes(row.memory_bytes) },
   { title: "Traffic", kind: "number.minor", cell: (row) => `${bytes(row.bytes_per_second)}/s` },
 ];

@@ -22,6 +22,7 @@ import {
   shardLink,
   subjectLink,
   time,
+  withAddresses,
 } from "./widgets.js";
 
 const CARD_LIMIT = 12;
@@ -59,7 +60,7 @@ function sentence({ type, subject, old, new: now, slots }) {
     case "operation_changed":
       return ["Operation ", it, " ", badge(now)];
     case "operation_progressed":
-      return ["Operation ", it, ` is in the phase ${words(now)}`];
+      return ["Operation ", it, ` entered the phase ${withAddresses(words(now))}`];
     case "slots_changed":
       return [
         hasDatabases() ? "The databases " : `Slots ${slotRanges(slots)} `,
@@ -120,7 +121,7 @@ const AUDIT_COLUMNS = [
         record.kind === "refusal" && badge("refusal"),
         record.count > 1 && muted(` ${count(record.count)} times`),
       ),
-      el("div.hint", record.detail),
+      el("div.hint", withAddresses(record.detail)),
     ],
   },
   { title: "Subject", kind: "minor", cell: (record) => subjectLink(record.subject) },
@@ -129,7 +130,7 @@ const AUDIT_COLUMNS = [
 
 export function auditPage() {
   if (!hasRole("admin"))
-    return [pageHead({ title: "Audit" }), empty("Only an admin can read the audit.")];
+    return [pageHead({ title: "Audit" }), empty("Only an admin can read the audit log.")];
   const kind = chosenValue("kind", AUDIT_KINDS);
   const path = withQuery("/v1/audit", {
     kind: kind === "all" ? null : kind,

@@ -1,49 +1,72 @@
 // One failover: what was lost, a timeline, and the candidates.
 
 import { el } from "./dom.js";
-import { bytes, count, duration, preciseClock, sum, words } from "./format.js";
+import { bytes, capitalized, count, duration, preciseClock, sum, words } from "./format.js";
 import { cluster } from "./model.js";
 import { table } from "./table.js";
-import { badge, card, muted, nodeLink, notice, zoneTag } from "./widgets.js";
+import { badge, card, muted, nodeLink, notice, withAddresses, zoneTag } from "./widgets.js";
 
-export const SKIP_REASONS = {
-  turned_off: "it is turned off.",
-  paused: "it is paused.",
+const SKIP_REASONS = {
+  turned_off: "it is turned off in the settings.",
+  paused: "an operator has paused it.",
   blocked: "the shard has had too many failovers in a short time.",
   no_candidate: "no replica can take over.",
 };
 const CAUSES = {
-  requested: "It was asked for.",
-  lease_expired: "The primary has not renewed its lease.",
-  process_ended: "The process of the primary has ended.",
-  restarted: "The primary has come back as another process.",
+  lease_expired: "the primary did not renew its lease",
+  process_ended: "the primary's process ended",
+  restarted: "the primary restarted",
+};
+/** Why a planned failover happened, by the first part of `created_by`. */
+const PLANNED_CAUSES = {
+  rest: "a user requested the failover",
+  resp: "a user requested the failover",
+  maintenance: "the primary was about to enter a maintenance window",
+  shutdown: "the primary was shutting down",
+  "disk-full": "the primary's disk was full",
 };
 const FENCES = {
-  lease_expired: "Its lease has run out, so it takes no more writes.",
-  lease_released: "It has given its lease back.",
-  process_ended: "Its process has ended, so nobody waits for its lease.",
+  lease_expired: "The old primary's lease expired, so it no longer accepts writes.",
+  lease_released: "The old primary released its lease and stopped accepting writes.",
+  process_ended: "The old primary's process ended, so there was no need to wait for its lease.",
 };
 const VERDICTS = {
-  fit: "Nothing speaks against it.",
-  silent: "It has not answered.",
-  incomplete: "It has no complete copy.",
-  other_history: "Its data is of another history.",
-  not_in_sync: "It is not in sync.",
-  not_named: "The request has named another node.",
-  forbidden: "Its promotion rule forbids it.",
-  restarted: "It has restarted, and may lack data.",
-  lagging: "Its data is older than max_lag_ms.",
+  fit: "The node is eligible for promotion.",
+  silent: "The node did not respond.",
+  incomplete: "The node does not have a complete copy of the data.",
+  other_history: "The node's data comes from a different replication history.",
+  not_in_sync: "The node is not in sync with the primary.",
+  not_named: "The request named a different node.",
+  forbidden: "The node's promotion rule does not allow promotion.",
+  restarted: "The node restarted and may be missing data.",
+  lagging: "The node's replication lag exceeds max_lag_ms.",
 };
+
+export const skipExplanation = (reason) =>
+  `Automatic failover is not possible, because ${SKIP_REASONS[reason] ?? words(reason)}`;
 
 export const verdictBadge = ({ verdict }) => badge(verdict, verdict === "fit" ? "good" : "warn");
 
-export const lossSummary = ({ cause, lost_bytes, lost_bytes_accuracy: accuracy }) =>
-  `${words(cause)}; ${bytes(lost_bytes)} lost${accuracy === "exact" ? "" : `, ${words(accuracy)}`}`;
+/** Why the failover of this operation happened, as a clause. */
+export function failoverReason({ kind, failover, reason, created_by }) {
+  if (failover && failover.cause !== "requested") {
+    return CAUSES[failover.cause] ?? words(failover.cause);
+  }
+  if (reason) return withAddresses(reason);
+  if (kind === "drain") return "the primary was being drained";
+  return PLANNED_CAUSES[created_by.split(":")[0]] ?? "the failover was planned";
+}
 
-export const failoverCards = (failover) => [
-  failover.primary_id && loss(failover),
-  timelineCard(failover),
-  candidatesCard(failover),
+export function lossSummary({ lost_bytes, lost_bytes_accuracy: accuracy }) {
+  if (lost_bytes === 0) return accuracy === "exact" ? "no writes lost" : "writes may be lost";
+  const prefix = { exact: "", estimate: "about " }[accuracy] ?? "at least ";
+  return `${prefix}${bytes(lost_bytes)} of writes lost`;
+}
+
+export const failoverCards = (operation) => [
+  operation.failover.primary_id && loss(operation.failover),
+  timelineCard(operation.failover, failoverReason(operation)),
+  candidatesCard(operation.failover),
 ];
 
 function loss({ lost_bytes, lost_bytes_accuracy: accuracy, writes_kept_until: keptUntil }) {
@@ -51,7 +74,7 @@ function loss({ lost_bytes, lost_bytes_accuracy: accuracy, writes_kept_until: ke
     return notice(
       "good",
       el("strong", "Nothing was lost. "),
-      "The new primary has every write of the former one.",
+      "The new primary has every write that the old primary accepted.",
     );
   }
   const amount = { exact: "Exactly", estimate: "About" }[accuracy] ?? "At least";
@@ -63,17 +86,17 @@ function loss({ lost_bytes, lost_bytes_accuracy: accuracy, writes_kept_until: ke
         ? `${amount} ${bytes(lost_bytes)} of writes were lost. `
         : "Writes may be lost. ",
     ),
-    accuracy !== "exact" && "The former primary has not reported the end of its data. ",
-    keptUntil && `All writes until ${preciseClock(keptUntil)} are kept.`,
+    accuracy !== "exact" && "The old primary did not report its final replication offset. ",
+    keptUntil && `All writes up to ${preciseClock(keptUntil)} were preserved.`,
   );
 }
 
-function timelineCard(failover) {
+function timelineCard(failover, reason) {
   const { former_primary_id: former, primary_id: successor, detection_ms, fencing_ms } = failover;
   const phases = [
     ["Detection", detection_ms],
     ["Fencing", fencing_ms],
-    ["Choosing", failover.collecting_ms],
+    ["Replica selection", failover.collecting_ms],
   ]
     .map(([name, ms], index) => ({ name, ms, color: `color-${index}` }))
     .filter(({ ms }) => ms != null);
@@ -87,7 +110,7 @@ function timelineCard(failover) {
   const end = fencing_ms + failover.collecting_ms;
   return card(
     "Timeline",
-    { tools: muted(`${duration(sum(phases.map(({ ms }) => ms)))} in all`) },
+    { tools: muted(`${duration(sum(phases.map(({ ms }) => ms)))} in total`) },
     el(
       "div.phases",
       phases.map(({ ms, color }) => el(`div.${color}`, { style: `flex-grow: ${ms}` })),
@@ -105,7 +128,7 @@ function timelineCard(failover) {
           -detection_ms,
           "bad",
           ["The primary ", nodeLink(former), " fails"],
-          "The leader learns of its end, or hears from it for the last time.",
+          "The leader learns that the process has ended, or receives its last heartbeat.",
         ),
       step(
         0,
@@ -113,7 +136,7 @@ function timelineCard(failover) {
         failover.cause === "requested"
           ? `The leader begins a failover (${failover.mode})`
           : "The leader begins an automatic failover",
-        CAUSES[failover.cause],
+        `${capitalized(reason)}.`,
       ),
       failover.fence &&
         step(fencing_ms, "info", [nodeLink(former), " is fenced"], FENCES[failover.fence]),
@@ -122,14 +145,9 @@ function timelineCard(failover) {
             end,
             "good",
             [nodeLink(successor), " becomes the primary"],
-            "It is the best of the candidates below.",
+            "This replica was the best of the candidates below.",
           )
-        : step(
-            end,
-            "bad",
-            "The failover is skipped",
-            `The reason: ${SKIP_REASONS[failover.skip_reason] ?? words(failover.skip_reason)}`,
-          ),
+        : step(end, "bad", "The failover is skipped", skipExplanation(failover.skip_reason)),
     ),
   );
 }

@@ -7,16 +7,39 @@ import { live } from "./live.js";
 import { cluster } from "./model.js";
 import { remedyControl } from "./remedies.js";
 import { route, setQuery } from "./route.js";
-import { card, commandBlock, muted, notice, subjectLink, time, toneOf } from "./widgets.js";
+import {
+  card,
+  commandBlock,
+  muted,
+  notice,
+  subjectLink,
+  time,
+  toneOf,
+  withAddresses,
+} from "./widgets.js";
 
 /** The API has the worst first. The loss of a zone can cause hundreds. */
 const SHOWN_AT_FIRST = 4;
 
+const isAboutBackups = ({ code }) => /^(archive|backup|restore)_/.test(code);
+
+export const urgentFindings = () =>
+  (cluster.findings.value ?? []).filter(({ severity }) => severity !== "info");
+
+/** The archive itself can be `ok` while, for example, a scheduled backup is overdue. */
+export const backupState = (archiveState) =>
+  archiveState === "ok" && urgentFindings().some(isAboutBackups) ? "needs_attention" : archiveState;
+
+export const backupFindingsCard = () => cardOf(isAboutBackups);
+
 /** The card of the findings of the objects with these ids, or of all. Nothing if there is none. */
-export function findingsCard(ids) {
+export const findingsCard = (ids) =>
+  cardOf(({ subject }) => ids?.some((id) => subject.endsWith(id)) ?? true);
+
+function cardOf(isIncluded) {
   const { value = [], error } = cluster.findings;
-  if (error && !live.lostAt) return notice("warn", `The findings are not known. ${error.message}`);
-  const findings = value.filter(({ subject }) => ids?.some((id) => subject.endsWith(id)) ?? true);
+  if (error && !live.lostAt) return notice("warn", `Could not load the findings. ${error.message}`);
+  const findings = value.filter(isIncluded);
   const showsAll = route().query.findings === "all";
   const tools =
     findings.length > SHOWN_AT_FIRST &&
@@ -37,7 +60,7 @@ export function findingsCard(ids) {
 
 function finding(found) {
   const { id, code, severity, subject, started_at, evidence, remedy, commands, requests } = found;
-  const advice = `${capitalized(remedy)}.`;
+  const advice = `${capitalized(withAddresses(remedy))}.`;
   return el(
     `div.finding.${toneOf(severity)}`,
     { key: id },
@@ -50,7 +73,7 @@ function finding(found) {
         !subject.startsWith("cluster:") && subjectLink(subject),
         muted("since ", time(started_at)),
       ),
-      el("p", `${capitalized(evidence)}.`),
+      el("p", `${capitalized(withAddresses(evidence))}.`),
       el("p.muted", advice),
       commands.length > 0 && el("details", el("summary", "Commands"), commands.map(commandBlock)),
     ),

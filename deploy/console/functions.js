@@ -35,7 +35,7 @@ export function functionsPage() {
 const deleteLibrary = (name) => ({
   label: "Delete library",
   title: `Delete the library ${name}`,
-  about: "Calls of its functions then fail on all nodes.",
+  about: "Deletes the library from all nodes. Calls to its functions will fail.",
   role: "admin",
   request: () => ({ method: "DELETE", path: `/v1/function_libraries/${name}` }),
   command: () => ["function", "delete", name],

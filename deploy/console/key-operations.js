@@ -19,9 +19,9 @@ const RATES = [
 /** In milliseconds, by the words of `emberctl`. */
 export const DURATION_UNITS = { s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
 const CONDITIONS = {
-  "": "Keys that would live longer",
-  if_none: "Keys without an expiry",
-  always: "All that match",
+  "": "Keys with a longer TTL or none",
+  if_none: "Keys without a TTL",
+  always: "All matching keys",
 };
 
 export const changesKeys = (action) => action === "delete" || action === "expire";
@@ -49,13 +49,13 @@ function keyOperation(action, label, about, { pattern = "", type = "", database 
       ),
       field("Type", select("type", [["", "Any"], ...TYPES], { chosen: type })),
       more.fields?.(),
-      field("Each primary visits", select("rate", RATES)),
+      field("Rate limit per primary", select("rate", RATES)),
       isChange &&
         field(
-          "A pattern of only wildcards",
+          "If the pattern matches every key",
           select("all", [
-            ["", "Is a mistake"],
-            ["yes", "Means all keys"],
+            ["", "Refuse the request"],
+            ["yes", "Apply it to all keys"],
           ]),
         ),
     ],
@@ -96,12 +96,12 @@ export const analyzeKeys = (filter) =>
   keyOperation(
     "analyze",
     "Analyze keys",
-    "Finds the largest keys, and memory by prefix. It changes nothing.",
+    "Finds the largest keys and sums up memory usage by prefix. No keys are changed.",
     filter,
     {
       fields: () => [
         field("Delimiter", el("input", { name: "delimiter", value: ":", required: true })),
-        field("Parts in a prefix", select("depth", ["1", "2", "3", "4"])),
+        field("Prefix depth", select("depth", ["1", "2", "3", "4"])),
       ],
       body: ({ delimiter, depth }) => ({ analysis: { delimiter, depth: Number(depth) } }),
       flags: ({ delimiter, depth }) => [`--delimiter=${delimiter}`, "--depth", depth],
@@ -112,12 +112,12 @@ export const deleteKeys = (filter) =>
   keyOperation(
     "delete",
     "Delete keys",
-    `Deletes the keys that match, in ${scope(filter)}. That cannot be undone.`,
+    `Deletes the keys that match, in ${scope(filter)}. This cannot be undone.`,
     filter,
   );
 
 export const expireKeys = (filter) =>
-  keyOperation("expire", "Expire keys", "Gives the keys that match a time to live.", filter, {
+  keyOperation("expire", "Expire keys", "Sets a time to live (TTL) on the matching keys.", filter, {
     fields: () => [
       field(
         "Time to live",

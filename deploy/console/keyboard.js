@@ -42,7 +42,7 @@ export function openHelp(sections) {
     [["/"], `Find a node, a shard, a ${slotWord()} or a key`],
     [["f"], "Filter the table"],
     [["j", "k"], "Next and previous row"],
-    [["t"], "Light or dark"],
+    [["t"], "Switch between light and dark theme"],
     ...sections.map(({ letter, title }) => [["g", letter], title]),
   ];
   const dialog = openDialog(

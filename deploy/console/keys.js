@@ -80,7 +80,7 @@ function browser(database) {
     actionButton(action({ pattern, type, database })),
   );
   return card(
-    pattern || type ? "Keys that match" : "All keys",
+    pattern || type ? "Matching keys" : "All keys",
     { key: "browser", tools: [searchForm(pattern, type), actions] },
     list.value
       ? browserRows(list.value, page)
@@ -141,7 +141,7 @@ function browserRows(list, page) {
   return [
     table(withSlot(NAME, ...VALUE, expiry), list.keys, {
       key: rowKey,
-      none: page ? "No further key matches." : "No key matches.",
+      none: page ? "No more keys match." : "No key matches.",
     }),
     pageLinks(list, ["First", "Next"]),
   ];
@@ -161,18 +161,18 @@ function hotKeys(database) {
     { title: "Reads/s", kind: "number", cell: (row) => rate(row.reads_per_second) },
     { title: "Writes/s", kind: "number", cell: (row) => rate(row.writes_per_second) },
     {
-      title: "Of all commands",
+      title: "Share of commands",
       kind: "minor",
       cell: (row) => shareBar(row.reads_per_second + row.writes_per_second, total),
     },
   );
   return [
     unreported.length > 0 &&
-      notice("warn", "Not measured:", el("div.others", unreported.map(nodeLink))),
+      notice("warn", "These nodes did not respond:", el("div.others", unreported.map(nodeLink))),
     card(
       "Hottest keys",
       { tools: muted(`${rate(total)} commands on keys per second, over the last 2 s`) },
-      table(columns, keys, { key: rowKey, none: "No client has used a key." }),
+      table(columns, keys, { key: rowKey, none: "No keys were accessed during the measurement." }),
     ),
   ];
 }
@@ -191,7 +191,8 @@ function analysis(database) {
   const tools = actionButton(analyzeKeys({ database }));
   const head = (...content) => card("Analysis", { tools }, content);
   if (!list.value) return head(pending(list));
-  if (!operation) return head(empty("An analysis finds the largest keys, and memory by prefix."));
+  if (!operation)
+    return head(empty("An analysis finds the largest keys and sums up memory usage by prefix."));
   if (!result.value) return head(pending(result));
   const { analysis: found, slots_done, slots_total, is_complete } = result.value;
   const done = result.value.percent ?? percent(slots_done, slots_total);
@@ -222,12 +223,12 @@ const usageColumns = (total) => [
   { title: "Keys", kind: "number", cell: ({ usage }) => count(usage.key_count) },
   { title: "Memory", kind: "number", cell: ({ usage }) => bytes(usage.memory_bytes) },
   {
-    title: "Of all memory",
+    title: "Share of memory",
     kind: "minor",
     cell: ({ usage }) => shareBar(usage.memory_bytes, total.memory_bytes),
   },
   {
-    title: "Keys that expire",
+    title: "Keys with a TTL",
     kind: "number.minor",
     cell: ({ usage }) => share(usage.expiring_key_count, usage.key_count),
   },

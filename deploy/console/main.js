@@ -32,7 +32,7 @@ const SECTIONS = [
   { name: "shards", letter: "s", page: shardsPage, item: shardPage },
   { name: "zones", letter: "z", page: zonesPage },
   { name: "spec", letter: "d", page: specPage },
-  { name: "maintenances", letter: "m", page: maintenancesPage },
+  { name: "maintenance", letter: "m", page: maintenancesPage },
   { name: "keys", letter: "k", page: keysPage, role: "admin" },
   { name: "backups", letter: "b", page: backupsPage, role: "admin" },
   { name: "operations", letter: "p", page: operationsPage, item: operationPage },
@@ -86,7 +86,7 @@ function draw() {
   }
 }
 
-const unknownPage = () => [pageHead({ title: "No such page" }), empty("Press / to search.")];
+const unknownPage = () => [pageHead({ title: "Page not found" }), empty("Press / to search.")];
 
 function header() {
   const { user, role, credential } = session.identity;
@@ -122,8 +122,8 @@ function header() {
     credential.endsWith("token") && el("button", { onclick: () => logOut() }, "Log out"),
     el("button.theme", {
       onclick: toggleTheme,
-      ariaLabel: "Light or dark",
-      title: "Light or dark",
+      ariaLabel: "Switch between light and dark theme",
+      title: "Switch between light and dark theme",
     }),
   );
 }
@@ -137,7 +137,7 @@ function navigation(current) {
         }),
         nodes: muted(count(cluster.nodes.size)),
         shards: muted(count(cluster.shards.size - cluster.spares.length)),
-        maintenances:
+        maintenance:
           cluster.maintenances.length > 0 && badge(count(cluster.maintenances.length), "info"),
         operations:
           cluster.operations.length > 0 && badge(count(cluster.operations.length), "info"),
@@ -184,13 +184,13 @@ function lostNotice() {
     { role: "alert" },
     notice(
       "bad",
-      el("strong", `The node ${nodeName(node_id)} is gone. `),
+      el("strong", `The node ${nodeName(node_id)} is unreachable. `),
       `It has not answered since ${clock(live.lostAt)}, so this page is out of date. `,
-      "The console keeps trying.",
+      "The console keeps trying to reconnect.",
       others.length > 0 &&
         el(
           "div.others",
-          "Go on at",
+          "Open the console on another node:",
           others.slice(0, 4).map((node) => el("a", { href: consoleURL(node) }, node.address)),
         ),
     ),

@@ -1,4 +1,4 @@
-// Maintenances: the permissions to stop nodes, and the waits for them.
+// Maintenance windows: requests for permission to stop nodes.
 
 import { actionButton } from "./actions.js";
 import { withQuery } from "./api.js";
@@ -20,6 +20,7 @@ import {
   pageHead,
   pending,
   time,
+  withAddresses,
 } from "./widgets.js";
 
 const PATH = "/v1/maintenance_windows";
@@ -36,20 +37,22 @@ export function scopeName({ nodes, host, zone }) {
 export function maintenanceState({ state, nodes, blockers, end_on_restart, overrides }) {
   if (state === "waiting") {
     const reasons = blockers.map(({ address, message }) =>
-      [address, message].filter(Boolean).join(": "),
+      [address, withAddresses(message)].filter(Boolean).join(": "),
     );
     return [
-      reasons.length === 0 && muted("It is being prepared."),
+      reasons.length === 0 && muted("The cluster is preparing the nodes."),
       reasons.slice(0, BLOCKER_LIMIT).map((reason) => el("div", reason)),
-      reasons.length > BLOCKER_LIMIT &&
-        muted(`and ${count(reasons.length - BLOCKER_LIMIT)} more`),
+      reasons.length > BLOCKER_LIMIT && muted(`and ${count(reasons.length - BLOCKER_LIMIT)} more`),
     ];
   }
   return [
     state === "granted"
-      ? `${plural(nodes.length, "node")} may stop.${end_on_restart ? " A restart ends it." : ""}`
+      ? [
+          `You can stop ${plural(nodes.length, "node")}.`,
+          end_on_restart && " The window ends after the restart.",
+        ]
       : muted(plural(nodes.length, "node")),
-    overrides.length > 0 && el("div.hint", `Accepted: ${overrides.map(words).join(", ")}`),
+    overrides.length > 0 && el("div.hint", `Accepted risks: ${overrides.map(words).join(", ")}`),
   ];
 }
 
@@ -61,7 +64,7 @@ const COMMON = [
 
 const OPEN_COLUMNS = [
   ...COMMON,
-  { title: "State", kind: "text.whole", cell: maintenanceState },
+  { title: "Details", kind: "text.whole", cell: maintenanceState },
   {
     title: "Expires",
     kind: "number",
@@ -86,17 +89,20 @@ const PAST_COLUMNS = [
 ];
 
 const openTable = () =>
-  el("div.stacked", table(OPEN_COLUMNS, cluster.maintenances, { none: "No maintenance is open." }));
+  el(
+    "div.stacked",
+    table(OPEN_COLUMNS, cluster.maintenances, { none: "No maintenance window is open." }),
+  );
 
 export const maintenancesCard = () =>
-  cluster.maintenances.length > 0 && card("Maintenances", {}, openTable());
+  cluster.maintenances.length > 0 && card("Maintenance windows", {}, openTable());
 
 export function maintenancesPage() {
   const list = read(withQuery(PATH, { page_size: 50, page_token: route().query.page }));
   const past = list.value?.maintenance_windows.filter((one) => !isOpen(one));
   return [
-    pageHead({ title: "Maintenances", actions: actionButton(startMaintenance()) }),
-    card("Open, in the order of their requests", { key: "open" }, openTable()),
+    pageHead({ title: "Maintenance windows", actions: actionButton(startMaintenance()) }),
+    card("Open, oldest request first", { key: "open" }, openTable()),
     card("Past", {}, past ? [table(PAST_COLUMNS, past), pageLinks(list.value)] : pending(list)),
   ];
 }
@@ -120,27 +126,33 @@ const parsed = (scope) => scope.match(/^(\w+):(.*)/s).slice(1);
 
 /** The blockers of a dry run may pass. Only the request itself tells whether waiting can help. */
 function safety({ plan, blockers }, isRefused) {
-  if (isRefused) return notice("bad", el("strong", "It is refused. "), "Waiting would not help.");
+  if (isRefused)
+    return notice("bad", el("strong", "The request was refused. "), "Waiting would not help.");
   if (blockers.length > 0) {
-    const outlook = "A request waits in order, or is refused if waiting cannot help.";
-    return notice("warn", el("strong", "It is not safe now. "), outlook);
+    const outlook = "Your request will be queued, or refused if waiting cannot help.";
+    return notice("warn", el("strong", "Stopping is not safe now. "), outlook);
   }
   const when = plan.length === 0 ? "now" : "after these steps";
-  return notice("good", el("strong", `It is safe ${when}. `), "Stop nothing before the grant.");
+  return notice(
+    "good",
+    el("strong", `Stopping is safe ${when}. `),
+    "Wait until the window is granted before you stop a node.",
+  );
 }
 
 /** `scope` is `zone:`, `host:` or `node:` and a name or an id. Without it the form asks for one. */
 export const startMaintenance = (scope) => ({
-  label: scope ? "Safe to stop?" : "Request maintenance",
-  confirmation: "Request maintenance",
+  label: scope ? "Safe to stop?" : "Request maintenance window",
+  confirmation: "Request maintenance window",
   title: "Is it safe to stop these nodes?",
   startsOperation: true,
   about:
-    "The cluster moves primaries away, and grants the stop when no shard and no quorum is lost.",
+    "The cluster moves primaries off these nodes. It grants the window once the nodes " +
+    "can stop without taking down a shard or the Raft quorum.",
   fields: () => [
     field(
       "Nodes",
-      select("scope", [["", "Choose what is to stop"], ...scopes()], {
+      select("scope", [["", "Choose the nodes to stop"], ...scopes()], {
         chosen: scope,
         required: true,
       }),
@@ -157,7 +169,7 @@ export const startMaintenance = (scope) => ({
     field(
       "Ends",
       select("end", [
-        ["restart", "when its nodes have restarted"],
+        ["restart", "when the nodes have restarted"],
         ["owner", "when I end it"],
       ]),
     ),
@@ -181,17 +193,17 @@ export function maintenanceActions({ id, scope, state, ttl_ms }) {
   const action = (label, about, request) => ({
     label,
     about,
-    title: `${label} the maintenance of ${scopeName(scope)}`,
+    title: `${label} the maintenance window for ${scopeName(scope)}`,
     request: () => request,
     command: () => ["maintenance", label.toLowerCase(), id],
     commandLacksReason: label === "Renew",
   });
   const afterEnd =
     state === "granted"
-      ? "Its nodes may serve again. One that is still down counts as failed."
-      : "It stops waiting, and is never granted.";
+      ? "The nodes return to normal service. A node that is still down is treated as failed."
+      : "Cancels the request for this maintenance window.";
   return [
-    action("Renew", `Its ${duration(ttl_ms)} begin again.`, {
+    action("Renew", `The window will expire ${duration(ttl_ms)} from now.`, {
       method: "POST",
       path: `${PATH}/${id}/renew`,
     }),

@@ -7,6 +7,8 @@ export const SLOT_COUNT = 16_384;
 /** In milliseconds. */
 export const HISTORY_LIMIT = 300_000;
 const USAGE_INTERVAL = 2_000;
+/** In milliseconds: how often a node adds a sample to its own history. */
+const HISTORY_INTERVAL = 10_000;
 /** The number of `.color-N` in the style sheet. */
 const COLOR_COUNT = 8;
 
@@ -14,11 +16,14 @@ const COLOR_COUNT = 8;
 const colors = new Map();
 /** The reply that the last sample was made of. */
 let statistics;
+/** True when the page opens, and after it has missed samples, for example in a hidden tab. */
+let needsHistory = true;
 
 /**
  * - `summary`: the reply of `/v1/cluster`.
  * - `nodes`, `shards`: maps by id, in the order for people. A node also has `usage`,
- *   and as a replica `link`. A shard also has `members`, with the primary first, and `color`.
+ *   and as a replica `link`. A shard also has `members`, with the primary first, `color`,
+ *   and `state`, which is what clients experience.
  * - `spares`: the nodes without slots, replicas or a primary. Each has a shard of its own.
  * - `findings`: the result of `read`.
  * - `operations`: those that run, but for the open `maintenances`, which have the oldest first.
@@ -39,8 +44,13 @@ export function readCluster() {
   const running = list("/v1/operations?state=running") ?? [];
   cluster.operations = running.filter(({ maintenance }) => !maintenance);
   cluster.maintenances = running.flatMap(({ maintenance }) => maintenance ?? []).reverse();
+  const history =
+    needsHistory &&
+    read("/v1/nodes/stats?include_history=true", { isList: true, every: 30_000, isCostly: true });
   if (!summary || !nodes || !shards) return false;
-  if (load.value && load.value !== statistics) addSample(load.value, nodes);
+  const primaries = new Set(nodes.filter((node) => node.role === "primary").map((node) => node.id));
+  if (history.value) adoptHistory(history, primaries);
+  if (load.value && load.value !== statistics) addSample(load, primaries);
   statistics = load.value;
   cluster.summary = summary;
   cluster.nodes = joinNodes(nodes, (!load.error && cluster.samples.at(-1)?.usages) || new Map());
@@ -56,6 +66,12 @@ export const hasDatabases = () => cluster.summary?.keyspace === "databases";
 export const slotWord = () => (hasDatabases() ? "database" : "slot");
 
 export const isDown = (nodeOrShard) => ["dead", "left"].includes(nodeOrShard.health);
+
+export const isUnserved = (shard) => ["not_serving", "no_leader"].includes(shard.state);
+
+/** The replicas that could take over now. A dead replica stays listed as in sync for a while. */
+export const replicasInSync = (shard) =>
+  shard.members.filter((node) => shard.in_sync_replica_ids.includes(node.id) && !isDown(node));
 
 export const isSpare = (shard) => shard.primary?.role === "spare";
 
@@ -90,18 +106,62 @@ function joinShards(shards) {
         );
         // The two lists can be of different moments.
         const members = [primary, ...replicas].filter(Boolean);
-        return [shard.id, { ...shard, primary, members, color: colors.get(shard.id) }];
+        const color = colors.get(shard.id);
+        return [shard.id, { ...shard, primary, members, color, state: stateOf(shard) }];
       }),
   );
 }
 
-function addSample(reports, nodes) {
-  const time = Date.now();
+/** A shard can fail its clients although its primary is alive. */
+function stateOf(shard) {
+  if (shard.slot_count === 0) return shard.health;
+  if (isDown(shard)) return "not_serving";
+  if (!cluster.summary.leader_id) return "no_leader";
+  const refusesWrites = cluster.findings.value?.some(
+    ({ code, subject }) => code === "writes_refused" && subject === `shard:${shard.id}`,
+  );
+  return refusesWrites ? "refuses_writes" : shard.health;
+}
+
+/** When the reply of a `read` arrived, in Unix milliseconds. */
+const arrivalTime = ({ readAt }) => Date.now() - (performance.now() - readAt);
+
+/** Replaces all samples. Each node samples at its own times, so they are put on one time axis. */
+function adoptHistory(resource, primaries) {
+  const now = arrivalTime(resource);
+  const reports = resource.value.filter((report) => report.usage);
+  cluster.samples = [];
+  for (let age = HISTORY_LIMIT; age >= 0; age -= HISTORY_INTERVAL) {
+    const usages = new Map();
+    for (const report of reports) {
+      const usage = usageAt(age, report);
+      if (usage) usages.set(report.node_id, { ...usage, isPrimary: primaries.has(report.node_id) });
+    }
+    if (usages.size > 0) cluster.samples.push({ time: now - age, isAfterGap: false, usages });
+  }
+  needsHistory = false;
+}
+
+/** A node's usage and rates `age` milliseconds ago. Null if its history is shorter than that. */
+function usageAt(age, { history = [], usage }) {
+  // A rate over a very short time would be mostly noise.
+  const past = history.filter(({ age_ms }) => age_ms >= HISTORY_INTERVAL / 2);
+  const before = past.findLast(({ age_ms }) => age_ms > age);
+  if (!before) return age === 0 ? usage : null;
+  const after = past.find(({ age_ms }) => age_ms <= age) ?? { age_ms: 0, usage };
+  const seconds = (before.age_ms - after.age_ms) / 1_000;
+  return { ...after.usage, ...ratesOf(after.usage, before.usage, seconds) };
+}
+
+function addSample(resource, primaries) {
+  const time = arrivalTime(resource);
   const last = cluster.samples.at(-1);
+  // The history has just arrived, and already ends with the present.
+  if (last && Math.abs(time - last.time) < USAGE_INTERVAL / 2) return;
   const isAfterGap = !last || time - last.time > 10 * USAGE_INTERVAL * pace();
-  const primaries = new Set(nodes.filter((node) => node.role === "primary").map((node) => node.id));
+  if (last && isAfterGap) needsHistory = true;
   const usages = new Map(
-    reports
+    resource.value
       .filter((report) => report.usage)
       .map(({ node_id, usage }) => {
         const before = isAfterGap ? undefined : last.usages.get(node_id);

@@ -3,6 +3,7 @@
 import {
   actionButton,
   addNode,
+  canFailOver,
   drain,
   failOver,
   markLeaving,
@@ -35,6 +36,7 @@ import {
   pageHead,
   pending,
   shardLink,
+  withAddresses,
   zoneTag,
 } from "./widgets.js";
 
@@ -100,17 +102,17 @@ export function nodePage(id) {
   const node = cluster.nodes.get(id);
   if (!node)
     return [
-      pageHead({ title: "No such node", parent: "nodes" }),
+      pageHead({ title: "Node not found", parent: "nodes" }),
       empty("It may have been removed."),
     ];
   const shard = cluster.shards.get(node.shard_id);
   const version =
     !isDown(node) && read(`/v1/nodes/${id}/version`, { every: 30_000, isCostly: true }).value;
   const actions = [
-    startMaintenance(`node:${id}`),
-    shard?.replica_ids.length > 0 && failOver(shard, node),
-    drain(node),
-    node.slot_count === 0 && replicate(id),
+    !isDown(node) && startMaintenance(`node:${id}`),
+    shard && canFailOver(shard) && failOver(shard, isDown(node) ? null : node),
+    !isDown(node) && drain(node),
+    !isDown(node) && node.slot_count === 0 && replicate(id),
     readSpec().spec.value && markLeaving(node),
     removeNode(id),
   ];
@@ -133,15 +135,15 @@ export function nodePage(id) {
         ["Zone", node.zone || UNKNOWN],
         ["Host", hostOf(node) || UNKNOWN],
         ["Raft", node.is_leader ? "leader" : node.raft_role],
-        ["Memory", capacity(node.usage)],
+        ["Memory", capacity(node)],
         ["Version", version?.version ?? UNKNOWN],
         ["Promotion rule", words(node.promotion_rule)],
-        ["Starts", count(node.boot_epoch)],
+        ["Times started", count(node.boot_epoch)],
         ["HTTP port", node.http_port],
-        ["Id", el("code.id", id)],
+        ["ID", el("code.id", id)],
       ),
     ),
-    findingsCard([id]),
+    findingsCard(node.role === "primary" ? [id, node.shard_id] : [id]),
     loadCharts([id]),
     el("div.pair", checksCard(node), eventsCard([id])),
     hasRole("admin") && !isDown(node) && logCard(node),
@@ -149,7 +151,8 @@ export function nodePage(id) {
 }
 
 function checksCard(node) {
-  if (isDown(node)) return card("Checks", {}, empty("The node is down, so it cannot be asked."));
+  if (isDown(node))
+    return card("Checks", {}, empty("Checks are unavailable because the node is down."));
   const report = read(`/v1/nodes/${node.id}/health`, { isCostly: true });
   if (report.error || !report.value) return card("Checks", {}, pending(report));
   return card(
@@ -166,7 +169,7 @@ function checksCard(node) {
             { key: name },
             icon(tone),
             el("span", words(name)),
-            muted(message),
+            muted(message && withAddresses(message)),
           );
         }),
     ),

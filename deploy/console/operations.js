@@ -5,7 +5,7 @@ import { withQuery } from "./api.js";
 import { archiveCard } from "./backups.js";
 import { el } from "./dom.js";
 import { eventsCard } from "./events.js";
-import { failoverCards, lossSummary } from "./failover.js";
+import { failoverCards, failoverReason, lossSummary } from "./failover.js";
 import {
   byteRate,
   bytes,
@@ -39,10 +39,12 @@ import {
   pageHead,
   pending,
   progressBar,
+  requester,
   shardLink,
   subjectLink,
   time,
   toneOf,
+  withAddresses,
 } from "./widgets.js";
 
 const KINDS = {
@@ -66,13 +68,21 @@ const MOVES_LIMIT = 50;
 
 const isRunning = (operation) => operation.state === "running";
 
-function titleOf({ kind, request }) {
+function titleOf({ kind, request, created_by }) {
+  if (kind === "failover")
+    return created_by === "cluster" ? "Automatic failover" : "Planned failover";
+  if (kind === "maintenance") return "Maintenance window";
   if (request?.import?.upload) return "Import (restore)";
   if (kind === "restore") return "Restore keys";
   if (kind === "verification") return "Verify backup";
   if (kind === "plan") return "Apply plan";
   if (kind === "membership") return MEMBER_STEPS[request?.membership?.action] ?? "Change members";
   return capitalized(request?.key_operation ? `${request.key_operation.action} keys` : words(kind));
+}
+
+function reasonOf(operation) {
+  if (operation.kind === "failover") return failoverReason(operation);
+  return operation.reason && withAddresses(operation.reason);
 }
 
 const subjectOf = ({ subject, request, maintenance }) => {
@@ -110,7 +120,7 @@ const elapsed = ({ created_at, ended_at }) =>
 function progress(operation) {
   const { migration, key_operation: keys, archive, phase } = operation;
   const work = workOf(operation);
-  if (!work) return muted(words(phase));
+  if (!work) return muted(withAddresses(words(phase)));
   const isActive = isRunning(operation) && !work.is_paused;
   const rate = compact(work.keys_per_second);
   return el(
@@ -136,34 +146,42 @@ function outcome(operation) {
   const { error, failover, maintenance } = operation;
   if (maintenance) return maintenanceState(maintenance);
   if (isRunning(operation) || operation.state === "cancelled") return progress(operation);
-  if (error) return muted(error.detail);
+  if (error) return muted(withAddresses(error.detail));
   if (operation.migration) return muted(`${plural(operation.migration.slots_moved, "slot")} moved`);
   if (operation.key_operation) return muted(keysDone(operation));
   if (operation.archive) return muted(archived(operation.archive));
-  return failover && muted(lossSummary(failover));
+  return failover?.primary_id && muted(lossSummary(failover));
 }
 
 const COLUMNS = [
   { title: "Operation", cell: (operation) => operationLink(operation.id, titleOf(operation)) },
   { title: "Subject", kind: "text.minor", cell: subjectOf },
-  { title: "State", cell: stateBadge },
+  { title: "State", kind: "corner", cell: stateBadge },
   {
     title: "Progress",
-    kind: "text",
-    cell: (operation) => [outcome(operation), operation.reason && el("div.hint", operation.reason)],
+    kind: "text.whole",
+    cell: (operation) => [
+      outcome(operation),
+      reasonOf(operation) && el("div.hint", `Reason: ${reasonOf(operation)}`),
+    ],
+  },
+  {
+    title: "Requested by",
+    kind: "text.whole.requester",
+    cell: ({ created_by }) => requester(created_by),
   },
   { title: "Started", kind: "number.minor", cell: ({ created_at }) => time(created_at) },
   { title: "Duration", kind: "number.minor", cell: (operation) => duration(elapsed(operation)) },
 ];
 
 export const operationsTable = (operations) =>
-  table(COLUMNS, operations, { none: "No operations." });
+  el("div.stacked", table(COLUMNS, operations, { none: "No operations." }));
 
 export function runningCard() {
   const { operations } = cluster;
   const tools =
     operations.length > RUNNING_LIMIT &&
-    el("a", { href: "#/operations" }, `${count(operations.length)} in all`);
+    el("a", { href: "#/operations" }, `${count(operations.length)} in total`);
   return (
     operations.length > 0 &&
     card("Running", { tools }, operationsTable(operations.slice(0, RUNNING_LIMIT)))
@@ -204,33 +222,33 @@ export function operationPage(id) {
       badges: [stateBadge(operation), failover?.is_acknowledged && badge("acknowledged")],
       actions: (isRunning(operation) ? controls() : [acknowledge(operation)]).map(actionButton),
     }),
-    error && notice("bad", el("strong", `${error.title}. `), error.detail),
+    error && notice("bad", el("strong", `${error.title}. `), withAddresses(error.detail)),
     maintenance &&
       isRunning(operation) &&
       notice(toneOf(maintenance.state), maintenanceState(maintenance)),
     (maintenance ? [] : operation.blockers).map(({ subject, message }) =>
-      notice("warn", "It waits for ", subjectLink(subject), `: ${message}`),
+      notice("warn", "Waiting for ", subjectLink(subject), `: ${withAddresses(message)}`),
     ),
     el(
       "section.card",
       workOf(operation) && el("div.headline", progress(operation)),
       facts(
         ["Subject", maintenance ? subjectOf(operation) : subjectLink(operation.subject)],
-        ["Phase", words(operation.phase)],
+        ["Phase", withAddresses(words(operation.phase))],
         ["Started", time(operation.created_at)],
         ["Duration", duration(elapsed(operation))],
-        ["Asked by", operation.created_by],
+        ["Requested by", requester(operation.created_by)],
         maintenance && ["Owner", maintenance.owner],
         maintenance?.expires_at && ["Expires", time(maintenance.expires_at)],
         operation.goal && ["Goal", words(operation.goal)],
-        operation.reason && ["Reason", operation.reason],
+        reasonOf(operation) && ["Reason", reasonOf(operation)],
         member && ["Node", nodeLink(member.node_id)],
         member && ["Shard", shardLink(member.shard_id)],
         migration && ["Keys moved", count(migration.keys_moved)],
         operation.import && ["Keys copied", count(operation.import.keys_copied)],
       ),
     ),
-    failover && failoverCards(failover),
+    failover && failoverCards(operation),
     operation.key_operation && keyOperationCard(operation),
     operation.archive && archiveCard(operation),
     migration && isRunning(operation) && !hasDatabases() && [slotMap(), movesCard(migration)],

@@ -4,8 +4,8 @@ import { actionButton, moveSlots, pauseFailover, rebalance, resumeFailover } fro
 import { loadCharts } from "./charts.js";
 import { databasesCard } from "./databases.js";
 import { el } from "./dom.js";
-import { lossSummary } from "./failover.js";
-import { findingsCard } from "./findings.js";
+import { failoverReason, lossSummary } from "./failover.js";
+import { backupState, findingsCard, urgentFindings } from "./findings.js";
 import { UNKNOWN, age, capitalized, count, plural } from "./format.js";
 import { icon } from "./icons.js";
 import { read } from "./live.js";
@@ -15,7 +15,17 @@ import { runningCard } from "./operations.js";
 import { shardsCard } from "./shards.js";
 import { slotMap } from "./slot-map.js";
 import { readSpec, shapeBadge } from "./spec.js";
-import { badge, facts, muted, nodeLink, notice, subjectLink, time, toneOf } from "./widgets.js";
+import {
+  badge,
+  facts,
+  muted,
+  nodeLink,
+  notice,
+  subjectLink,
+  time,
+  toneOf,
+  withAddresses,
+} from "./widgets.js";
 
 /** These checks do not count for the health. */
 const ADVISORY = ["tolerates_failure", "automation_enabled"];
@@ -48,9 +58,9 @@ function recentFailover() {
   );
   if (!last) return null;
   return notice(
-    last.failover.lost_bytes > 0 ? "warn" : "info",
-    ["Shard ", subjectLink(last.subject), " has failed over at ", time(last.created_at)],
-    ` (${lossSummary(last.failover)})`,
+    last.failover.lost_bytes > 0 ? "bad" : "info",
+    ["Shard ", subjectLink(last.subject), " failed over at ", time(last.created_at)],
+    ` (${failoverReason(last)}; ${lossSummary(last.failover)})`,
     others.length > 0 && `, after ${plural(others.length, "other failover")} within an hour`,
     ". ",
     el("a", { href: `#/operations/${last.id}` }, "See the timeline"),
@@ -59,17 +69,37 @@ function recentFailover() {
 
 function lastBackup({ state = "off", last_backup_at } = {}) {
   if (state === "off") return "no archive";
-  return [last_backup_at ? age(last_backup_at) : "never", state !== "ok" && [" ", badge(state)]];
+  const shown = backupState(state);
+  return [last_backup_at ? age(last_backup_at) : "never", shown !== "ok" && [" ", badge(shown)]];
+}
+
+/** The sentences below the health. */
+function explanation({ checks, is_stale }) {
+  // The first check that fails is the most serious. The findings have the rest, and the remedies.
+  const reasons = checks
+    .filter(({ name, is_ok }) => !is_ok && !ADVISORY.includes(name))
+    .slice(0, 1)
+    .map(({ message }) => `${capitalized(withAddresses(message).split(/[;:] |\.(?: |$)/)[0])}.`);
+  if (is_stale) reasons.push("This node has restarted and shows the last state that it saved.");
+  if (reasons.length > 0) return reasons.join(" ");
+  return [
+    `Every ${slotWord()} is served, and every node is alive.`,
+    urgentFindings().length > 0 && " However, see the findings below.",
+  ];
+}
+
+/** During an outage, routine changes would only distract from the remedies in the findings. */
+function headActions(health) {
+  const resume = pauseOf("failover") && resumeFailover();
+  return health === "failing" ? [resume] : [moveSlots(), rebalance(), resume || pauseFailover()];
 }
 
 function verdict(summary) {
   const { health, nodes, node_count, leader_id } = summary;
-  // A message goes on with details and a remedy, which the findings show.
-  const reasons = summary.checks
-    .filter(({ name, is_ok }) => !is_ok && !ADVISORY.includes(name))
-    .map(({ message }) => `${capitalized(message.split(/[;:] /)[0])}.`);
-  if (summary.is_stale)
-    reasons.push("This node has restarted, and shows the last state on its disk.");
+  const shards = [...cluster.shards.values()].filter(hasSlots);
+  // A shard that is only suspect is left out, as its slots are in `slots_served`.
+  const serving = shards.filter((shard) => shard.health === "alive");
+  const readOnly = serving.filter((shard) => shard.state === "refuses_writes").length;
   const { spec, plan } = readSpec();
   const shape =
     shapeBadge(!plan.error && plan.value) || (spec.error?.status === 404 ? "none" : UNKNOWN);
@@ -82,34 +112,24 @@ function verdict(summary) {
         "div.statement",
         { role: "status" },
         icon(toneOf(health)),
-        el(
-          "div",
-          el("h1", capitalized(health)),
-          el(
-            "p",
-            [...new Set(reasons)].join(" ") ||
-              `Every ${slotWord()} is served, and every node is alive.`,
-          ),
-        ),
+        el("div", el("h1", capitalized(health)), el("p", explanation(summary))),
       ),
-      el(
-        "div.tools",
-        [moveSlots(), rebalance(), pause ? resumeFailover() : pauseFailover()].map(actionButton),
-      ),
+      el("div.tools", headActions(health).map(actionButton)),
     ),
     facts(
       ["Nodes alive", count(nodes.alive), muted(` of ${count(node_count)}`)],
       [
         "Shards serving",
-        count(summary.serving_shard_count),
-        muted(` of ${count([...cluster.shards.values()].filter(hasSlots).length)}`),
+        count(serving.length),
+        muted(` of ${count(shards.length)}`),
+        readOnly > 0 && [" ", badge(`${count(readOnly)} read-only`, "bad")],
       ],
       hasDatabases()
         ? ["Keyspace", "databases"]
         : ["Slots served", count(summary.slots_served), muted(` of ${count(SLOT_COUNT)}`)],
       ["Spec", el("a.ref", { href: "#/spec" }, shape)],
       [`Raft leader in term ${summary.term}`, leader_id ? nodeLink(leader_id) : "none"],
-      ["Quorum survives", leader_id ? plural(summary.failure_tolerance, "failure") : UNKNOWN],
+      ["Quorum tolerates", leader_id ? plural(summary.failure_tolerance, "failure") : UNKNOWN],
       pause
         ? ["Failover paused until", time(pause.expires_at)]
         : ["Durability", summary.durability],

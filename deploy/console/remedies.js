@@ -61,11 +61,9 @@ const ACTIONS = {
   "POST /v1/rebalances": ({ body }) => rebalance(body.strategy),
   "POST /v1/cluster/plan": applyPlan,
   "POST /v1/cluster/bootstrap": (request, about) => ({
-    ...verbatim("Form cluster", request, about, [
-      ...["cluster", "create"],
-      ...request.body.nodes.map(({ address }) => address),
-    ]),
+    ...verbatim("Form cluster", request, about, [...["cluster", "create"], ...request.body.nodes]),
     startsOperation: true,
+    worksWithoutLeader: true,
   }),
   "PATCH /v1/cluster/config": (request, about) =>
     verbatim("Change setting", request, about, [
@@ -77,7 +75,7 @@ const ACTIONS = {
   // The dialog begins with the dry run, which tries the location from every node.
   "POST /v1/backups": ({ path }) => ({
     ...backUp(),
-    ...(path.includes("dry_run") && { label: "Try the location", confirmation: "Back up now" }),
+    ...(path.includes("dry_run") && { label: "Test archive access", confirmation: "Back up now" }),
   }),
   "POST /v1/archive/reset": resetArchive,
   "POST /v1/restores": (request, about) => ({
@@ -93,10 +91,11 @@ const ACTIONS = {
     preview: restore().preview,
   }),
   "DELETE /v1/set_aside/*": (request, about) => ({
-    ...verbatim("Delete for good", request, about, [
+    ...verbatim("Delete permanently", request, about, [
       ...["set-aside", "delete"],
       ...[nodeName(request.path.split("node_id=").pop()), request.id],
     ]),
+    worksWithoutLeader: true,
     role: "admin",
   }),
   "DELETE /v1/cluster/findings/*": (request, about) => ({
@@ -111,15 +110,15 @@ const PAGES = {
   "GET /v1/cluster/spec": () => ["See the spec", "spec"],
   "GET /v1/nodes": () => ["See the nodes", "nodes"],
   "GET /v1/raft": () => ["See the nodes", "nodes"],
-  "GET /v1/maintenance_windows": () => ["See the maintenances", "maintenances"],
-  "GET /v1/maintenance_windows/*": ({ id }) => ["See the maintenance", `operations/${id}`],
+  "GET /v1/maintenance_windows": () => ["See the maintenance windows", "maintenance"],
+  "GET /v1/maintenance_windows/*": ({ id }) => ["See the maintenance window", `operations/${id}`],
   "GET /v1/operations/*": ({ id }) => ["See the operation", `operations/${id}`],
   "GET /v1/shards/*/failover_preview": ({ id }) => ["See the shard", `shards/${id}`],
   "GET /v1/shards/*/replication": ({ id }) => ["See the shard", `shards/${id}`],
   "GET /v1/archive": () => ["See the archive", "backups"],
   "GET /v1/backups": () => ["See the backups", "backups"],
   "GET /v1/backup_schedules": () => ["See the schedules", "backups"],
-  "GET /readyz": ({ node_id }) => ["See its checks", `nodes/${node_id}`],
+  "GET /readyz": ({ node_id }) => ["See the node's checks", `nodes/${node_id}`],
 };
 
 /** A button or a link; nothing if the console cannot send the request. `about` is the remedy. */

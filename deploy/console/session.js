@@ -16,7 +16,7 @@ export async function logIn() {
   try {
     session.identity = await request("/v1/whoami");
     if (!hasRole("viewer")) {
-      logOut(`${session.identity.user} has no role. The console needs at least that of a viewer.`);
+      logOut(`${session.identity.user} has no role. The console needs at least the viewer role.`);
     }
   } catch (error) {
     if (error.status === 401) {
@@ -61,7 +61,7 @@ export function loginPage() {
           autofocus: true,
           autocomplete: "off",
           pattern: "\\s*[!-~]+\\s*",
-          title: "A token has no spaces, and only ASCII characters.",
+          title: "A token consists of ASCII characters without spaces.",
         }),
       ),
       session.refusal && el("p.notice.bad", { role: "alert" }, session.refusal),
@@ -70,7 +70,7 @@ export function loginPage() {
         "p.hint",
         "Use the bootstrap token, or one from ",
         el("code", "emberctl token create"),
-        ". Only this tab keeps it.",
+        ". The token is stored only in this browser tab.",
       ),
     ),
   );

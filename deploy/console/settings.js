@@ -1,10 +1,11 @@
 // The settings of the whole cluster, and the parameters of Redis that hold for all its nodes.
 
-import { actionButton } from "./actions.js";
+import { actionButton, pauseFailover, resumeFailover } from "./actions.js";
 import { field, select } from "./change-dialog.js";
 import { el } from "./dom.js";
 import { bytes } from "./format.js";
 import { read } from "./live.js";
+import { pauseOf } from "./model.js";
 import { table } from "./table.js";
 import { card, muted, pageHead, pending } from "./widgets.js";
 
@@ -39,7 +40,7 @@ function changeSetting(name, present) {
   return {
     label: "Change",
     title: `Change ${name}`,
-    about: "The change takes effect at once on all nodes.",
+    about: "The change takes effect immediately on all nodes.",
     role: roleFor(name),
     fields: () =>
       field(
@@ -58,7 +59,7 @@ function changeSetting(name, present) {
 const setParameter = (parameters, name = "") => ({
   label: name ? "Change" : "Set a parameter",
   title: name ? `Change ${name}` : undefined,
-  about: "It takes what CONFIG SET takes, and replaces the value that each node has.",
+  about: "Works like CONFIG SET, but applies to all nodes and overrides their own values.",
   role: roleFor(name),
   fields: () => [
     field("Name", input("parameter", name, { required: true, placeholder: "maxmemory-policy" })),
@@ -74,7 +75,7 @@ const setParameter = (parameters, name = "") => ({
 const unsetParameter = (parameters, name) => ({
   label: "Unset",
   title: `Unset ${name}`,
-  about: "Each node gets the value back that it had before.",
+  about: "Each node returns to its own value for this parameter.",
   role: roleFor(name),
   request: () => patch({ parameters: { [name]: null } }),
   command: () => ["config", "unset", name],
@@ -107,9 +108,13 @@ const valuesTable = (columns, values, none) =>
 
 export function settingsPage() {
   const config = read(PATH);
-  const head = pageHead({ title: "Settings" });
+  const head = pageHead({
+    title: "Settings",
+    actions: actionButton(pauseOf("failover") ? resumeFailover() : pauseFailover()),
+  });
   if (!config.value) return [head, pending(config)];
   const { parameters = {}, ...settings } = config.value;
+  delete settings.object;
   return [
     head,
     card(
@@ -121,7 +126,7 @@ export function settingsPage() {
       ),
     ),
     card(
-      "Parameters of Redis",
+      "Redis parameters",
       { tools: actionButton(setParameter(parameters)) },
       valuesTable(
         [
@@ -130,7 +135,7 @@ export function settingsPage() {
           buttons((name) => [setParameter(parameters, name), unsetParameter(parameters, name)]),
         ],
         parameters,
-        "None is set for all nodes, so each node has its own values.",
+        "No cluster-wide parameters are set, so each node uses its own values.",
       ),
     ),
   ];

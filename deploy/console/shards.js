@@ -1,15 +1,15 @@
 // The list of shards, and the page of one.
 
-import { actionButton, failOver, moveSlots, rebalance } from "./actions.js";
+import { actionButton, canFailOver, failOver, moveSlots, rebalance } from "./actions.js";
 import { loadCharts } from "./charts.js";
 import { databasesCard } from "./databases.js";
 import { el } from "./dom.js";
 import { eventsCard } from "./events.js";
-import { SKIP_REASONS, verdictBadge } from "./failover.js";
+import { skipExplanation, verdictBadge } from "./failover.js";
 import { findingsCard } from "./findings.js";
 import { compact, count, plural, shortID, slotRanges, sum } from "./format.js";
 import { read } from "./live.js";
-import { cluster, hasDatabases, isSpare } from "./model.js";
+import { cluster, hasDatabases, isSpare, isUnserved, replicasInSync } from "./model.js";
 import { NODE_COLUMNS } from "./nodes.js";
 import { operationsTable } from "./operations.js";
 import { slotMap } from "./slot-map.js";
@@ -59,7 +59,7 @@ const shardColumns = (largest) => [
     title: "Memory",
     kind: "corner",
     order: fullness,
-    cell: (shard) => capacity(shard.primary?.usage, largest),
+    cell: (shard) => capacity(shard.primary, largest),
   },
   {
     title: "Primary",
@@ -71,7 +71,7 @@ const shardColumns = (largest) => [
         nodeLink(shard.primary_id),
         zoneTag(shard.primary),
         el("span.muted.role", "primary"),
-        shard.health !== "alive" && badge(shard.health),
+        shard.state !== "alive" && badge(shard.state),
       ),
   },
   {
@@ -92,7 +92,8 @@ const shardColumns = (largest) => [
 
 /** Shards with a member in trouble come first, then full ones, so that no page hides them. */
 function shardsTable(pageSize) {
-  const isWell = (shard) => shard.members.every((node) => node.health === "alive");
+  const isWell = (shard) =>
+    shard.state === "alive" && shard.members.every((node) => node.health === "alive");
   const isFull = (shard) => 100 * fullness(shard) >= NEARLY_FULL;
   const text = (shard) =>
     [shard.id, ...shard.members.flatMap((node) => [node.address, node.zone, node.health])].join(
@@ -125,7 +126,11 @@ export const shardsPage = () => [
   pageHead({
     title: "Shards",
     badges: badge(count(cluster.shards.size - cluster.spares.length)),
-    actions: [shardFilter(), [moveSlots(), rebalance()].map(actionButton)],
+    actions: [
+      shardFilter(),
+      ![...cluster.shards.values()].some(isUnserved) &&
+        [moveSlots(), rebalance()].map(actionButton),
+    ],
   }),
   el("section.card", shardsTable()),
 ];
@@ -134,7 +139,7 @@ export function shardPage(id) {
   const shard = cluster.shards.get(id);
   if (!shard)
     return [
-      pageHead({ title: "No such shard", parent: "shards" }),
+      pageHead({ title: "Shard not found", parent: "shards" }),
       empty("It may have been removed."),
     ];
   const members = shard.members.map((node) => node.id);
@@ -143,10 +148,11 @@ export function shardPage(id) {
     pageHead({
       title: `Shard ${shortID(id)}`,
       parent: "shards",
-      badges: badge(shard.health),
-      actions: [shard.replica_ids.length > 0 && failOver(shard), moveSlots(shard.slots)].map(
-        actionButton,
-      ),
+      badges: badge(shard.state),
+      actions: [
+        canFailOver(shard) && failOver(shard),
+        !isUnserved(shard) && moveSlots(shard.slots),
+      ].map(actionButton),
     }),
     el(
       "section.card",
@@ -154,14 +160,14 @@ export function shardPage(id) {
         ["Primary", nodeLink(shard.primary_id)],
         [
           "Replicas in sync",
-          count(shard.in_sync_replica_ids.length),
+          count(replicasInSync(shard).length),
           muted(` of ${shard.replica_ids.length}`),
         ],
         hasDatabases()
           ? ["Serves", holdings(shard.slot_count)]
           : ["Slots", count(shard.slot_count)],
         !hasDatabases() && ["Ranges", slotRanges(shard.slots) || "none"],
-        ["Memory", capacity(shard.primary?.usage)],
+        ["Memory", capacity(shard.primary)],
         ["Epoch", count(shard.epoch)],
       ),
     ),
@@ -186,7 +192,7 @@ function membersCard(shard) {
     column.title !== "Shard"
       ? column
       : {
-          title: "As successor",
+          title: "Failover candidate",
           kind: "minor",
           cell: (node) => candidate(node) && verdictBadge(candidate(node)),
         },
@@ -195,7 +201,7 @@ function membersCard(shard) {
     preview &&
     muted(
       preview.skip_reason
-        ? `No automatic failover: ${SKIP_REASONS[preview.skip_reason] ?? preview.skip_reason}`
+        ? skipExplanation(preview.skip_reason)
         : preview.target_node_id &&
             `If the primary fails, ${nodeName(preview.target_node_id)} takes over.`,
     );

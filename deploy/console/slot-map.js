@@ -4,7 +4,7 @@
 import { el } from "./dom.js";
 import { byteRate, bytes, count, plural, shortID, slotCount, sum } from "./format.js";
 import { read, redraw } from "./live.js";
-import { SLOT_COUNT, cluster, isDown } from "./model.js";
+import { SLOT_COUNT, cluster, isUnserved } from "./model.js";
 import { card, choice, chosenValue, muted, nodeName, shardLink, slotLink } from "./widgets.js";
 
 const ROWS = 64;
@@ -41,7 +41,7 @@ export function slotMap({ only } = {}) {
         migration?.moves.map((move) => ({ ...move, isPaused: migration.is_paused })) ?? [],
     )
     .filter((move) => move.remaining_slots.length > 0);
-  const unserved = shards.filter(isDown).flatMap((shard) => shard.slots);
+  const unserved = shards.filter(isUnserved).flatMap((shard) => shard.slots);
   const others = only ? shards.filter(({ id }) => id !== only).flatMap((shard) => shard.slots) : [];
   return card(
     "Slots",
@@ -82,7 +82,7 @@ export function slotMap({ only } = {}) {
         : shardLegend(shards.filter(({ id }) => !only || id === only)),
       legendItem("moving", slotCount(moves.flatMap((move) => move.remaining_slots)), "to move"),
       legendItem("unserved", slotCount(unserved), "not served"),
-      legendItem("unassigned", cluster.summary.slots_unassigned, "without an owner"),
+      legendItem("unassigned", cluster.summary.slots_unassigned, "unassigned"),
     ),
   );
 }
@@ -215,7 +215,7 @@ function tooltip(shards, moves, weights) {
       "div.tooltip",
       { role: "status" },
       el("strong", `Slot ${cursor}`),
-      el("div", shard ? `${shortID(shard.id)} on ${nodeName(shard.primary_id)}` : "no owner"),
+      el("div", shard ? `${shortID(shard.id)} on ${nodeName(shard.primary_id)}` : "unassigned"),
       move && el("div", `moves to ${shortID(move.target_shard_id)}`),
       weights &&
         !hasCursor(weights.unreported_slots) &&

@@ -6,7 +6,7 @@ import { chosenDatabase, databaseSelector } from "./databases.js";
 import { el } from "./dom.js";
 import { bytes, capitalized, plural, valueSize } from "./format.js";
 import { read } from "./live.js";
-import { slotWord } from "./model.js";
+import { cluster, isUnserved, slotWord } from "./model.js";
 import { route } from "./route.js";
 import { hasRole } from "./session.js";
 import { pageLinks, table } from "./table.js";
@@ -38,14 +38,17 @@ export function slotPage(number) {
 }
 
 function details({ slot, shard_id, primary_id }, key) {
+  const shard = cluster.shards.get(shard_id);
   return [
     pageHead({
       title: `${title()} ${slot}`,
       parent: "shards",
-      badges: !shard_id && badge("unassigned", "warn"),
+      badges: shard_id
+        ? shard && shard.state !== "alive" && badge(shard.state)
+        : badge("unassigned", "bad"),
       actions: [
         key != null && databaseSelector(),
-        shard_id && actionButton(moveSlots([{ start: slot, end: slot }])),
+        shard && !isUnserved(shard) && actionButton(moveSlots([{ start: slot, end: slot }])),
       ],
     }),
     el(

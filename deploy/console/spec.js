@@ -6,7 +6,7 @@ import { field, select, stepView } from "./change-dialog.js";
 import { el } from "./dom.js";
 import { capitalized, count, duration, plural, words } from "./format.js";
 import { read } from "./live.js";
-import { cluster, hostOf, pauseOf } from "./model.js";
+import { cluster, hostOf, pauseOf, replicasInSync } from "./model.js";
 import { runningCard } from "./operations.js";
 import { table } from "./table.js";
 import {
@@ -22,6 +22,7 @@ import {
   pending,
   shardLink,
   time,
+  withAddresses,
 } from "./widgets.js";
 
 const [SPEC, PLAN] = ["/v1/cluster/spec", "/v1/cluster/plan"];
@@ -61,19 +62,19 @@ const goalsOf = (spec) => [
   {
     id: "copies",
     mode: spec.modes.shape,
-    wanted: `${plural(spec.replicas_per_shard, "replica")} for each shard`,
-    found: `${range(serving().map((shard) => shard.in_sync_replica_ids.length))} in sync`,
+    wanted: `${plural(spec.replicas_per_shard, "replica")} per shard`,
+    found: `${range(serving().map((shard) => replicasInSync(shard).length))} in sync`,
   },
   {
     id: "failure_domains",
     mode: spec.modes.shape,
-    wanted: `no two members in one ${spec.failure_domain}`,
+    wanted: `each node of a shard in a different ${spec.failure_domain}`,
     found: separated(spec),
   },
   {
     id: "shards",
     mode: spec.modes.shape,
-    wanted: spec.shards === null ? "as many as there are" : plural(spec.shards, "shard"),
+    wanted: spec.shards === null ? "any number" : plural(spec.shards, "shard"),
     found: `${plural(serving().length, "shard")}, ${plural(cluster.spares.length, "spare")}`,
   },
   {
@@ -86,7 +87,7 @@ const goalsOf = (spec) => [
     id: "load",
     mode: spec.modes.load,
     wanted: `${spec.balance.measure} at most ${spec.balance.threshold_percent}% above the mean`,
-    found: `only an excess that lasts ${duration(spec.balance.window_ms)} counts`,
+    found: `an imbalance is ignored until it has lasted ${duration(spec.balance.window_ms)}`,
   },
 ];
 
@@ -107,15 +108,20 @@ function goalsTable(spec, plan) {
     const isHeld = plan.operator_holds.some(
       ({ shard_id }) => goal.id === (shard_id ? "primaries" : "load"),
     );
-    if (isHeld) return badge("partly held");
-    return goal.id === "load" ? badge("no excess seen") : badge("met", "good");
+    if (isHeld) return badge("manual changes kept");
+    return goal.id === "load" ? badge("no imbalance found") : badge("met", "good");
   }
   const state = (goal) => [
     goal.found,
-    abridged(of(plan?.differences ?? [], goal), ({ message }) => el("div.hint", message)),
+    abridged(of(plan?.differences ?? [], goal), ({ message }) =>
+      el("div.hint", withAddresses(message)),
+    ),
   ];
   const columns = [
-    { title: "Goal", cell: ({ id }) => el("strong", capitalized(words(id))) },
+    {
+      title: "Goal",
+      cell: ({ id }) => el("strong", id === "copies" ? "Replicas" : capitalized(words(id))),
+    },
     { title: "Spec", kind: "text.whole.wanted", cell: (goal) => goal.wanted },
     { title: "Now", kind: "text.whole", cell: state },
     { title: "Mode", kind: "minor", cell: (goal) => muted(goal.mode) },
@@ -144,7 +150,7 @@ function planCard({ steps, blockers, is_converged }) {
         notice(
           code === "waiting" ? "info" : "warn",
           el("strong", `${capitalized(words(code))}: `),
-          message,
+          withAddresses(message),
         ),
       ),
     ),
@@ -153,7 +159,7 @@ function planCard({ steps, blockers, is_converged }) {
 
 const HOLD_COLUMNS = [
   {
-    title: "What stays",
+    title: "What was moved",
     kind: "words",
     cell: ({ shard_id, slot_count }) =>
       shard_id ? ["The primary of ", shardLink(shard_id)] : plural(slot_count, "slot"),
@@ -165,7 +171,7 @@ const HOLD_COLUMNS = [
 const holdsCard = (holds) =>
   holds.length > 0 &&
   card(
-    "Held where an operator has put them",
+    "Manual changes that the autopilot will not undo yet",
     { tools: holds.length > LINE_LIMIT && muted(`the last ${LINE_LIMIT} of ${holds.length}`) },
     table(HOLD_COLUMNS, holds.slice(-LINE_LIMIT), { key: (hold) => hold.operation_id }),
   );
@@ -182,7 +188,7 @@ export function specPage() {
       el(
         "section.card",
         isAbsent
-          ? empty("The cluster has no spec. With one it replaces dead nodes, grows and shrinks.")
+          ? empty("The cluster has no spec. Set one to have the autopilot repair and resize it.")
           : pending(spec),
       ),
     ];
@@ -209,8 +215,8 @@ export function specPage() {
     el(
       "section.card",
       facts(
-        ["A node is replaced after", duration(spec.value.repair_wait_ms)],
-        ["Your moves are held for", duration(spec.value.hold_ms)],
+        ["A dead node is replaced after", duration(spec.value.repair_wait_ms)],
+        ["Manual changes are kept for", duration(spec.value.hold_ms)],
         ["Spares", spares.length > 0 ? spares : "none"],
       ),
     ),
@@ -220,7 +226,7 @@ export function specPage() {
 export const applyPlan = () => ({
   label: "Apply plan",
   startsOperation: true,
-  about: "Takes the steps that the spec only advises, until the cluster is converged.",
+  about: "Carries out the recommended steps until the cluster has converged on its spec.",
   request: () => ({ method: "POST", path: PLAN }),
   command: () => ["spec", "apply"],
   pin: ifUnchanged,
@@ -269,20 +275,20 @@ function changeSpec(shown) {
     field(label, select(name, options, { chosen: initial[name] }));
   return {
     label: shown ? "Change spec" : "Set a spec",
-    about: "In the mode auto the cluster takes the steps by itself. In advise it only shows them.",
+    about: "In auto mode the autopilot makes changes itself. In advise mode it only suggests them.",
     fields: () => [
-      input("Shards", "shards", { min: 1, placeholder: "As many as there are" }),
-      input("Replicas for each shard", "replicas-per-shard", { min: 0, required: true }),
+      input("Shards", "shards", { min: 1, placeholder: "Keep the current number" }),
+      input("Replicas per shard", "replicas-per-shard", { min: 0, required: true }),
       menu("Failure domain", "failure-domain", ["zone", "host"]),
       input("Preferred zones", "preferred-zones", { type: "text", placeholder: "Any" }),
-      input("Seconds until a node is replaced", "repair-wait", {
+      input("Replace a dead node after (seconds)", "repair-wait", {
         min: 1,
         step: "any",
         required: true,
       }),
-      menu("Mode for copies and shards", "shape", MODES),
-      menu("Mode for primaries", "primaries", MODES),
-      menu("Mode for the load", "load", MODES),
+      menu("Mode for replicas and shards", "shape", MODES),
+      menu("Mode for placing primaries", "primaries", MODES),
+      menu("Mode for load balancing", "load", MODES),
     ],
     async refresh() {
       latest = await request(SPEC).catch((error) =>

@@ -19,8 +19,19 @@ import { route, setQuery } from "./route.js";
 /** The colour and the icon of a state. Other states are plain. */
 const TONES = {
   good: ["healthy", "alive", "succeeded", "fit", "granted", "ok"],
-  warn: ["degraded", "suspect", "warning", "paused", "waiting", "unavailable"],
-  bad: ["failing", "dead", "failed", "critical", "refusal", "diverged"],
+  warn: ["degraded", "suspect", "warning", "paused", "waiting", "unavailable", "needs_attention"],
+  bad: [
+    "failing",
+    "dead",
+    "left",
+    "failed",
+    "critical",
+    "refusal",
+    "diverged",
+    "not_serving",
+    "no_leader",
+    "refuses_writes",
+  ],
   info: ["running", "info"],
 };
 
@@ -39,7 +50,7 @@ export const notice = (tone, ...content) =>
 export const time = (value) => el("time", { dateTime: value, title: value }, clock(value));
 
 /** What stands in for a document of `read` that is not there. */
-export const pending = ({ error }) => empty(error?.message ?? "Loading…");
+export const pending = ({ error }) => empty(error ? withAddresses(error.message) : "Loading…");
 
 export function card(title, { tools, key = title }, ...content) {
   return el(
@@ -81,11 +92,14 @@ export const progressBar = (percent, color = "") =>
 export const NEARLY_FULL = 90;
 
 /** The memory of a node against its limit. Without one, the bar compares it with `largest`. */
-export function capacity(usage, largest) {
+export function capacity(node, largest) {
+  const usage = node?.usage;
   if (!usage) return muted(UNKNOWN);
   const { memory_bytes: used, memory_limit_bytes: limit } = usage;
+  const refusesWrites = cluster.shards.get(node.shard_id)?.state === "refuses_writes";
   const percent = Math.min(100, (100 * used) / (limit || largest || 1));
-  const tone = !limit ? "plain" : percent >= NEARLY_FULL ? "warn" : "info";
+  const fullTone = refusesWrites ? "bad" : "warn";
+  const tone = !limit ? "plain" : percent >= NEARLY_FULL ? fullTone : "info";
   return el(
     "div.capacity",
     (limit || largest) > 0 && progressBar(percent, tone),
@@ -151,6 +165,47 @@ export const holdings = (slotCount) =>
 
 export const nodeName = (id) => cluster.nodes.get(id)?.address ?? shortID(id);
 
+/** A short or a full id in a sentence. It is not part of a path, and is not that of a shard. */
+const ID_IN_TEXT = /(?<![\w/=:-]|shard |cluster )[0-9a-f]{8}(?:[0-9a-f]{32})?(?![\w-])/gi;
+
+/** A message of the API, with its nodes named by address, as everywhere else in the console. */
+export function withAddresses(message) {
+  let text = message;
+  for (const prefix of new Set(message.match(ID_IN_TEXT))) {
+    const node = [...(cluster.nodes?.values() ?? [])].find(({ id }) => id.startsWith(prefix));
+    if (!node) continue;
+    text = text
+      .replaceAll(`${prefix} at ${node.address}`, prefix)
+      .replace(ID_IN_TEXT, (id) => (id === prefix ? node.address : id));
+  }
+  return text;
+}
+
+/** Who is behind the `created_by` of an operation or a restore point. */
+export function requester(createdBy) {
+  const [, kind, name] = createdBy.match(/^([^:]*):?(.*)/s);
+  switch (kind) {
+    case "rest":
+    case "resp": {
+      const [, user = "default", address] = name.match(/^(?:(.*)@)?(.*)/s);
+      const protocol = kind === "rest" ? "REST API" : "Redis client";
+      return [user, " ", muted(`(${[protocol, address].filter(Boolean).join(", ")})`)];
+    }
+    case "maintenance":
+      return operationLink(name, "maintenance window");
+    case "shutdown":
+    case "disk-full":
+      return nodeLink(name);
+    case "schedule":
+      return `schedule ${name}`;
+    case "cluster":
+    case "archive":
+      return `${kind} (automatic)`;
+    default:
+      return createdBy;
+  }
+}
+
 export function nodeLink(id) {
   const node = cluster.nodes.get(id);
   if (!node) return id ? el("code", { title: id }, shortID(id)) : UNKNOWN;
@@ -165,7 +220,13 @@ export function nodeLink(id) {
 export function shardLink(id) {
   const shard = cluster.shards.get(id);
   if (!shard) return id ? el("code", { title: id }, shortID(id)) : UNKNOWN;
-  return el("a.ref", { href: `#/shards/${id}` }, el(`span.swatch.${shard.color}`), shortID(id));
+  const title = `${holdings(shard.slot_count)}, primary ${nodeName(shard.primary_id)}`;
+  return el(
+    "a.ref",
+    { href: `#/shards/${id}`, title },
+    el(`span.swatch.${shard.color}`),
+    shortID(id),
+  );
 }
 
 export const slotLink = (slot, text = `${slotWord()} ${slot}`) =>

@@ -15,6 +15,7 @@ import {
   nodeMarks,
   pageHead,
   shardLink,
+  toneOf,
 } from "./widgets.js";
 
 /** For each zone, until the user asks for all. */
@@ -44,7 +45,7 @@ function zoneCard([name, nodes]) {
   const down = nodes.filter(isDown).length;
   return card(
     name || "No zone",
-    { tools: name && actionButton(startMaintenance(`zone:${name}`)) },
+    { tools: name && !nodes.every(isDown) && actionButton(startMaintenance(`zone:${name}`)) },
     el(
       "p.census",
       muted(`${plural(nodes.length, "node")} · ${count(primaries)} `),
@@ -71,27 +72,23 @@ const host = ([name, nodes]) =>
     el(
       "div.host-head",
       el("h3", name || "No host"),
-      name && actionButton(startMaintenance(`host:${name}`)),
+      name && !nodes.every(isDown) && actionButton(startMaintenance(`host:${name}`)),
     ),
     nodes.map(tile),
   );
 
 function tile(node) {
   const isSpare = node.role === "spare";
-  const color = isSpare ? "plain" : cluster.shards.get(node.shard_id)?.color;
+  const shard = cluster.shards.get(node.shard_id);
+  const state = node.slot_count > 0 && shard && !isDown(node) ? shard.state : node.health;
   return el(
-    `div.tile.${color}${node.slot_count > 0 ? ".serving" : ""}`,
+    `div.tile.${toneOf(state)}${node.slot_count > 0 ? ".serving" : ""}`,
     { key: node.id },
-    el(
-      "div.member",
-      nodeLink(node.id),
-      node.health !== "alive" && badge(node.health),
-      nodeMarks(node),
-    ),
+    el("div.member", nodeLink(node.id), state !== "alive" && badge(state), nodeMarks(node)),
     el(
       "div.member",
       isSpare ? muted("spare") : [muted(`${node.role} of`), shardLink(node.shard_id)],
     ),
-    capacity(node.usage),
+    capacity(node),
   );
 }
