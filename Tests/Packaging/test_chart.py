@@ -1,4 +1,4 @@
-"""What `helm template` renders for the chart's values `archive`, `sentinel` and `haproxy`."""
+"""What `helm template` renders for the chart's values, and for those of older releases."""
 
 import json
 import os
@@ -8,6 +8,7 @@ import shutil
 import pytest
 import yaml
 
+from Tests.Compatibility.fixtures import RELEASES
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import HOST, HTTP_OFFSET, Process, free_ports, wait_until
 from Tests.Harness.resp import TLSConnection
@@ -23,9 +24,9 @@ def helm(tmp_path):
     """Renders the chart with these values. Helm comes from PATH, or else from conda-forge."""
     program = shutil.which("helm") or conda_tools("helm", "kubernetes-helm") / "helm"
 
-    def template(values):
+    def template(values, chart=CHART):
         (tmp_path / "values.json").write_text(json.dumps(values))
-        return attempt(program, "template", "ember", CHART, "--values", tmp_path / "values.json")
+        return attempt(program, "template", "ember", chart, "--values", tmp_path / "values.json")
 
     return template
 
@@ -57,6 +58,43 @@ def volume_at(objects, path):
     (name,) = [mount["name"] for mount in pod(objects)["containers"][0]["volumeMounts"]
                if mount["mountPath"] == path]
     return next(volume for volume in pod(objects)["volumes"] if volume["name"] == name)
+
+
+@pytest.fixture
+def reuse(helm, tmp_path):
+    """Renders as `helm upgrade --reuse-values` does, where old values replace values.yaml."""
+    chart = shutil.copytree(CHART, tmp_path / "chart")
+
+    def text(old_values):
+        (chart / "values.yaml").write_text(json.dumps(old_values))
+        # The chart's own secrets would be random.
+        result = helm({"auth": {"existingSecret": "a"}, "tls": {"existingSecret": "t"}}, chart)
+        assert result.returncode == 0, result.stderr
+        return result.stdout
+
+    return text
+
+
+def test_values_that_an_older_release_lacks_get_their_defaults(reuse):
+    defaults = yaml.safe_load((CHART / "values.yaml").read_text())
+    few = {name: defaults[name] for name in ("resources", "podSecurityContext")}
+    assert reuse(few) == reuse(defaults)
+    assert reuse(few | {"archive": {"url": ""}, "metrics": {"public": False}}) == reuse(defaults)
+
+
+@pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.name)
+def test_with_the_values_of_a_release_the_image_follows_the_chart(reuse, release):
+    version = run(product("ember-node"), "--version").split()[1]
+    text = reuse(yaml.safe_load((release / "values.yaml").read_text()))
+    assert set(re.findall(r'image: "(.*)"', text)) == {f"ember-cluster:{version}"}
+
+
+def test_defaults_do_not_replace_what_the_user_has_turned_off(render):
+    objects = render(networkPolicy={"enabled": False}, podSecurityContext={"runAsUser": None},
+                     resources={"limits": None})
+    assert "NetworkPolicy" not in objects
+    assert "runAsUser" not in pod(objects)["securityContext"]
+    assert "limits" not in pod(objects)["containers"][0]["resources"]
 
 
 def test_without_an_archive_nothing_of_it_is_rendered(render):
@@ -119,7 +157,7 @@ def test_keys_leave_room_for_a_restore(render, mebibytes, given, restore):
     found = variables(render(archive=BUCKET | {"restoreMemory": given},
                              resources={"limits": {"memory": f"{mebibytes}Mi"}}))
     assert int(found["EMBER_RESTORE_MEMORY"]) == restore
-    needed = (1.25 * int(found["EMBER_MAX_MEMORY"]) + (int(found["EMBER_CLIENT_BUFFERS_MB"]) << 20)
+    needed = (1.25 * int(found["EMBER_MAX_MEMORY"]) + int(found["EMBER_MAX_MEMORY_CLIENTS"])
               + 80e6 + 64e6 + restore)
     assert 0.99 < needed / (mebibytes << 20) <= 1
 
@@ -138,7 +176,7 @@ def test_rules_for_egress_keep_the_bus_and_dns_open(render):
     ({"sentinel": {"enabled": True}}, "need `keyspace: databases`"),
     ({"haproxy": {"enabled": True}}, "need `keyspace: databases`"),
     ({"archive": {"url": "file:///tmp"}}, "/archive/url"),
-    ({"archive": {"credentialsSecret": "access"}}, "give archive.url"),
+    ({"archive": {"credentialsSecret": "access"}}, "set archive.url"),
     ({"archive": {"schedules": {"a": {"cron": "@daily"}}}}, "need archive.url"),
     ({"archive": BUCKET | {"schedules": {"a": {"cron": "0 3 *"}}}}, "/cron"),
     ({"archive": BUCKET | {"restoreMemory": "2Gi"}}, "no room for keys"),

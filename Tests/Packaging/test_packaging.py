@@ -11,7 +11,7 @@ import shutil
 import pytest
 
 from Tests.Harness.tools import (
-    attempt, conda_tools, debian_package, product, require, require_root, run, run_visibly)
+    attempt, conda_tools, debian_package, product, require, run, run_visibly)
 
 HERE = pathlib.Path(__file__).parent
 UNIT = "ember@6379.service"
@@ -21,13 +21,6 @@ KUBERNETES = "helm etcd kubectl kube-apiserver kube-controller-manager kube-sche
 @pytest.fixture(scope="module")
 def package():
     return debian_package()
-
-
-@pytest.fixture(scope="module")
-def namespaces():
-    require_root("namespaces")
-    if attempt("unshare", "--mount", "--net", "--pid", "--fork", "true").returncode != 0:
-        pytest.skip("this machine allows no namespaces")
 
 
 @pytest.mark.program("package")

@@ -1,9 +1,9 @@
-# The image has the Debian package. From the root of the repository:
+# The image installs the Debian package. Build it from the root of the repository:
 #
 #   docker build -t ember-cluster -f deploy/container/Dockerfile .
 #
-# With `--build-context package=.build/debian` it takes the package that deploy/debian/build has
-# made, and compiles nothing. Both base images must be of the same Debian release.
+# With `--build-context package=.build/debian`, the build uses the package from deploy/debian/build
+# instead of compiling. Both base images must use the same Debian release.
 
 ARG SWIFT_IMAGE=swift:6.3-bookworm
 ARG BASE_IMAGE=debian:bookworm-slim
@@ -18,7 +18,7 @@ FROM scratch AS package
 COPY --from=build /package/ /
 
 FROM ${BASE_IMAGE}
-# The package keeps a user that exists. Volumes need a fixed id. The Helm chart's hooks use jq.
+# Create the user first, because volumes need a fixed UID. The Helm chart's hooks use jq.
 RUN --mount=type=bind,from=package,target=/package \
     groupadd --gid 10001 ember \
     && useradd --uid 10001 --gid ember --home-dir /var/lib/ember --shell /usr/sbin/nologin ember \

@@ -3,8 +3,8 @@
 #   docker build -t ember-cluster -f deploy/container/Dockerfile .
 #   docker compose -f deploy/container/compose.yaml up --wait
 #
-# It is for development. The nodes ask for no credentials, so ports are published on loopback only.
-# Redis clients must be in the network of this project, because nodes redirect them by name.
+# For development only. The nodes require no authentication, so ports are published only on
+# loopback. Redis clients must run in this Compose network, because redirects use host names.
 
 name: ember
 
@@ -18,7 +18,7 @@ x-node: &node
   image: ember-cluster
   pull_policy: never
   restart: unless-stopped
-  # A primary first hands its shard over.
+  # Gives a primary time to hand over to a replica.
   stop_grace_period: 30s
   read_only: true
   cap_drop: [ALL]

@@ -6,7 +6,7 @@ rule_files: [alerts.yml]
 
 scrape_configs:
   - job_name: ember
-    # Any node lists all members, also those that are added later.
+    # Any node can list all members, including nodes that are added later.
     http_sd_configs:
       - {url: "http://node-1:7379/v1/discovery/prometheus", refresh_interval: 10s}
       - {url: "http://node-2:7379/v1/discovery/prometheus", refresh_interval: 10s}

@@ -3,126 +3,131 @@
 image:
   # Build the image from deploy/container, push it to your registry, and name it here.
   repository: ember-cluster
-  # Empty: the appVersion of the chart.
+  # Defaults to the chart's appVersion.
   tag: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# `slots`: shards for clients of Redis Cluster. `databases`: one shard for all other clients; see
-# deploy/docs/databases.md. It never changes after the install.
+# `slots`: a sharded cluster for Redis Cluster clients. `databases`: a single shard for all other
+# clients; see deploy/docs/databases.md. Cannot be changed after installation.
 keyspace: slots
 
-# The cluster that the first pods found. It has shards * (1 + replicasPerShard) founders, so these
-# two never change after the install. Use the next three to grow and to shrink.
+# The initial size of the cluster, which is formed by shards * (1 + replicasPerShard) pods (the
+# founders). Cannot be changed after installation. To scale, use the top-level `shards`,
+# `replicasPerShard` and `spares`.
 founding:
-  # null: 3, or with databases 1.
+  # Defaults to 3, or to 1 with `keyspace: databases`.
   shards: null
-  # null: 1, or with databases 2, because a failover needs three nodes.
+  # Defaults to 1, or to 2 with `keyspace: databases`, because a failover needs three nodes.
   replicasPerShard: null
 
-# The shape that the cluster keeps. It has shards * (1 + replicasPerShard) + spares pods.
-# null: as in `founding`.
+# The desired size of the cluster: shards * (1 + replicasPerShard) + spares pods. Both values
+# default to those in `founding`.
 shards: null
 replicasPerShard: null
-# Pods without a role, which take the place of one that is lost.
+# The number of standby pods that can replace a lost node.
 spares: 0
 
-# Other fields of the spec, by their options in deploy/docs/spec.md, such as `preferred-zones: a,b`.
-# A field that you take out here keeps its value in the cluster.
-# `override: loses_keys` accepts a blocked change, such as a shrink that evicts keys. Remove it
-# after that upgrade, because it would also apply to later ones.
+# Other fields of the spec, named like the options in deploy/docs/reference/autopilot.md, such as
+# `preferred-zones: a,b`. Removing a field here does not reset it in the cluster.
+# `override: loses_keys` allows a blocked change, such as a scale-down that evicts keys. Remove the
+# override afterwards, because it would also apply to later upgrades.
 spec: {}
 
 maintenance:
-  # Before a pod stops, it asks for a maintenance. For so long it is not replaced, and other pods
-  # of its shard wait for it. Make it longer than a restart of a pod takes.
+  # The length of the maintenance window that a pod requests before it stops. During the window, the
+  # pod is not replaced, and other pods of its shard wait for it. Set it longer than a pod restart.
   ttl: 5m
 
 # Node settings by their names in deploy/docs/reference/settings.md, such as `io-threads: 2`.
 settings: {}
 
-# The limit of memory sizes each node: keys get 60 % of it, and the buffers of clients an eighth.
-# Below 640 MB keys get less, because the process itself needs 80 MB.
-# Kubernetes also takes it as the request. There is no limit of CPU, because a throttled primary can
-# lose its lease.
+# The memory limit sizes each node: 60 % is for keys, and an eighth for client buffers. Below 640
+# MB, keys get less, because the process itself needs 80 MB. Kubernetes also uses the limit as the
+# request. There is no CPU limit, because a throttled primary can lose its lease.
 resources:
   requests:
     cpu: 500m
   limits:
     memory: 2Gi
 
-# One volume for each pod. It needs three times the memory of the keys. Kubernetes lets neither
-# value change after the install.
+# The persistent volume of each pod. Allow three times the memory used by keys. Kubernetes does not
+# allow either value to change after installation.
 storage:
   size: 8Gi
-  # Empty: the default class.
+  # If empty, the default StorageClass is used.
   className: ""
 
-# Backups, and a restore to any moment; see deploy/docs/archive.md. Give `url` or `existingClaim`.
+# Backups and point-in-time recovery; see deploy/docs/archive.md. Set `url` or `existingClaim`.
 archive:
   # s3://BUCKET/PREFIX
   url: ""
-  # For another store than that of AWS, such as https://minio.storage.svc:9000.
+  # The endpoint of an S3-compatible store other than AWS, such as https://minio.storage.svc:9000.
   endpoint: ""
   region: ""
-  # Where the name of the bucket stands in a request: auto, path or host.
+  # The S3 addressing style: auto, path or host (virtual-hosted).
   addressing: auto
-  # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Nodes read it at their start.
+  # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Nodes read it at startup.
   credentialsSecret: ""
-  # For a web identity in place of that Secret. With annotations, such as
-  # eks.amazonaws.com/role-arn, the chart makes the account. A name alone is that of your own.
+  # A ServiceAccount with a web identity, instead of `credentialsSecret`. If you set annotations,
+  # such as eks.amazonaws.com/role-arn, the chart creates the account. To use an existing account,
+  # set only the name.
   serviceAccount:
     name: ""
     annotations: {}
-  # A Secret with the key `ca.crt`, for an endpoint that has a private authority.
+  # A Secret with the key `ca.crt`, if the endpoint uses a private CA.
   caSecret: ""
-  # A directory in place of a bucket: a PersistentVolumeClaim with the mode ReadWriteMany.
+  # A ReadWriteMany PersistentVolumeClaim to store the archive in, instead of a bucket.
   existingClaim: ""
-  # A Secret with the key `keys`, from `openssl rand -hex 32`. Empty: no encryption. The chart does
-  # not make it, because you need a copy outside Kubernetes: without it nothing can be restored.
+  # A Secret whose entry `keys` holds the encryption key (`openssl rand -hex 32`). If empty, the
+  # archive is not encrypted. Create the Secret yourself and keep a copy outside Kubernetes, because
+  # nothing can be restored without the key.
   keySecret: ""
-  # The memory in which each node replays a restore, such as 256Mi. The largest slot must fit. The
-  # keys leave room for it. Empty: a sixteenth of the limit of memory.
+  # Memory reserved on each node for restores, such as 256Mi. The largest slot must fit in it. It
+  # reduces the memory for keys. Defaults to a sixteenth of the memory limit.
   restoreMemory: ""
-  # By name, such as `nightly: {cron: "0 3 * * *", keep: 7, keepFor: 30d}`. Times are in UTC.
-  # A schedule that you take out here stays in the cluster.
+  # Backup schedules by name, such as `nightly: {cron: "0 3 * * *", keep: 7, keepFor: 30d}`. Times
+  # are in UTC. Removing a schedule here does not delete it from the cluster.
   schedules: {}
 
 auth:
-  # A Secret with the keys `cluster-secret` and `bootstrap-token`. Empty: the chart makes one at the
-  # install and keeps it. Tools that only render the chart, such as Argo CD, need this value.
+  # A Secret with the keys `cluster-secret` and `bootstrap-token`. If empty, the chart generates the
+  # Secret at installation and keeps it. Required with tools that only render the chart, such as
+  # Argo CD.
   existingSecret: ""
 
 tls:
-  # false: tokens and keys travel in clear between clients and nodes.
+  # If false, tokens and data are sent unencrypted between clients and nodes.
   enabled: true
-  # A Secret with `tls.crt`, `tls.key` and `ca.crt`. Without it and without an issuer, the chart
-  # makes an authority and a certificate for ten years, and keeps them.
+  # A Secret with `tls.crt`, `tls.key` and `ca.crt`. If neither this nor `issuerRef` is set, the
+  # chart generates and keeps a CA and a certificate that are valid for ten years.
   existingSecret: ""
-  # An issuer of cert-manager, such as {kind: ClusterIssuer, name: internal}.
+  # A cert-manager issuer, such as {kind: ClusterIssuer, name: internal}.
   issuerRef: {}
-  # Whether clients must show a certificate of the same authority. That must be your own.
+  # Require client certificates from the same CA (mutual TLS). Needs `existingSecret` or
+  # `issuerRef`.
   requireClientCertificates: false
 
-# Two ways to the primary of the keyspace `databases`; see deploy/docs/sentinel.md.
+# With `keyspace: databases`, clients find the primary through Sentinel or HAProxy; see
+# deploy/docs/sentinel.md.
 sentinel:
-  # Every node answers clients of Redis Sentinel on port 26379.
+  # Serve the Redis Sentinel protocol on port 26379 of every node.
   enabled: false
-  # The name by which they ask for the primary.
+  # The master name that Sentinel clients are configured with.
   name: mymaster
 haproxy:
-  # The Service FULLNAME-primary leads to the primary, through a Deployment of HAProxy.
+  # Deploy HAProxy, with a Service FULLNAME-primary that routes to the current primary.
   enabled: false
   replicas: 2
   image: docker.io/library/haproxy:2.8
-  # A proxy takes up to 8,000 clients, with up to 32 kB for each.
+  # Each proxy accepts up to 8,000 clients, and uses up to 32 kB per client.
   resources:
     requests:
       cpu: 100m
     limits:
       memory: 512Mi
 
-# What the cluster takes for one failure domain when it places replicas and voters.
+# The failure domain across which replicas and voters are spread.
 #   zone  the pod's label topology.kubernetes.io/zone (Kubernetes 1.35), or else its machine
 #   host  its machine; use this if all machines are in one zone
 failureDomain: zone
@@ -133,36 +138,38 @@ spread:
   hosts: ScheduleAnyway
 
 networkPolicy:
-  # Only the pods of this release reach the bus.
+  # Allow only the pods of this release to connect to the cluster bus.
   enabled: true
-  # NetworkPolicy peers that reach the Redis port and the API, Prometheus included. Empty: all.
+  # NetworkPolicy peers that may connect to the Redis port and the API. Include Prometheus. If
+  # empty, all peers are allowed.
   clients: []
-  # NetworkPolicy rules for connections that nodes open, as to the archive's bucket. With any rule,
-  # they reach only that, each other and DNS. Empty: this policy does not restrict them.
+  # NetworkPolicy egress rules for the nodes, for example for the archive's bucket. DNS and traffic
+  # between nodes are always allowed. If empty, this policy does not restrict egress.
   egress: []
 
 metrics:
-  # Whether /metrics needs no token.
+  # Serve /metrics without authentication.
   public: false
   serviceMonitor:
     enabled: false
-    # A Secret with the key `token`, of a viewer. Empty: FULLNAME-metrics.
+    # A Secret whose key `token` holds a token with the viewer role. Defaults to FULLNAME-metrics.
     tokenSecret: ""
     interval: 15s
     labels: {}
-  # The rules watch all clusters of a Prometheus, so enable them in one release only.
+  # The alert rules cover every cluster that Prometheus scrapes, so enable them in one release only.
   prometheusRule:
     enabled: false
-    # Where you serve deploy/docs. The alerts link to its runbooks.md.
+    # The URL at which you serve deploy/docs. Alerts link to runbooks.md below this URL.
     manualUrl: deploy/docs
     labels: {}
-  # A ConfigMap for the sidecar of Grafana. One release is enough here too.
+  # A ConfigMap with dashboards for the Grafana sidecar. Enable it in one release only.
   dashboards:
     enabled: false
     labels:
       grafana_dashboard: "1"
 
-# The start of all names. Empty: the name of the release. It cannot change after the install.
+# The prefix of all resource names. Defaults to the release name. Cannot be changed after
+# installation.
 fullnameOverride: ""
 clusterDomain: cluster.local
 
@@ -172,7 +179,7 @@ nodeSelector: {}
 tolerations: []
 affinity: {}
 priorityClassName: ""
-# OpenShift assigns these ids itself: set the three to null there.
+# On OpenShift, set the three user and group IDs to null, because OpenShift assigns them.
 podSecurityContext:
   runAsUser: 10001
   runAsGroup: 10001

@@ -3,7 +3,8 @@ set -euo pipefail
 #
 # The `preStop` of a node: pre-stop.sh TTL
 #
-# Asks for a maintenance, and returns within 20 s. Kubernetes stops the pod whatever the answer is.
+# Requests a maintenance window and returns within 20 s. Kubernetes stops the pod even if the window
+# is not granted.
 
 owner=pod/$POD_NAME
 

@@ -42,21 +42,22 @@ unmark() { # MEMBERS
     done
 }
 
-# Runs before Kubernetes stops the highest pods, whatever they hold.
+# Drains the highest-numbered pods before Kubernetes stops them.
 shrink() {
     local leaving address
     if ! leaving=$(members go); then
-        # Argo CD also runs this before the install. An upgrade may also be what fixes a cluster.
-        # A missing name proves that no pod goes only while other names are found.
+        # Argo CD also runs this hook before the install, and an upgrade may be needed to repair a
+        # cluster that is down. A failed DNS lookup proves that no pod will be removed only if DNS
+        # works.
         if getent hosts kubernetes.default.svc >/dev/null; then
             getent hosts "$name-$pod_count.$domain" >/dev/null || return 0
         fi
-        echo "no node answers, and $name-$pod_count may have to leave the cluster first" >&2
+        echo "no node responds, so $name-$pod_count cannot be safely removed if it exists" >&2
         return 1
     fi
     [[ $leaving != '[]' ]] || return 0
-    # A spec that is refused must leave no marks. They come first, because they choose the shards
-    # that are emptied.
+    # Validate the spec first, so that a rejected spec leaves no nodes marked as leaving. Then mark
+    # the nodes before setting the spec, because the marks decide which shards are drained.
     emberctl spec set "${spec[@]}" --dry-run >/dev/null
     if ! { mark "$leaving" && emberctl spec set "${spec[@]}" --yes; }; then
         unmark "$(members go)"
@@ -85,10 +86,10 @@ set_schedules() {
 # Waits for all pods, so that the planner can choose among all their zones.
 set_spec() {
     local staying
-    # A shrink that was given up has left its marks, and the cluster would go on emptying the nodes.
+    # An aborted scale-down leaves nodes marked as leaving. Unmark them to stop the drain.
     until staying=$(members stay) && unmark "$staying" &&
         (($(addresses "$staying" '.health == "alive"' | wc -l) >= pod_count)); do
-        echo "waiting for $pod_count members; a pod that has left needs its volume claim deleted"
+        echo "waiting for $pod_count members; to re-add a removed pod, delete its volume claim"
         sleep 2
     done
     emberctl spec set "${spec[@]}" --yes

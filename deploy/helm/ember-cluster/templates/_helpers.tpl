@@ -39,13 +39,13 @@
 {{- toYaml $names }}
 {{- end }}
 
-{{- /* These two are empty unless enabled. An upgrade with --reuse-values may lack the values. */}}
+{{- /* These two are empty unless enabled. */}}
 {{- define "ember.hasSentinel" -}}
-{{ if (.Values.sentinel).enabled }}true{{ end }}
+{{ if .Values.sentinel.enabled }}true{{ end }}
 {{- end }}
 
 {{- define "ember.hasProxy" -}}
-{{ if (.Values.haproxy).enabled }}true{{ end }}
+{{ if .Values.haproxy.enabled }}true{{ end }}
 {{- end }}
 
 {{- /* Labels. */}}

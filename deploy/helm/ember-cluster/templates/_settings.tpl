@@ -62,9 +62,9 @@
 {{- with dig "limits" "memory" "" (.Values.resources | default dict) }}
 {{- $limit := include "ember.bytes" . | int64 }}
 {{- if lt $limit 256000000 }}
-{{- fail (printf "resources.limits.memory is %v; give at least 256Mi, in M, Mi, G, Gi, T or Ti" .) }}
+{{- fail (printf "resources.limits.memory is %v; set it to at least 256Mi, in M, Mi, G, Gi, T or Ti" .) }}
 {{- end }}
-{{- $buffers := div $limit 8388608 }}
+{{- $buffers := div $limit 8 }}
 {{- /* Beside the buffers, a node needs 1.25 times its keys and 80 MB. */}}
 {{- $free := sub (div (mul $limit 7) 8) 80000000 }}
 {{- if hasKey $fixed "archive-url" }}
@@ -79,8 +79,8 @@
 {{- $room := div (mul $free 4) 5 }}
 {{- $_ := merge $settings (dict
   "max-memory" (min (div (mul $limit 6) 10) (max $room 2097152))
-  "client-buffers-mb" $buffers
-  "client-buffer-mb" (min $buffers 256)) }}
+  "max-memory-clients" $buffers
+  "client-buffer-limit" (min $buffers 268435456)) }}
 {{- end }}
 
 {{- range $key, $value := .Values.settings }}

@@ -1,3 +1,4 @@
+{{- include "ember.addDefaults" . -}}
 {{- /*
 Refuses values that would harm the cluster. It renders nothing. `lookup` finds the running release
 only in `helm install` and `helm upgrade`.
@@ -8,24 +9,24 @@ only in `helm install` and `helm upgrade`.
 
 {{- /* A StatefulSet adds 11 characters to its name in a label of at most 63. */}}
 {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,50}[a-z0-9])?$" $name) }}
-{{- fail (printf "%s cannot name a Service and its pods; set fullnameOverride to at most 52 small letters, digits and dashes" $name) }}
+{{- fail (printf "%s is not a valid name for a Service and its pods; set fullnameOverride to at most 52 lowercase letters, digits and dashes" $name) }}
 {{- end }}
 
 {{- with .Values.tls }}
 {{- if and .existingSecret .issuerRef }}
-{{- fail "give tls.existingSecret or tls.issuerRef, not both" }}
+{{- fail "set either tls.existingSecret or tls.issuerRef, not both" }}
 {{- end }}
 {{- if and .requireClientCertificates (not (and .enabled (or .existingSecret .issuerRef))) }}
-{{- fail "tls.requireClientCertificates needs TLS with your own authority: give tls.existingSecret or tls.issuerRef" }}
+{{- fail "tls.requireClientCertificates needs TLS with your own CA: set tls.existingSecret or tls.issuerRef" }}
 {{- end }}
 {{- end }}
 
 {{- with .Values.archive }}
 {{- if and .url .existingClaim }}
-{{- fail "give archive.url or archive.existingClaim, not both" }}
+{{- fail "set either archive.url or archive.existingClaim, not both" }}
 {{- end }}
 {{- if and (not .url) (or .endpoint .region .credentialsSecret .caSecret) }}
-{{- fail "archive.endpoint, region, credentialsSecret and caSecret are for a bucket; give archive.url" }}
+{{- fail "archive.endpoint, region, credentialsSecret and caSecret apply only to an S3 bucket; set archive.url" }}
 {{- end }}
 {{- if and (not (or .url .existingClaim)) (or .keySecret .restoreMemory .schedules) }}
 {{- fail "archive.keySecret, restoreMemory and schedules need archive.url or archive.existingClaim" }}
@@ -36,27 +37,27 @@ only in `helm install` and `helm upgrade`.
 {{- fail "sentinel.enabled and haproxy.enabled need `keyspace: databases`; with slots, no single primary has all keys" }}
 {{- end }}
 {{- if and (include "ember.hasProxy" .) (gt $nodes 32) }}
-{{- fail "the proxies of haproxy.enabled watch at most 32 pods; lower replicasPerShard or spares" }}
+{{- fail "haproxy.enabled supports at most 32 pods; lower replicasPerShard or spares" }}
 {{- end }}
 
 {{- if and (include "ember.hasDatabases" .) (ne (print (include "ember.foundingShards" .) "," (include "ember.shards" .)) "1,1") }}
-{{- fail "the keyspace databases has one shard; leave founding.shards and shards out, and set replicasPerShard or spares" }}
+{{- fail "the keyspace databases has one shard; remove founding.shards and shards, and scale with replicasPerShard or spares" }}
 {{- end }}
 
 {{- if and .Release.IsInstall (lt $nodes $founders) }}
 {{- if not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) }}
-{{- fail (printf "these values make %d pods, but the cluster forms only when all %d founders run; lower founding.shards or founding.replicasPerShard" $nodes $founders) }}
+{{- fail (printf "these values create %d pods, but the cluster forms only when all %d founders run; lower founding.shards or founding.replicasPerShard" $nodes $founders) }}
 {{- end }}
 {{- end }}
 
 {{- if gt $founders 128 }}
-{{- fail "a cluster has at most 128 founders; lower founding.shards, and set `shards` for the rest" }}
+{{- fail "a cluster has at most 128 founders; lower founding.shards, and set `shards` to the desired total" }}
 {{- end }}
 
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $founded := dig "annotations" "ember-cluster/founding" "" .metadata }}
 {{- if and $founded (ne $founded (include "ember.founding" $)) }}
-{{- fail (printf "the founders and the keyspace of a cluster never change; keep %s, and set `shards` or `replicasPerShard` to grow or to shrink" $founded) }}
+{{- fail (printf "the founders and the keyspace of a cluster never change; keep %s, and set `shards` or `replicasPerShard` to scale the cluster" $founded) }}
 {{- end }}
 
 {{- /* `kubectl scale` does not change this number, so a pod that it has stopped may come back. */}}
@@ -64,7 +65,7 @@ only in `helm install` and `helm upgrade`.
 {{- range untilStep $members $nodes 1 }}
 {{- $claim := printf "data-%s-%d" $name . }}
 {{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim }}
-{{- fail (printf "the claim %s is of a removed node, which would stay out of the cluster; delete the claim, and upgrade again" $claim) }}
+{{- fail (printf "the claim %s contains the data of a removed node, which would not rejoin the cluster; delete this PersistentVolumeClaim and upgrade again" $claim) }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "ember.addDefaults" . -}}
 {{- /* The file of deploy/haproxy, with the pods as its servers. It does not depend on their number. */}}
 {{- define "ember.proxyConfig" -}}
 {{- $shipped := .Files.Get "files/haproxy.cfg" }}
@@ -86,7 +87,7 @@ spec:
             httpGet: {path: /livez, port: probes}
           resources: {{ .Values.haproxy.resources | default dict | toJson }}
 ---
-# The one address of the primary.
+# A stable address for the current primary.
 apiVersion: v1
 kind: Service
 metadata:
@@ -106,7 +107,7 @@ spec:
     matchLabels: {{ toJson $selector }}
 {{- if .Values.networkPolicy.enabled }}
 ---
-# The nodes take all connections of the proxies, so these need the same rule for clients.
+# Nodes accept all connections from the proxies, so the proxies must restrict clients too.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,3 +1,4 @@
+{{- include "ember.addDefaults" . -}}
 {{- /* The hooks that give the cluster the shape and the schedules of the values; see files/shape.sh. */}}
 {{- $name := include "ember.name" . }}
 {{- $nodes := include "ember.nodeCount" . | int }}

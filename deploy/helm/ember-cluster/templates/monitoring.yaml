@@ -1,3 +1,4 @@
+{{- include "ember.addDefaults" . -}}
 {{- $name := include "ember.name" . }}
 
 {{- with .Values.metrics.serviceMonitor }}
@@ -14,7 +15,7 @@ spec:
   endpoints:
     - port: http
       interval: {{ .interval }}
-      # Rules and dashboards take a job for a cluster. A pod keeps its name, but not its address.
+      # Alerts and dashboards expect one job per cluster. Pod names are stable; addresses are not.
       relabelings:
         - {action: replace, targetLabel: job, replacement: {{ $.Release.Namespace }}/{{ $name }}}
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}

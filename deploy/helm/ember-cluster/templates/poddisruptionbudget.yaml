@@ -1,3 +1,4 @@
+{{- include "ember.addDefaults" . -}}
 # Any two pods may be a primary and its replica, so evictions take one at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,3 +1,4 @@
+{{- include "ember.addDefaults" . -}}
 {{- /*
 The chart makes each secret once. An upgrade writes back what it finds, also what an operator has
 changed. An uninstall keeps them, as it keeps the volumes.
@@ -14,7 +15,7 @@ data:
   {{- toYaml . | nindent 2 }}
   {{- else }}
   {{- if and .Release.IsUpgrade (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "ember.name" .)) }}
-  {{- fail (printf "the Secret %s is missing, and a new cluster secret would split the cluster; give auth.existingSecret, or make it again from /etc/ember/auth of a pod" $name) }}
+  {{- fail (printf "the Secret %s is missing, and a new cluster secret would split the cluster; set auth.existingSecret, or recreate the Secret from /etc/ember/auth in a running pod" $name) }}
   {{- end }}
   cluster-secret: {{ randAlphaNum 43 | b64enc }}
   bootstrap-token: {{ randAlphaNum 43 | b64enc }}

@@ -1,3 +1,4 @@
+{{- include "ember.addDefaults" . -}}
 {{- /* The identity of the nodes at the archive's bucket. It has no rights in Kubernetes. */}}
 {{- with .Values.archive.serviceAccount }}
 {{- if .annotations }}

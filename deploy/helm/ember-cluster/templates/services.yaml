@@ -1,5 +1,6 @@
+{{- include "ember.addDefaults" . -}}
 {{- $name := include "ember.name" . }}
-# Gives each pod its name. Nodes must find each other before any of them is ready.
+# Gives each pod a DNS name. Nodes must find each other before any of them is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -17,7 +18,7 @@ spec:
     - {name: sentinel, port: 26379, targetPort: sentinel}
     {{- end }}
 ---
-# The first address of clients: any node that is ready. They learn the others from it.
+# The seed address for clients. It routes to any ready node, from which clients discover the rest.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,3 +1,4 @@
+{{- include "ember.addDefaults" . -}}
 {{- $name := include "ember.name" . }}
 {{- $scheme := ternary "HTTPS" "HTTP" .Values.tls.enabled }}
 {{- $archive := .Values.archive }}
@@ -12,7 +13,7 @@ metadata:
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ include "ember.nodeCount" . }}
-  # No node is ready without a majority, so all start at once. Updates still go one by one.
+  # No node is ready without a quorum, so all pods start at once. Updates are still rolling.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   selector:
@@ -55,7 +56,7 @@ spec:
             matchLabels:
               {{- include "ember.selector" $ | nindent 14 }}
         {{- end }}
-      # `preStop` takes up to 20 s of it. At SIGTERM a node drains its clients and flushes its keys.
+      # Covers `preStop` (up to 20 s), and then draining clients and writing keys to disk.
       terminationGracePeriodSeconds: 80
       containers:
         - name: ember-node
@@ -69,7 +70,7 @@ spec:
             {{- if $archive.existingClaim }}
             - {name: archive, mountPath: /var/lib/ember-archive}
             {{- end }}
-          # A variable of Kubernetes cannot fall back on another one, so a shell chooses the zone.
+          # Kubernetes variables have no fallback values, so a shell chooses the zone.
           command:
             - bash
             - -c
@@ -104,7 +105,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 300
-          # It fails only for a stuck thread. A restart fixes nothing else, such as a lost leader.
+          # Fails only if a thread is stuck. A restart would not fix other problems.
           livenessProbe:
             httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
             periodSeconds: 10

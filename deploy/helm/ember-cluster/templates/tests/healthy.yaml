@@ -1,3 +1,4 @@
+{{- include "ember.addDefaults" . -}}
 # `helm test`: the cluster is healthy, as a client of its Service sees it.
 apiVersion: v1
 kind: Pod
