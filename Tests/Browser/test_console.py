@@ -438,7 +438,7 @@ def test_expiry_by_pattern(page, cluster):
     page.see("Expire keys", "h1")
     operation = page.run("location.hash").split("/")[-1]
     assert cluster.get(f"/v1/operations/{operation}")["key_operation"]["keys_per_second"] == 1000
-    path = f"/v1/key_operations/{operation}"
+    path = f"/v1/operations/{operation}"
     # It must still run when a slow browser pauses it.
     cluster.call("PATCH", path, {"keys_per_second": 10})
     page.act("Pause", "Pause key operation")

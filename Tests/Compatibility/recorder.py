@@ -5,6 +5,7 @@ When a release stores something new, such as a data type, write and read it here
 
 import json
 import pathlib
+import re
 import secrets
 import shutil
 import signal
@@ -146,17 +147,25 @@ def record_cluster(keyspace, files, tarball):
         packed.add(files, ".", filter=without_owner)
 
 
+def record_interfaces(result):
+    names = public_names()
+    with Node() as node:
+        (result / "openapi.json").write_bytes(node.read("/openapi.json"))
+        for metric in re.findall(r"^# TYPE (.*)", node.read("/metrics").decode(), re.M):
+            if f"metric {metric}" not in names:
+                sys.exit(f"deploy/docs/reference/metrics.md lacks '{metric}'. Regenerate it first.")
+    (result / "names.txt").write_text("\n".join(sorted(names)) + "\n")
+
+
 def record(target):
     if target.exists():
         sys.exit(f"{target} exists. Remove it first, but only if that version is not released.")
     with tempfile.TemporaryDirectory() as name:
         scratch = pathlib.Path(name)
         (result := scratch / "result").mkdir()
+        record_interfaces(result)
         for keyspace in KEYSPACES:
             record_cluster(keyspace, scratch / keyspace, result / f"{keyspace}.tar.xz")
-        with Node() as node:
-            (result / "openapi.json").write_bytes(node.read("/openapi.json"))
-        (result / "names.txt").write_text("\n".join(sorted(public_names())) + "\n")
         shutil.copy(REPOSITORY / "deploy/helm/ember-cluster/values.yaml", result)
         shutil.move(result, target)
     print(target)

@@ -116,7 +116,7 @@ class Cluster(Group):
         return [node.sentinel for node in self.nodes]
 
     def bootstrap(self):
-        manifest = {"nodes": [{"address": node.address} for node in self.nodes],
+        manifest = {"nodes": [node.address for node in self.nodes],
                     "replicas_per_shard": self.replicas_per_shard}
         if self.keyspace != "slots":
             manifest["keyspace"] = self.keyspace

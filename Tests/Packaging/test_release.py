@@ -3,6 +3,7 @@
 import hashlib
 import json
 import pathlib
+import re
 import tarfile
 
 import pytest
@@ -13,6 +14,7 @@ from Tests.Harness.tools import REPOSITORY, attempt, prepared, product, run, run
 HERE = pathlib.Path(__file__).parent
 RELEASE = REPOSITORY / "deploy/release"
 KEY = "release@ember-cluster.example"
+RELATIVE_LINK = re.compile(r"(?:\]\(|^\[[^\]\n]+\]: )(?!\w+:)([^)#\s]+)", re.M)
 VALIDATE_SBOM = """
 import json, sys
 from cyclonedx.schema import SchemaVersion
@@ -77,6 +79,24 @@ def test_the_tarball_has_the_documents(tree):
                  "deploy/grafana/raft.json", "share/man/man1/emberctl.1.gz",
                  "share/man/man8/ember-node.8.gz", "third-party/swift-nio/NOTICE.txt"):
         assert (tree / name).stat().st_size > 0
+
+
+def broken_links(directory):
+    """Leaves out links to tests, which are not part of a release."""
+    links = [(page, link) for page in directory.rglob("*.md")
+             for link in RELATIVE_LINK.findall(page.read_text())
+             if not re.search("/Tests/|/fuzz$", link)]
+    assert links
+    return [(page.name, link) for page, link in links if not (page.parent / link).exists()]
+
+
+def test_the_links_in_the_tarball_work(tree):
+    assert broken_links(tree) == []
+
+
+def test_the_links_in_the_package_work(files, tmp_path):
+    run("dpkg-deb", "--extract", *files.glob("ember-cluster_*.deb"), tmp_path)
+    assert broken_links(tmp_path) == []
 
 
 def test_the_sbom_is_valid(files):
