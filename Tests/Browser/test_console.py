@@ -346,8 +346,8 @@ def test_move(page, cluster):
     page.click("Move slots", "dialog")
     page.see("so nothing was done", "dialog")
     page.dismiss()
-    page.act("Move slots", "Move 3,000 slots", slots="1000-3999", target=target["id"], rate="100kB",
-             reason="größer")
+    page.act("Move slots", "Move 3,000 slots", slots="1000-3999", target=target["id"],
+             rate="100KiB", reason="größer")
     page.see("running", ".title")
     operation = page.run("location.hash")[1:]
     assert cluster.get("/v1/audit?kind=change")["records"][0]["reason"] == "größer"
@@ -383,7 +383,7 @@ def test_rebalance_and_cancel(page, cluster):
     page.click("Close")
     page.wait("!$('dialog')")
 
-    page.act("Rebalance", "Move", rate="100kB")
+    page.act("Rebalance", "Move", rate="100KiB")
     page.see("running", ".title")
     cluster.call("PATCH", "/v1" + page.run("location.hash")[1:], {"bytes_per_second": 10_000})
     page.act("Cancel operation", "Cancel operation")

@@ -59,7 +59,10 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
 
     @Test mutating func `only the last writer records, and only a later manifest`() {
         let stale = ClusterError.notReady(
-            "a newer leader has taken over writing the archive's manifests")
+            """
+            this node can no longer update the archive, because a newer cluster leader has taken \
+            over
+            """)
         cluster.journal.expect(.unchanged, of: .archive(.claim(writer: 1)))
         cluster.journal.expectChange(.archive(.claim(writer: 2)))
         cluster.journal.expectRefusal(stale, of: cluster.record(1, by: 1))

@@ -109,7 +109,10 @@ private struct Cluster {
     func `a job must name a database that the cluster has`(first: Database?, wrong: Database?) {
         var cluster = Cluster(.count, in: first)
         let error = ClusterError.invalidArgument(
-            pointer: "/database", message: "is not valid for the keyspace of this cluster")
+            pointer: "/database",
+            message: """
+                the database number is missing, or that database does not exist in this cluster
+                """)
         #expect(cluster.create(JobID(high: 2, low: 2), .delete, in: wrong) == .refused(error))
     }
 

@@ -57,11 +57,19 @@ func step(_ change: MemberChange, as number: UInt64 = 1) -> ClusterCommand {
     }
 
     private func otherRole(_ id: NodeID) -> ClusterError {
-        .notReady("the role of node \(id.short) has changed since this step was planned")
+        .notReady(
+            """
+            node \(id.short) changed its role after the autopilot planned a change for it, so the \
+            change was not made
+            """)
     }
 
     private func fewerCopies(_ id: ShardID) -> ClusterError {
-        .notReady("shard \(id.short) has lost an in-sync copy since this step was planned")
+        .notReady(
+            """
+            the autopilot's planned change to shard \(id.short) is no longer safe, because the \
+            shard has lost an in-sync copy
+            """)
     }
 
     private mutating func beginMigration(to target: ShardID) {
@@ -155,7 +163,11 @@ func step(_ change: MemberChange, as number: UInt64 = 1) -> ClusterCommand {
         expectRefusal(otherRole(node(6)), of: MemberChange(.add, node(6), shard: served))
         expectRefusal(otherRole(node(6)), of: MemberChange(.remove, node(6), shard: own))
         expectRefusal(
-            .notReady("one of the nodes has not finished joining the cluster"),
+            .notReady(
+                """
+                the replica or its new primary has not finished joining the cluster; try again \
+                shortly
+                """),
             of: MemberChange(.add, node(4), shard: own))
     }
 

@@ -40,7 +40,11 @@ import Testing
     }
 
     private var hasChanged: ClusterError {
-        .notReady("the migration state of slot 7 changed while the request was in progress")
+        .notReady(
+            """
+            cannot finish the migration of slot 7, because it has already ended or been cancelled, \
+            or the source shard has failed over; check the slot with CLUSTER NODES
+            """)
     }
 
     private func route(
@@ -132,7 +136,12 @@ import Testing
             sourceSince: since, targetSince: journal.state.shards[shards[1]]?.primarySince ?? 0,
             keyCount: 0)
         journal.expectRefusal(
-            .notReady("the migration changed while the request was in progress"),
+            .notReady(
+                """
+                cannot hand the slots over to the target shard, because the migration was stopped \
+                or modified, or one of the shards has failed over; check the status of the \
+                operation
+                """),
             of: .pauseSlots(pause))
         journal.expectRefusal(
             .conflictingJob(finishing.id), of: .openSlot(job(4, of: SlotSet(slot(8)), to: 1)))

@@ -91,7 +91,10 @@ import Testing
     @Test func `a node that has not arrived has no replicas and is none`() {
         var journal = Journal(members: 2)
         journal.expectChange(.admitNode(admission(3, nonce: 3)))
-        let reason = ClusterError.notReady("one of the nodes has not finished joining the cluster")
+        let reason = ClusterError.notReady(
+            """
+            the replica or its new primary has not finished joining the cluster; try again shortly
+            """)
         journal.expectRefusal(
             reason, of: .replicate(node(3), shard(1, journal), expecting: nil))
         journal.expectRefusal(
@@ -175,7 +178,7 @@ import Testing
             .notReady("the node is already the primary"),
             of: failover(to: process(1, 4), in: journal))
         journal.expectRefusal(
-            .notReady("the node has restarted since the failover began"),
+            .notReady("the node chosen as the new primary has restarted since the failover began"),
             of: failover(to: process(1, 3), in: journal))
         let since = record(1, journal).primarySince
         journal.expectChange(failover(to: process(1, 5), in: journal))

@@ -75,7 +75,9 @@ import Testing
         }
         let error = ClusterError.invalidArgument(
             pointer: "/preferred_zones",
-            message: "must be at most 16 different names of 1 to 63 bytes")
+            message: """
+                must list at most 16 zones, without duplicates, each with a name of 1 to 63 bytes
+                """)
         for zones in [most + ["a"], [longest + "z"], [""], ["a", "b", "a"]] {
             spec.preferredZones = zones
             journal.expectRefusal(error, of: .automate(.specify(spec)))
@@ -137,7 +139,7 @@ import Testing
         #expect(member?.isLeaving == true)
         journal.expectChange(describe(isLeaving: false))
         journal.expectRefusal(
-            .invalidArgument(pointer: "/host", message: "a host has at most 63 bytes"),
+            .invalidArgument(pointer: "/host", message: "a host must not exceed 63 bytes"),
             of: describe(host: String(repeating: "h", count: 64)))
     }
 }

@@ -18,5 +18,11 @@ import Testing
     ])
     func `a number of bytes may have a unit of Redis`(text: String, count: Int?) {
         #expect(Int(byteCount: text) == count)
+        #expect(Int(sizeOption: text) == count)
+    }
+
+    @Test func `only options accept units that Redis lacks`() {
+        #expect(Int(sizeOption: "2MiB") == 2_097_152)
+        #expect(Int(byteCount: "2MiB") == nil)
     }
 }

@@ -72,7 +72,7 @@ extension RealProcesses {
                     }
                     try await eventually(
                         "a link with the old secret is closed",
-                        holds: { nodes.contains { $0.logText.contains("secret was removed") } })
+                        holds: { nodes.contains { $0.logText.contains("no longer in --cluster") } })
                     try await write("reconnected", at: nodes[0].client, replicas: 2)
                     try await nodes[1].kill()
                     try await nodes[1].start()

@@ -123,7 +123,7 @@ class Upgrade(Cluster):
         assert all(map(self.is_equal, shards))
         assert refusals() == before
         assert not [node.address for node in self.nodes
-                    if "different topology" in node.log_text()]
+                    if "disagree about the cluster topology" in node.log_text()]
 
     def lead(self, node):
         def leads():

@@ -49,14 +49,14 @@ export const actionButton = (action) =>
 const post = (path, body) => ({ method: "POST", path, body });
 export const ifUnchanged = (plan) => ({ headers: { "If-Match": `"${plan.based_on_revision}"` } });
 
-/** In bytes per second, by the words of `emberctl`. Without one the node takes 100 MB/s. */
-const RATES = { "": undefined, "10MB": 1e7, "1MB": 1e6, "100kB": 1e5 };
+/** In bytes per second, by the words of `emberctl`. Without one the node takes about 95 MiB/s. */
+const RATES = { "": undefined, "10MiB": 10 << 20, "1MiB": 1 << 20, "100KiB": 100 << 10 };
 const rateField = () =>
   field(
     "Rate limit",
     select(
       "rate",
-      Object.keys(RATES).map((rate) => [rate, `${rate || "100MB"}/s`]),
+      Object.keys(RATES).map((rate) => [rate, `${rate || "95MiB"}/s`]),
     ),
   );
 const rateOptions = (rate) => (rate ? { bytes_per_second: RATES[rate] } : undefined);

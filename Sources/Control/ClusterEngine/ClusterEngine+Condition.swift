@@ -62,14 +62,17 @@ extension ClusterEngine {
     private func reasonOfLeaseEnd(at now: Instant) -> String {
         if state.seal != nil { return "the node is joining another cluster" }
         if local.awaitsReadmission { return "the node is waiting to be readmitted to the cluster" }
-        if follower.dispute != nil { return "the node's topology differs from the leader's" }
+        if follower.dispute != nil {
+            return "this node's copy of the cluster state differs from the leader's"
+        }
         if disk.holdsClients { return "the disk is not responding" }
         if let thread = dataPath.stuck { return "\(thread.rawValue) is stuck" }
         if leaseKey == nil { return "the node is no longer a primary" }
         if holder.hasBeenSilent(for: leaseLength, at: now), leader != nil {
             return "the process was paused or starved of CPU"
         }
-        return leader == nil ? "no leader is known" : "the leader did not renew the lease"
+        if leader == nil { return "no leader is known" }
+        return "the cluster leader did not renew this primary's lease"
     }
 
     // MARK: Leader

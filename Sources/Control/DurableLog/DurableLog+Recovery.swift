@@ -219,8 +219,9 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
             throw .damaged(
                 file: name, offset: headRecord.offset,
                 why: """
-                    the segment starts after entry \(head.base.index) and the previous segment \
-                    ends at \(shape.lastIndex); the entries or the stored votes do not match
+                    this Raft log segment does not continue the previous one: it starts after \
+                    entry \(head.base.index) and the previous one ends at entry \
+                    \(shape.lastIndex), or their terms or votes differ
                     """)
         }
         try step(over: headRecord, in: name)

@@ -69,7 +69,11 @@ extension LogError: CustomStringConvertible {
         case .diskFull(let error): "\(error); free some disk space"
         case .noDescriptor(let error): "\(error); raise the limit (ulimit -n)"
         case .disk(let error): "\(error); the node cannot continue; check the disk"
-        case .failedBefore: "an earlier write to the Raft log failed"
+        case .failedBefore:
+            """
+            the Raft log cannot be written, because an earlier write failed; check the disk, and \
+            restart the node
+            """
         case .damaged(let file, let offset, let why):
             "\(file) is damaged at byte \(offset): \(why). \(Self.advice)"
         case .missing(let file, let why): "\(file) is missing: \(why). \(Self.advice)"

@@ -316,7 +316,12 @@ extension LeaseRequest: WireCodable {
         if try reader.bool("has outage") { outage = try reader.choice("outage") as Outage.Kind }
         guard seen <= applied else {
             throw reader.error(
-                "seen", .malformed("the I/O threads report a newer revision than the node"))
+                "seen",
+                .malformed(
+                    """
+                    the sender reports a newer cluster state revision for its I/O threads than it \
+                    has applied
+                    """))
         }
         self.init(
             shard: shard, epoch: epoch, place: place, applied: applied, seen: seen, offset: offset,

@@ -57,7 +57,7 @@ package struct BusStreamReader: Sendable {
         guard let peer else {
             throw WireError(
                 field: "stream", offset: 0,
-                reason: .malformed("the first message is not a hello"))
+                reason: .malformed("the connection did not start with a cluster bus handshake"))
         }
         return .message(message, from: peer)
     }

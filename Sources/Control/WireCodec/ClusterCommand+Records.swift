@@ -144,7 +144,8 @@ extension ClusterCommand {
         case 59:
             let job = try reader.value(as: JobRecord.self).job
             guard job.purpose != nil else {
-                throw reader.error("purpose", .malformed("required for this type of operation"))
+                throw reader.error(
+                    "purpose", .malformed("this field is required for this type of operation"))
             }
             self = .createJob(job)
         case 68:

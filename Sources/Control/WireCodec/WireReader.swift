@@ -69,7 +69,13 @@ package struct WireReader {
     /// leaves them out. Before the fields of a later version they must be there.
     package func refuseDefaults(_ field: StaticString, _ areDefaults: Bool) throws(WireError) {
         guard areDefaults, remaining == 0 else { return }
-        throw error(field, .malformed("default values must be omitted"))
+        throw error(
+            field,
+            .malformed(
+                """
+                the record ends with optional fields that contain only default values and must be \
+                omitted
+                """))
     }
 
     /// Refuses bytes after the end of the message.
@@ -125,7 +131,10 @@ package struct WireReader {
             value |= UInt64(byte & 0x7F) << UInt64(7 * position)
             guard byte & 0x80 == 0 else { continue }
             if byte == 0, position > 0 {
-                throw error(field, .malformed("the number is not minimally encoded"), at: start)
+                throw error(
+                    field,
+                    .malformed("the number is encoded with more bytes than necessary"),
+                    at: start)
             }
             return value
         }

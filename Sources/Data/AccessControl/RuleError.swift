@@ -25,11 +25,12 @@ package struct RuleError: Error, Hashable, Sendable, CustomStringConvertible {
         case noDatabase =
             "Cluster mode has only database 0; to revoke access to keys, use 'resetkeys'"
         case databaseRule = """
-            Database rules are not supported in the keyspace 'databases', or before the cluster \
-            has slots; restrict the user with key patterns instead
+            ACL rules for databases are supported only in a sharded cluster that has been \
+            bootstrapped; restrict the user with key patterns instead
             """
         case unknownRole = "Unknown role; valid roles are viewer, operator, admin and none"
-        case tooLarge = "The rules of this user are too many or too long; use wider patterns"
+        case tooLarge =
+            "The user's ACL rules exceed the size limit; use fewer rules with wider patterns"
     }
 
     /// The refused rule, shortened.

@@ -136,9 +136,12 @@ extension ArchiveReader {
             : ("the keys", growth.peakByteCount)
         guard kept <= target.memoryRoom else {
             throw .refused(
-                "\(keys) need at least \(kept) bytes on a primary that has only "
-                    + "\(target.memoryRoom) left below its maxmemory, so nothing was written; "
-                    + "restore fewer keys, or raise maxmemory and skip the restored settings")
+                """
+                \(keys) need at least \(kept) bytes on a primary that has only \
+                \(target.memoryRoom) bytes left below its maxmemory, so nothing was written; \
+                restore fewer keys, or raise maxmemory and keep it from being overwritten \
+                (emberctl: --skip settings)
+                """)
         }
         guard growth.createdByteCount - target.logByteCount <= target.diskRoom else {
             throw .refused(

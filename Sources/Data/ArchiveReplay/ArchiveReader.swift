@@ -236,7 +236,8 @@ package final class ArchiveReader {
             }
             let offset = reader.offset(of: slot)
             guard source.ranges.first?.listed.start ?? 0 <= offset else {
-                throw .refused("the archive is missing writes to slot \(slot); choose another time")
+                throw .refused(
+                    "the archive is missing writes to slot \(slot); choose another restore time")
             }
             scratch.add(slot, from: reader.part, at: offset)
             try await reader.readKeys(of: slot, wholeByteLimit: settings.wholeByteLimit) {

@@ -66,7 +66,7 @@ final class BatchOutput {
             batch.append(key)
         }
         guard !matcher.isExhausted else {
-            throw .refused("the pattern takes too long to match; use a shorter one")
+            throw .refused("the key pattern takes too long to match; use a shorter pattern")
         }
         if batch.byteCount >= byteLimit { try await flush() }
     }

@@ -47,7 +47,8 @@ struct RefusalDetector: ObjectStore {
 
     // MARK: A reader changes nothing
 
-    private static let readOnly = ArchiveError.refused("the archive location was opened read-only")
+    private static let readOnly = ArchiveError.refused(
+        "cannot write to the archive, because it was opened read-only")
 
     func create(_ name: String, _ bytes: [UInt8]) throws(ArchiveError) { throw Self.readOnly }
     func beginUpload(_ name: String) throws(ArchiveError) -> any ObjectUpload {

@@ -281,7 +281,8 @@ package final class Scrubber {
 
     private func provisionalDamage(of listed: ListedRun) -> SegmentDamage {
         let folder = names.folder(of: listed.run)
-        let message = "an object in \(folder) is missing or has changed"
+        let message =
+            "an archive object in \(folder) is missing or was modified after it was written"
         return SegmentDamage(
             ArchiveDamage(of: folder, message), at: listed.firstSegment,
             startTime: listed.startTime, intactByteCount: 0)

@@ -34,7 +34,7 @@ struct SegmentHead: Hashable, WireCodable {
         let count = Int(UInt32(littleEndianBytes: try await object.read(count: 4)))
         self = try object.decode(try await object.read(count: min(count, Self.byteLimit)))
         guard history == run.history else {
-            throw .damaged(object.name, "belongs to a different replication stream")
+            throw .damaged(object.name, "is not from the replication stream that its name says")
         }
     }
 

@@ -71,7 +71,11 @@ package struct SlotClaim: Sendable {
         guard state.openSlots[slot]?.involves(shard) == true,
             state.revision(ofOpen: slot) == revision
         else {
-            throw .notReady("this shard has no migration of slot \(slot) with revision \(revision)")
+            throw .notReady(
+                """
+                the migration of slot \(slot) (revision \(revision)) has ended or changed, or has \
+                not reached this shard yet
+                """)
         }
     }
 

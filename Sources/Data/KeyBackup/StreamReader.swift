@@ -81,7 +81,11 @@ package struct StreamReader {
 
     private mutating func beginKeys(of slot: Int) throws(DamagedStream) {
         guard slot >= lowestSlot, HashSlot(slot).map(slots.contains) == true else {
-            throw DamagedStream("received unexpected keys of slot \(slot)")
+            throw DamagedStream(
+                """
+                the backup stream contains keys of slot \(slot), which are out of order or were \
+                not requested
+                """)
         }
         lowestSlot = slot
     }

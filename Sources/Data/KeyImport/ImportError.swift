@@ -43,7 +43,8 @@ extension ImportError: CustomStringConvertible {
         case .malformedValue: ImportedKey.damagedValue
         case .wrongKeyCount(let count, let announced):
             "the upload contains \(count) keys, but the request declared \(announced)"
-        case .protocolBroken: "the source does not respond like a Redis server"
+        case .protocolBroken:
+            "the source does not respond like a Redis server; check its address and port"
         case .notReached(let address, let reason): "\(address) cannot be reached: \(reason)"
         case .noFile(let name): "file '\(name)' not found in the node's data directory"
         case .refused(let reason): "cannot import from the source: \(reason)"
@@ -51,9 +52,9 @@ extension ImportError: CustomStringConvertible {
         case .busy(let reason): "the source is busy: \(reason)"
         case .emptied:
             """
-            the source has lost most of its keys, so the import stopped following it; cancel the \
-            import to keep the imported keys, or send FLUSHALL to each primary of this cluster to \
-            follow the source again
+            the source has lost most of its keys, so the import stopped replicating from it; \
+            cancel the import to keep the imported keys, or send FLUSHALL to each primary of this \
+            cluster to discard them and resume
             """
         case .historyLost:
             """
@@ -93,7 +94,8 @@ extension ImportError {
     package init(_ text: String, isOfLogin: Bool = false) {
         let word = String(text.prefix { $0 != " " }.prefix(Self.textLimit))
         let answer =
-            word == "ERR" ? "login failed with ERR; the source may not have a password" : word
+            word == "ERR"
+            ? "login failed with ERR; omit the password if the source does not require one" : word
         let short = isOfLogin ? answer : redactingKeys(inError: String(text.prefix(Self.textLimit)))
         if text.hasPrefix("ERR max number of clients") {
             self = .busy("it has reached its client limit")

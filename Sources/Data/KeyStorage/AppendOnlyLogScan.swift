@@ -47,8 +47,8 @@ struct AppendOnlyLogScan {
         if Mutant.damageTakenForTornEnd.isPlanted { damage = nil }
         if isCheckpointLost {
             repair = """
-                the file 'checkpoint' is lost, so the latest writes may be missing from the \
-                append-only log
+                the append-only log's 'checkpoint' file is lost, so the latest writes may be \
+                missing
                 """
         }
         if let first = numbers.first, bases.start.number < first {
@@ -87,7 +87,7 @@ struct AppendOnlyLogScan {
         position = 0
         bases = AppendOnlyLogBases()
         index = AppendOnlyLogIndex()
-        repair = "no data had been fsynced"
+        repair = "the log was reset, because none of its data had been fsynced"
     }
 
     /// - Returns: False when a record is not intact, or records before this segment are missing.

@@ -81,7 +81,10 @@ public struct ReplyWriter: ~Copyable {
         }
         error(
             isOfWrite
-                ? "ERR the command was executed, but its reply exceeds the limit for one request"
+                ? """
+                ERR the command was executed, but its reply exceeds the limit for one request \
+                (--client-buffer-limit, --max-memory) and was discarded
+                """
                 : """
                 ERR the reply exceeds the limit for one request (--client-buffer-limit, \
                 --max-memory); request less data at a time

@@ -33,7 +33,7 @@ package enum LinkEnd: Error, Hashable, Sendable {
 }
 
 extension LinkEnd {
-    /// The reason that is sent to the other side, which adds the prefix "refused" itself.
+    /// The reason without the prefix "refused". The other side and blockers add their own prefix.
     package var farewell: String {
         if case .refused(let reason) = self { reason } else { description }
     }

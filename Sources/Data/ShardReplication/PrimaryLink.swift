@@ -130,7 +130,8 @@ package struct PrimaryLink: Identifiable, Sendable {
             throw .refused(
                 """
                 the primary uses keyspace '\(store.keyspaceKind)', but the replica uses \
-                '\(request.keyspace)'; one of them has not applied the bootstrap yet
+                '\(request.keyspace)'; the replica will retry until the cluster bootstrap has \
+                reached both nodes
                 """)
         }
         let (start, end, mark) = store.log.withBacklog { ($0.start, $0.end, $0.marks.last) }

@@ -131,7 +131,8 @@ package struct ReplicaLink: Identifiable, Sendable {
             self.wantsAnswer = self.wantsAnswer || wantsAnswer
         case (.compare(let slot), .following):
             guard unit.isEmpty else {
-                throw .malformed("unexpected request in the middle of a write")
+                throw .malformed(
+                    "the primary requested a checksum in the middle of a replicated write")
             }
             digests.append(store.keyspace.beginDigest(of: slot))
             if digests.count == 1 { continueDigests(in: store.keyspace) }

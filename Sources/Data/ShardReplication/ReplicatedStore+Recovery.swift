@@ -27,9 +27,9 @@ extension ReplicatedStore {
 
     static var lateDamageMessage: String {
         """
-        this node cannot act as primary, because its append-only log is damaged; restart the node; \
-        the shard then waits until another member with the keys is available, or this node is \
-        started with --repair-keys
+        this node cannot act as primary, because its append-only log is damaged; restart it so \
+        that a replica can take over, or, if no other node has the keys, restart it with \
+        --repair-keys
         """
     }
 

@@ -293,7 +293,10 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         // A replica has one link. The old one does not know yet that it is lost, and its request
         // may even be the later one.
         for link in replicas.filter({ $0.replica?.node == replica.node }).dropLast() {
-            end(link.id, .disconnected("the replica has opened a new connection"), at: link.heard)
+            end(
+                link.id,
+                .disconnected("the replica has replaced this connection with a new one"),
+                at: link.heard)
         }
     }
 

@@ -131,7 +131,9 @@ public final class MigrationNode {
         let database = state?.settings.keyspace.firstDatabase
         let diversion: Outcome? = withCommandFrame(arguments) { frame in
             guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return nil }
-            guard id.isExecutedByKeyspace else { return .error("ERR not a command on keys") }
+            guard id.isExecutedByKeyspace else {
+                return .error("ERR only commands that operate on keys are supported")
+            }
             var slot = SlotRange.all.start
             switch CommandTable.standard.routing(of: frame, for: id, in: database) {
             case .crossSlot: return .error("CROSSSLOT Keys in request don't hash to the same slot")

@@ -37,7 +37,10 @@ struct MoveBlockers: Sendable {
         }
         guard awaited.since.duration(to: now) >= timeout else { return [] }
         return report(
-            "the keys have reached the target; waiting for its replicas or its disk to store them",
+            """
+            the migrated keys have reached the target shard; waiting for it to replicate them or \
+            write them to disk
+            """,
             of: sender.move)
     }
 }

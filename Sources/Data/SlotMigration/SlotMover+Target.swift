@@ -56,13 +56,20 @@ extension SlotMover {
         guard let first = slots.ranges.first?.start,
             slots.subtracting(receivers[index].batch).isEmpty,
             receivers[index].isBetweenUnits
-        else { throw .malformed("unexpected end of a slot transfer") }
+        else {
+            throw .malformed(
+                "the migration source ended a slot transfer that was incomplete or had not started")
+        }
         let count = keyCount(in: slots)
         guard count == finished.keyCount else {
             throw mismatch("received \(count) of \(finished.keyCount) keys", in: first)
         }
         guard store.keyspace.endArrival(in: slots, as: finished.pause) else {
-            throw .refused("the target no longer has some of the transferred keys")
+            throw .refused(
+                """
+                the migration target lost some of the transferred keys before it could take over \
+                the slots
+                """)
         }
         receivers[index].finish(slots)
         takeovers.add(finished, at: store.offset)
@@ -86,7 +93,11 @@ extension SlotMover {
         }
         // Only the log knows whether these are this shard's by now.
         guard !takeovers.overlap(slots) else {
-            throw .refused("an earlier ownership change of some of these slots is still pending")
+            throw .refused(
+                """
+                the target is still waiting for the result of an earlier attempt to migrate these \
+                slots
+                """)
         }
         for other in receivers.indices
         where other != index && !receivers[other].batch.intersection(slots).isEmpty {
@@ -103,7 +114,11 @@ extension SlotMover {
         store.keyspace.cancelArrival(in: receivers[index].batch.subtracting(slots))
         receivers[index].begin(slots)
         guard store.keyspace.beginArrival(in: slots) else {
-            throw .refused("the target node already serves one of the slots, or is not a primary")
+            throw .refused(
+                """
+                the target node cannot import the slots, because it already serves one of them or \
+                is not a primary
+                """)
         }
     }
 

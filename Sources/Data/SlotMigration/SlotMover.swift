@@ -270,7 +270,11 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             // The pause may still be committed. It is ended then, because it has no sender.
             if case .pausing = sender?.phase {
                 endSender(
-                    .refused("the cluster did not commit the pause of the slots in time"), at: now)
+                    .refused(
+                        """
+                        the request to pause the migrating slots for their handover was not \
+                        confirmed by the cluster leader in time
+                        """), at: now)
             }
         case .moveSlots(let pause):
             guard let slots = takeovers.proposalEnded(pause, isDecided: isDecided) else { return }
@@ -445,7 +449,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             let advice = "the remaining slots stay on the source shard"
             actions.append(.fail(move.job, .notReady("\(reason); \(advice)")))
         } else {
-            actions += blockers.report(reason.description, of: move)
+            actions += blockers.report(reason.farewell, of: move)
         }
     }
 

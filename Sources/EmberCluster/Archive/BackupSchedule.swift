@@ -30,20 +30,24 @@ package struct BackupSchedule: Identifiable, Hashable, Sendable {
     package var refusal: ClusterError? {
         guard ArchiveState.isName(id) else {
             return .invalidArgument(
-                pointer: "name", message: "must be 1 to 64 letters, digits, '.', '-' or '_'")
+                pointer: "name",
+                message: "the schedule name must be 1 to 64 letters, digits, '.', '-' or '_'")
         }
         guard (1...Self.keepCountLimit).contains(keepCount) else {
             return .invalidArgument(
                 pointer: "/keep_count", message: "must be 1 to \(Self.keepCountLimit)")
         }
         guard (.zero...Self.keepTimeLimit).contains(keepTime) else {
-            return .invalidArgument(pointer: "/keep_ms", message: "must be at most ten years")
+            return .invalidArgument(
+                pointer: "/keep_ms", message: "the retention time must be at most ten years")
         }
         do { _ = try CronLine(cron) } catch { return error }
         return dueAt == nil
             ? .invalidArgument(
                 pointer: "/cron",
-                message: "does not match any date, so the schedule would never run") : nil
+                message:
+                    "the cron expression does not match any date, so the schedule would never run")
+            : nil
     }
 }
 

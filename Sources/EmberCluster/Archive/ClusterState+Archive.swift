@@ -54,14 +54,20 @@ extension ClusterState {
             return isNext
                 ? nil
                 : .notReady(
-                    "a newer leader has taken over writing the archive's manifests")
+                    """
+                    this node can no longer update the archive, because a newer cluster leader has \
+                    taken over
+                    """)
         case .revise(let summary, let writer):
             let isLast =
                 archive.writers.last == writer && summary.manifest == archive.summary.manifest
             return isLast
                 ? nil
                 : .notReady(
-                    "a newer leader has taken over writing the archive's manifests")
+                    """
+                    this node can no longer update the archive, because a newer cluster leader has \
+                    taken over
+                    """)
         case .request(let request):
             guard archive.isOn else { return .archiveIsOff }
             guard archive.pending.count < ArchiveState.pendingLimit else { return .overloaded }

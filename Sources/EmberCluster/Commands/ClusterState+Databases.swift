@@ -58,7 +58,7 @@ extension ClusterState {
             return .invalidArgument(
                 pointer: "/databases",
                 message: """
-                    cannot be changed in a sharded cluster (keyspace slots), which has only \
+                    the number of databases cannot be changed in a sharded cluster, which has only \
                     database 0
                     """)
         }
@@ -66,8 +66,8 @@ extension ClusterState {
         return .invalidArgument(
             pointer: "/databases",
             message: """
-                cannot be lowered from \(settings.databaseCount), because the removed databases \
-                might contain keys
+                the number of databases cannot be lowered from \(settings.databaseCount), because \
+                the removed databases might contain keys
                 """)
     }
 }

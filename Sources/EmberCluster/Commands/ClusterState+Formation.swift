@@ -68,7 +68,12 @@ extension ClusterState {
             Set(members).count == members.count
         else {
             return .refused(
-                .invalidArgument(pointer: "", message: "the nodes do not form valid shards"))
+                .invalidArgument(
+                    pointer: "",
+                    message: """
+                        the shard layout is invalid: it needs 1 to \(HashSlot.count) shards, each \
+                        with at least one node, and no node may be listed twice
+                        """))
         }
         var next = self
         var assignments: [SlotAssignment] = []
@@ -115,5 +120,8 @@ extension ClusterState {
 
 extension ClusterError {
     fileprivate static let notBlank = ClusterError.notReady(
-        "the node already belongs to a cluster, or has accepted a newer attempt to form one")
+        """
+        the node cannot form a new cluster, because it already belongs to a cluster or is forming \
+        another one
+        """)
 }

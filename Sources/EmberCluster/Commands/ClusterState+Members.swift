@@ -64,10 +64,16 @@ extension ClusterState {
         let named = processes[process.id]
         if named == process { return .unchanged }
         guard named?.boot ?? .none == former else {
-            return .refused(.notReady("another process has started with this node ID"))
+            return .refused(
+                .notReady(
+                    """
+                    another process has started with this node ID; check that no two nodes use \
+                    copies of the same data directory
+                    """))
         }
         if former != .none, needsFailover(toRestart: node) {
-            return .refused(.notReady("the node's shard is still choosing its primary"))
+            return .refused(
+                .notReady("the restarted node must wait until its shard has chosen a primary"))
         }
         processes[process.id] = process
         shards.update(node.shard) { shard in

@@ -50,7 +50,13 @@ extension ClusterState {
 
     mutating func pauseSlots(_ pause: SlotPause, _ index: Revision) -> ApplyOutcome {
         guard isCurrent(pause) else {
-            return .refused(.notReady("the migration changed while the request was in progress"))
+            return .refused(
+                .notReady(
+                    """
+                    cannot hand the slots over to the target shard, because the migration was \
+                    stopped or modified, or one of the shards has failed over; check the status of \
+                    the operation
+                    """))
         }
         let others = pausedSlots.reduce(SlotSet()) { $0.union($1.move.slots) }
         if let slot = others.intersection(pause.move.slots).ranges.first?.start {
@@ -67,7 +73,12 @@ extension ClusterState {
     /// it has heard of this or not.
     mutating func moveSlots(_ id: Revision, _ index: Revision) -> ApplyOutcome {
         guard let pause = pausedSlots[id] else {
-            return .refused(.notReady("the slots are no longer paused for the migration"))
+            return .refused(
+                .notReady(
+                    """
+                    the handover of the slots to the target shard was aborted; check the status of \
+                    the migration
+                    """))
         }
         pausedSlots[id] = nil
         let move = pause.move

@@ -12,7 +12,9 @@ extension ClusterState {
             !job.status.isEnded
         else {
             return .refused(
-                .invalidArgument(pointer: "/slots", message: "must contain exactly one slot"))
+                .invalidArgument(
+                    pointer: "/slots",
+                    message: "a key-by-key migration must contain exactly one slot"))
         }
         if let open = openSlots[slot] {
             let isRepeat = open.source == move.source && open.target == move.target
@@ -22,7 +24,12 @@ extension ClusterState {
         // A join that is cancelled takes the node's shard with it.
         let primaries = [move.source, move.target].compactMap { shards[$0]?.primary }
         guard primaries.allSatisfy({ arrivals[$0] == nil }) else {
-            return .refused(.notReady("one of the nodes has not finished joining the cluster"))
+            return .refused(
+                .notReady(
+                    """
+                    the source or target node has not finished joining the cluster; try again \
+                    shortly
+                    """))
         }
         let outcome = create(job, index)
         guard case .job(let id) = outcome else { return outcome }
@@ -55,8 +62,9 @@ extension ClusterState {
             return .refused(
                 .notReady(
                     """
-                    the migration state of slot \(closing.slot) changed while the request was in \
-                    progress
+                    cannot finish the migration of slot \(closing.slot), because it has already \
+                    ended or been cancelled, or the source shard has failed over; check the slot \
+                    with CLUSTER NODES
                     """))
         }
         openSlots[open.slot] = nil

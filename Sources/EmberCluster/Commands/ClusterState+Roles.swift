@@ -62,7 +62,11 @@ extension ClusterState {
         }
         // A join that is cancelled takes the node's shard with it.
         guard arrivals[node.id] == nil, arrivals[shard.primary] == nil else {
-            return .notReady("one of the nodes has not finished joining the cluster")
+            return .notReady(
+                """
+                the replica or its new primary has not finished joining the cluster; try again \
+                shortly
+                """)
         }
         guard shard.replicas.count < Shard.replicaLimit else {
             return .unsupported("a shard can have at most \(Shard.replicaLimit) replicas")
@@ -190,7 +194,8 @@ extension ClusterState {
         let named = processes[successor.id]?.boot ?? .none
         // The process has been replaced since the leader heard of it.
         if successor.boot.isOutdated(by: named) {
-            return .notReady("the node has restarted since the failover began")
+            return .notReady(
+                "the node chosen as the new primary has restarted since the failover began")
         }
         if successor.id == shard.primary, successor.boot == named {
             return .notReady("the node is already the primary")

@@ -21,7 +21,11 @@ extension ClusterError: CustomStringConvertible {
             "the resource does not exist; to create it, omit the header If-Match: *"
         case .preconditionFailed(let expected, let actual):
             "the resource is at revision \(actual), not \(expected); fetch it again and retry"
-        case .otherPrimary(let id): "the shard's primary is node \(id), not the expected one"
+        case .otherPrimary(let id):
+            """
+            the shard's primary is now node \(id), not the node that the request expected; check \
+            the shard before you retry
+            """
         case .idempotencyKeyReused(let key):
             "the idempotency key '\(key)' was already used for a different request"
         case .conflictingJob(let id):
@@ -31,7 +35,8 @@ extension ClusterError: CustomStringConvertible {
         case .jobEnded(let id): "operation \(id) has already ended"
         case .joinRefused(let refusal): "the node cannot join: \(refusal)"
         case .joining(let target): "this node is joining cluster \(target)"
-        case .notJoining: "this node is not joining another cluster"
+        case .notJoining:
+            "there is no join to cancel, because this node is not joining another cluster"
         case .unreachable(let address): "no response from \(address)"
         case .notReached(let bus, let failure):
             "the node cannot be reached: \(failure.explanation(of: bus))"

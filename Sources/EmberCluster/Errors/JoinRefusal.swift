@@ -64,7 +64,10 @@ extension JoinRefusal: CustomStringConvertible {
                 + ranges.prefix(8).map(\.description).joined(separator: " ")
                 + (ranges.count > 8 ? " and more" : "")
         case .bothHaveSeveralNodes:
-            "both clusters have more than one node, so they cannot be merged"
+            """
+            both clusters have more than one node, so they cannot be merged; reset the nodes of \
+            one cluster, and add them one at a time
+            """
         case .apart(let here, let there) where here.nodeCount > 1:
             """
             the nodes have formed two clusters, one with \(here) and one with \(there), which \

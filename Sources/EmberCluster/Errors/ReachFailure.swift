@@ -30,7 +30,8 @@ public enum ReachFailure: UInt8, Error, Hashable, Sendable, CaseIterable {
         case .unanswered:
             """
             \(bus) (cluster bus) accepts connections but does not respond; check that it is an \
-            ember-node and can reach the address that the connecting node announces
+            ember-node, uses the same cluster secret, and can reach the address that the \
+            connecting node announces
             """
         }
     }

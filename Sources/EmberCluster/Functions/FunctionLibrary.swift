@@ -58,7 +58,10 @@ public struct FunctionLibrary: Identifiable, Hashable, Sendable {
         guard code.count <= Self.codeByteLimit else { return .libraryTooLarge }
         guard ([name] + functions.map(\.name)).allSatisfy(Self.isWellFormed) else {
             return .invalidLibrary(
-                "a name must be 1 to \(Self.nameByteLimit) letters, digits or underscores")
+                """
+                library and function names must be 1 to \(Self.nameByteLimit) letters, digits or \
+                underscores
+                """)
         }
         return nil
     }
@@ -66,7 +69,7 @@ public struct FunctionLibrary: Identifiable, Hashable, Sendable {
 
 extension ClusterError {
     package static let libraryTooLarge = invalidLibrary(
-        "a library must not exceed \(FunctionLibrary.codeByteLimit) bytes")
+        "the code of a function library must not exceed \(FunctionLibrary.codeByteLimit) bytes")
 
     package static func invalidLibrary(_ message: String) -> ClusterError {
         .invalidArgument(pointer: "/code", message: message)

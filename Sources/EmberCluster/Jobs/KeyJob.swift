@@ -130,7 +130,11 @@ extension KeyJobRequest: JobRequest {
         let found = Result { try state.settings.database(numbered: database?.index) }
         guard case .success(database) = found else {
             return .invalidArgument(
-                pointer: "/database", message: "is not valid for the keyspace of this cluster")
+                pointer: "/database",
+                message: """
+                    the database number is missing, or that database does not exist in this \
+                    cluster
+                    """)
         }
         let running = state.jobs.filter { !$0.status.isEnded && $0.kind.keyJobRequest != nil }
         return running.count < ClusterState.runningKeyJobLimit

@@ -42,7 +42,10 @@ extension MemberChange: JobRequest {
             action != .release || shard.primary != node, state.arrivals[node] == nil
         else {
             return .notReady(
-                "the role of node \(node.short) has changed since this step was planned")
+                """
+                node \(node.short) changed its role after the autopilot planned a change for it, \
+                so the change was not made
+                """)
         }
         if let conflict = state.conflict(withMaintenanceOf: [node] + remaining.map(\.node)) {
             return conflict
@@ -51,7 +54,10 @@ extension MemberChange: JobRequest {
         if Mutant.stepGuardIgnored.isPlanted { isSafe = true }
         guard isSafe else {
             return .notReady(
-                "shard \(shard.id.short) has lost an in-sync copy since this step was planned")
+                """
+                the autopilot's planned change to shard \(shard.id.short) is no longer safe, \
+                because the shard has lost an in-sync copy
+                """)
         }
         var trial = state
         if case .refused(let error) = trial.make(self, at: state.revision + 1) { return error }

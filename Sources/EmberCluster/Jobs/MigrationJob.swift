@@ -148,7 +148,8 @@ extension MigrationPlan: JobRequest {
             }
             guard move.source != move.target else {
                 return .invalidArgument(
-                    pointer: "/target_shard_id", message: "the shard already owns these slots")
+                    pointer: "/target_shard_id",
+                    message: "the target shard already owns these slots; choose another shard")
             }
             if let twice = seen.intersection(move.slots).ranges.first {
                 return .invalidArgument(

@@ -133,7 +133,10 @@ public struct ClusterSpec: Hashable, Sendable {
         else { return nil }
         return .invalidArgument(
             pointer: "/preferred_zones",
-            message: "must be at most \(countLimit) different names of 1 to \(byteLimit) bytes")
+            message: """
+                must list at most \(countLimit) zones, without duplicates, each with a name of 1 \
+                to \(byteLimit) bytes
+                """)
     }
 }
 

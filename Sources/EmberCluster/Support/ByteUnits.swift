@@ -12,4 +12,11 @@ extension Int {
         guard !overflows else { return nil }
         self = count
     }
+
+    /// Reads a size in an option of `ember-node` or `emberctl`. It accepts Redis' units, and also
+    /// `KiB`, `MiB` and `GiB`, which equal `kb`, `mb` and `gb`.
+    package init?(sizeOption text: String) {
+        let isBinary = ["kib", "mib", "gib"].contains(text.suffix(3).lowercased())
+        self.init(byteCount: isBinary ? "\(text.dropLast(2))b" : text)
+    }
 }

@@ -212,7 +212,7 @@ extension ClusterError {
     fileprivate static let wrongPause = ClusterError.invalidArgument(
         pointer: "",
         message: """
-            a pause requires a reason of at most \(AutomationPause.reasonByteLimit) bytes, and \
-            must end within a week
+            pausing automation requires a reason of at most \(AutomationPause.reasonByteLimit) \
+            bytes, and the pause must end within a week
             """)
 }

@@ -66,13 +66,15 @@ extension SkippedFailover {
         case .paused: .unsupported("automatic failovers are paused")
         case .blocked:
             .unsupported(
-                "the shard has had too many failovers; wait a minute, or "
-                    + "POST /v1/failovers/\(operationID)/acknowledge")
+                """
+                automatic failovers are blocked, because the shard has had too many failovers; \
+                wait a minute, or unblock them with POST /v1/failovers/\(operationID)/acknowledge
+                """)
         case .noCandidate:
             .blocked([
                 Blocker(
                     code: .noCandidate, subject: "shard:\(shard)",
-                    message: "no replica can take over")
+                    message: "no replica can take over as the shard's primary")
             ])
         }
     }

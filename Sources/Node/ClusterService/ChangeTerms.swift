@@ -175,7 +175,13 @@ extension ClusterService {
     func commit(
         _ command: ClusterCommand, as summary: ChangeSummary? = nil
     ) async throws(ClusterError) -> ApplyOutcome {
-        guard !isDryRun else { throw .internal("a dry run of \(caller.action) tried to commit") }
+        guard !isDryRun else {
+            throw .internal(
+                """
+                the dry run of \(caller.action) tried to change the cluster and was stopped; \
+                please report this bug
+                """)
+        }
         if let receipt { return receipt.outcome }
         try context?.checkKey(for: command)
         let state = await stableView().state

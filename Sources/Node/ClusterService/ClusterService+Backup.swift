@@ -56,7 +56,13 @@ extension ClusterService {
         let view = try await linearizableView()
         guard try exporter(of: id, isOpen: openRevision != nil, in: view).id == view.selfID,
             let primary = view.state.shards[id]?.primary
-        else { throw .notReady("the role of this node has just changed") }
+        else {
+            throw .notReady(
+                """
+                this node cannot send the shard's backup, because its role in the shard has just \
+                changed; retry the backup
+                """)
+        }
         let claim = try SlotClaim(
             slots, of: id, openRevision: openRevision, in: view.state,
             at: view.raft.applied.rawValue)
@@ -83,7 +89,7 @@ extension ClusterService {
     func leasedPosition(of id: ShardID) async throws(ClusterError) -> ReplicationPosition {
         try requireLease(of: id)
         guard let end = await replicas.position() else {
-            throw .notReady("the node has not started its replication stream yet")
+            throw .notReady("the primary cannot report its replication offset yet; retry shortly")
         }
         // The position must be that of a primary, too.
         try requireLease(of: id)
@@ -93,7 +99,11 @@ extension ClusterService {
     private func requireLease(of id: ShardID) throws(ClusterError) {
         let view = view
         guard view.state.shards[id]?.primary == view.selfID, holdsLease else {
-            throw .notReady("this node does not hold the lease to serve the shard")
+            throw .notReady(
+                """
+                this node is not the shard's primary, or its lease from the Raft leader has \
+                expired; retry shortly
+                """)
         }
     }
 

@@ -81,8 +81,8 @@ extension ClusterView {
             throw .blocked(
                 by: .noCandidate, of: "node:\(id)",
                 message: """
-                    only a replica can take over the databases; add a replica with PUT \
-                    /v1/nodes/{id}/replication
+                    cannot drain the primary, because there is no replica to take over its \
+                    databases; add a replica with PUT /v1/nodes/{id}/replication
                     """)
         }
         let preview = FailoverPreview(shard, mode: .graceful, in: self)

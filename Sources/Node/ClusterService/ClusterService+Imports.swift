@@ -48,7 +48,9 @@ extension ClusterService {
     ) async throws(ClusterError) -> Job {
         try authorize(.admin)
         guard request.settings == nil else {
-            throw .invalidArgument(pointer: "/settings", message: "is only allowed in a dry run")
+            throw .invalidArgument(
+                pointer: "/settings",
+                message: "settings can be specified only in a dry run of an import")
         }
         let order = order(for: request)
         let view = try await planningView()

@@ -22,6 +22,7 @@ extension ClusterService {
             let isSilent = await isSilent(target, in: view)
             return try Self.planJoin(target, isSilent: isSilent, idempotencyKey: key, in: view)
         } commit: { () throws(ClusterError) in
+            if let refusal = Self.busConflict(of: target, in: view.state) { throw refusal }
             if target.replicaOf != nil {
                 try await review { view throws(ClusterError) in
                     try Self.planJoin(target, idempotencyKey: key, in: view)
@@ -29,6 +30,15 @@ extension ClusterService {
             }
             return try await startJoin(target, createdBy: author, idempotencyKey: key)
         }
+    }
+
+    /// Refuses a new node whose bus address belongs to a member. The join would reach that member,
+    /// and mistake it for the new node.
+    static func busConflict(of target: JoinTarget, in state: ClusterState) -> ClusterError? {
+        guard !target.takesOverAddress, state.member(at: target) == nil,
+            let holder = state.nodes.first(where: { $0.address.bus == target.bus })
+        else { return nil }
+        return .joinRefused(.addressTaken(by: holder.id, address: target.bus))
     }
 
     /// Starts the job that makes a cluster of these nodes. The same manifest again is the same job.
@@ -50,7 +60,9 @@ extension ClusterService {
                 pointer: "/nodes",
                 message: "must list 1 to \(BootstrapManifest.nodeLimit) nodes")
         }
-        guard Set(nodes).count == nodes.count else {
+        guard Set(nodes.map(\.resp)).count == nodes.count,
+            Set(nodes.map(\.bus)).count == nodes.count
+        else {
             throw .invalidArgument(pointer: "/nodes", message: "the same node is listed twice")
         }
     }
@@ -71,10 +83,13 @@ extension ClusterService {
         }
         let isSharded = keyspace == .slots
         guard isSharded ? nodes.count.isMultiple(of: replicas + 1) : nodes.count > replicas else {
-            throw .invalidArgument(
-                pointer: "/nodes",
-                message: "each shard needs \(replicas + 1) nodes, so the number of nodes must be "
-                    + (isSharded ? "a multiple of \(replicas + 1)" : "at least \(replicas + 1)"))
+            let size = replicas + 1
+            let message =
+                isSharded
+                ? "each shard needs \(size) nodes, so the number of nodes must be a multiple of "
+                    + "\(size)"
+                : "each shard needs \(size) nodes, so the number of nodes must be at least \(size)"
+            throw .invalidArgument(pointer: "/nodes", message: message)
         }
         return BootstrapManifest(
             nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec, keyspace: keyspace)
@@ -186,7 +201,11 @@ extension ClusterService {
             outcome = try await commit(command)
         }
         guard case .job(let id) = outcome else {
-            throw .internal("the operation was created without an ID")
+            throw .internal(
+                """
+                the request to start an operation returned no operation ID; please report this \
+                bug
+                """)
         }
         // This node may have been taken into another cluster in the meantime.
         return view.state.jobs[id] ?? job

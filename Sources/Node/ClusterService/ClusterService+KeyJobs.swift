@@ -32,7 +32,10 @@ extension ClusterService {
             .waits("\($0.reason)")
         }
         guard case .primaries(.preview(let found)) = try await control.call(.query(.preview(order)))
-        else { throw .internal("unexpected response to a preview request") }
+        else {
+            throw .internal(
+                "unexpected response while counting the matching keys; please report this bug")
+        }
         let slotCount = order.slots.subtracting(state.slots.unassigned).count
         plan.matches = ChangePlan.Matches(
             found: found, slotCount: slotCount, database: order.database)

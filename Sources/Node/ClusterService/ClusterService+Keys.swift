@@ -113,7 +113,8 @@ extension ClusterService {
             let state = view.state
             if let refusal = view.refusalOfKeys { throw refusal }
             guard state.id == cluster else {
-                throw .notReady("the node has just moved to another cluster")
+                throw .notReady(
+                    "the node joined another cluster during the key scan; start the scan again")
             }
             guard let node = state.primary(at: cursor) else {
                 // An old view must not make the scan skip a slot that has an owner by now.
@@ -150,9 +151,9 @@ extension ClusterService {
     {
         let reason =
             isSilent
-            ? "is not responding, or is running a slow script"
-            : "is not serving them at the moment, or they are being migrated"
-        return .notReady("cannot read the keys of \(location): node \(node.short) \(reason)")
+            ? "node \(node.short) is not responding, or is running a slow script"
+            : "node \(node.short) is not serving the keys at the moment, or is migrating them"
+        return .notReady("cannot read the keys of \(location): \(reason)")
     }
 
     /// Goes on with a scan as far as this node can. The cursor stays if it cannot go on at all.
@@ -182,7 +183,8 @@ extension ClusterError {
     /// The matcher has given up on the pattern of a scan.
     package static var slowPattern: ClusterError {
         .invalidArgument(
-            pointer: "pattern", message: "takes too long to match; use a shorter pattern")
+            pointer: "pattern",
+            message: "the pattern takes too long to match; use a shorter pattern")
     }
 }
 

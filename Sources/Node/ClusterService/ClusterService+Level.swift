@@ -58,7 +58,7 @@ extension ClusterService {
             let known = survey.levels.map { "\($0.number)" }.joined(separator: ", ")
             throw .invalidArgument(
                 pointer: "/level",
-                message: "unknown feature level; this node supports the levels \(known)")
+                message: "unknown feature level \(number) (supported by this node: \(known))")
         }
         guard level > present else {
             throw .unsupported(
@@ -72,7 +72,11 @@ extension ClusterService {
 
     private func surveyLevels() async throws(ClusterError) -> LevelSurvey {
         guard case .levels(let survey) = try await control.call(.surveyLevels) else {
-            throw .internal("unexpected response to a feature level query")
+            throw .internal(
+                """
+                unexpected response while checking the nodes' feature levels; please report this \
+                bug
+                """)
         }
         return survey
     }

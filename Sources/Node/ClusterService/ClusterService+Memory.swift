@@ -62,8 +62,8 @@ extension ClusterService {
         plan.warnings.append(
             .risk(
                 """
-                \(short.names) may run out of disk space for these keys, and would then refuse \
-                writes
+                \(short.names) may run out of disk space for the incoming keys, and would then \
+                refuse writes
                 """))
     }
 }

@@ -74,7 +74,10 @@ extension ClusterService {
         guard takers.contains(where: { weights[$0.id] != 0 }) else {
             throw .blocked(
                 by: .lastNode, of: "cluster:\(state.id)",
-                message: "no shard is left to receive the slots")
+                message: """
+                    no shard can receive the slots; at least one available shard must have a \
+                    weight above 0
+                    """)
         }
         if let load {
             let silent = state.shards.first { shard in
@@ -354,8 +357,9 @@ extension ClusterView {
                 address: state.nodes[source.primary]?.address.resp ?? "",
                 reason: .notReady(
                     """
-                    queued behind migration \(job), which is waiting for its cut-over; cut over \
-                    or pause that migration, or give this migration a higher priority
+                    this migration is queued behind migration \(job), which is waiting for its \
+                    cut-over; cut over or pause that migration, or give this migration a higher \
+                    priority
                     """))
         }
     }

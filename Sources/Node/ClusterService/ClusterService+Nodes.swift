@@ -16,7 +16,7 @@ extension ClusterService {
         let target = try joinTarget(host: host, respPort: respPort, busPort: busPort)
         let before = view.state
         guard case .met(let node) = try await control.call(.meet(target, .meet)) else {
-            throw .internal("unexpected response to a request to add a node")
+            throw .internal("unexpected response while adding a node; please report this bug")
         }
         if before.nodes[node] == nil { recordChange(ChangeSummary("add_node", of: "node:\(node)")) }
         return node
@@ -131,12 +131,10 @@ extension ClusterService {
         }
         let bus = busPort ?? respPort + JoinTarget.busPortOffset
         guard let busNumber = UInt16(exactly: bus), busNumber > 0 else {
+            let advice =
+                busPort == nil ? "specify the node's bus port explicitly" : "use 1 to 65535"
             throw .invalidArgument(
-                pointer: "/bus_port",
-                message: """
-                    \(bus) is not a valid cluster bus port; specify the node's bus port \
-                    explicitly
-                    """)
+                pointer: "/bus_port", message: "\(bus) is not a valid cluster bus port; \(advice)")
         }
         return JoinTarget(host: host, respPort: resp, busPort: busNumber)
     }

@@ -95,8 +95,10 @@ extension ClusterService {
         guard isSourceGone != view.absentShards.contains(open.target) else {
             throw .unsupported(
                 isSourceGone
-                    ? "the primaries of both shards are down; start one of them"
-                    : "the primaries of both shards are alive; cancel without the unsafe option")
+                    ? "cannot cancel the migration, because its source and target primaries are "
+                        + "both down; start one of them"
+                    : "the migration's source and target primaries are both alive; cancel "
+                        + "without the unsafe option")
         }
         let replicas = view.state.shards[isSourceGone ? open.source : open.target]?.replicas ?? []
         if let replica = replicas.first(where: { view.health(of: $0).isPresent }) {
@@ -174,7 +176,10 @@ extension ClusterService {
                     + "this hash slot.")
         default:
             throw .notReady(
-                "the owner of slot \(slot) has not confirmed that the slot is empty")
+                """
+                the current owner of slot \(slot) has not confirmed that the slot is empty; \
+                retry shortly
+                """)
         }
     }
 

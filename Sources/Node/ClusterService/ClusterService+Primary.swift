@@ -6,7 +6,8 @@ package import EmberCluster
 extension ClusterService {
     private static let noReplicaStatus = ClusterError.notReady(
         "the status of this node's replicas is not available yet")
-    private static let primaryChanged = ClusterError.notReady("the primary has just changed")
+    private static let primaryChanged = ClusterError.notReady(
+        "this node is no longer the shard's primary; retry the request")
 
     /// How far the replicas of the shard are.
     ///

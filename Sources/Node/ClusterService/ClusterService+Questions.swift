@@ -33,7 +33,13 @@ extension ClusterService {
         guard
             case .forwarded(let outcome) = try await control.call(
                 .forward(request, within: timeout))
-        else { throw .internal("unexpected response to a forwarded request") }
+        else {
+            throw .internal(
+                """
+                unexpected response to a request that was forwarded to another node; please \
+                report this bug
+                """)
+        }
         return outcome
     }
 
@@ -123,7 +129,8 @@ extension ClusterService {
 
     private func reply(toQuestion bytes: [UInt8]) async -> Result<ServiceReply, ClusterError> {
         guard let question = try? NodeQuestion(message: bytes) else {
-            return .failure(.unsupported("this node cannot decode the request from the other node"))
+            let message = "cannot decode a request from another node; check the nodes' versions"
+            return .failure(.unsupported(message))
         }
         do throws(ClusterError) {
             let encoded = try await answer(question).wireBytes

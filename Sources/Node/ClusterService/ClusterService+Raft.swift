@@ -77,7 +77,13 @@ extension ClusterService {
         guard
             case .leads(let leader, let term) = try await control.call(
                 .transferLeadership(to: node))
-        else { throw .internal("unexpected response to a leadership transfer") }
+        else {
+            throw .internal(
+                """
+                unexpected response while transferring the Raft leadership; please report this \
+                bug
+                """)
+        }
         _ = await control.published.view(by: deadline(.seconds(5))) {
             $0.leader?.id == leader || $0.raft.term > term
         }
@@ -112,7 +118,10 @@ extension ClusterView {
         guard let named else {
             let others = voters.filter { $0 != leader?.id }
             if let best = others.first(where: { health(of: $0) == .alive }) { return best }
-            guard others.isEmpty else { throw .notReady("no other voter is alive") }
+            guard others.isEmpty else {
+                throw .notReady(
+                    "cannot transfer the Raft leadership, because no other voter is alive")
+            }
             throw .blocked(
                 by: .lastNode, of: "node:\(leader?.id ?? selfID)",
                 message: "there is no other voter to transfer the leadership to")

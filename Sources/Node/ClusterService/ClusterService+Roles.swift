@@ -23,20 +23,27 @@ extension ClusterService {
         let view = view
         let count = view.state.slots(servedBy: view.selfID).count
         guard count > 0 else { return .no("this node owns no slots") }
-        let owned = "this node owns \(count) slots "
         if let seal = view.state.seal {
-            return .no(owned + "but is joining cluster \(seal.target)")
+            return .no("this node owns \(count) slots but is joining cluster \(seal.target)")
         }
-        if let stall = threadStall { return .no(owned + "but cannot serve them, because \(stall)") }
+        if let stall = threadStall {
+            return .no("this node owns \(count) slots but cannot serve them, because \(stall)")
+        }
         guard holdsLease else {
-            return .no(owned + "but has no lease from the leader to serve them")
+            return .no(
+                "this node owns \(count) slots but has no lease from the leader to serve them")
         }
         guard !published.serving.isHeldBack else {
             return .no(
-                owned + "but is not serving them, because the cluster requires full coverage")
+                """
+                this node owns \(count) slots but is not serving them, because other slots are \
+                unavailable and cluster-require-full-coverage is enabled
+                """)
         }
-        guard let refusal = writeRefusal else { return .yes(owned + "and serves them") }
-        return .no(owned + "but refuses writes, because \(refusal.reason)")
+        guard let refusal = writeRefusal else {
+            return .yes("this node owns \(count) slots and serves them")
+        }
+        return .no("this node owns \(count) slots but refuses writes, because \(refusal.reason)")
     }
 
     /// Which thread of the data path is stuck, as one clause; nil if all of them run.

@@ -81,7 +81,8 @@ package struct ClusterService: Sendable {
     package func linearizableView() async throws(ClusterError) -> ClusterView {
         let cluster = view.state.id
         guard case .readable(let index) = try await control.call(.readIndex) else {
-            throw .internal("unexpected response to a read of the cluster state")
+            throw .internal(
+                "unexpected response while reading the cluster state; please report this bug")
         }
         let view = await control.published.view(by: deadline(.seconds(5))) {
             $0.raft.applied.rawValue >= index
@@ -159,7 +160,13 @@ package struct ClusterService: Sendable {
         guard
             case .applied(let outcome, let revision) = try await control.call(
                 .propose(command), in: cluster)
-        else { throw .internal("unexpected response to a Raft proposal") }
+        else {
+            throw .internal(
+                """
+                unexpected response while committing a change to the Raft log; please report \
+                this bug
+                """)
+        }
         // A key that is taken has a receipt, which the caller will want to read.
         if case .refused(let error) = outcome, !error.isOfKey { throw error }
         // The answer may overtake the view that shows the change.

@@ -55,18 +55,20 @@ package struct FailoverPreview: Hashable, Sendable {
         let isAnybodyThere = candidates.contains {
             [.fit, .notInSync, .restarted].contains($0.verdict)
         }
-        let insisting =
-            "; mode unsafe" + (hasClusterCommands ? ", or CLUSTER FAILOVER TAKEOVER, " : " ")
+        let option =
+            hasClusterCommands ? "mode unsafe, or CLUSTER FAILOVER TAKEOVER," : "mode unsafe"
         guard isAnybodyThere else {
             let isForbidden = candidates.contains { $0.verdict == .forbidden }
-            return noCandidate(isForbidden ? insisting + "ignores the promotion rule" : "")
+            return noCandidate(isForbidden ? "; \(option) ignores the promotion rule" : "")
         }
         // A replica can still become complete while its primary is alive.
         if isPrimaryPresent || mode == .unsafe { return nil }
         guard hasFit else {
             return noCandidate(
-                insisting
-                    + "promotes a replica with incomplete data, which loses the missing writes")
+                """
+                ; \(option) promotes a replica with incomplete data, which loses the missing \
+                writes
+                """)
         }
         guard mode == .graceful else { return nil }
         return Blocker(

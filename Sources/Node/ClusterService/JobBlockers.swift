@@ -61,8 +61,8 @@ extension ClusterView {
             let blocker = Blocker(
                 code: .servesSlots, subject: "shard:\(open.source)",
                 message: """
-                    slot \(open.slot) is open for a manual migration; its keys will be processed \
-                    when operation \(open.job) finishes or is cancelled
+                    slot \(open.slot) is being migrated manually (CLUSTER SETSLOT); its keys \
+                    will be processed when operation \(open.job) finishes or is cancelled
                     """)
             return JobBlocker(
                 address: state.primary(of: open.slot)?.address.resp ?? "",

@@ -71,9 +71,13 @@ package protocol KeyFile: Sendable {
 package struct NoKeyFiles: KeyFiles {
     package init() {}
     package var status: SaveStatus { SaveStatus(lastSuccess: 0) }
-    package var blocker: KeyFilesError? { .failed("the node has no disk") }
-    package func save() async throws(KeyFilesError) { throw .failed("the node has no disk") }
+    package var blocker: KeyFilesError? {
+        .failed("the node has no data directory to save keys in")
+    }
+    package func save() async throws(KeyFilesError) {
+        throw .failed("the node has no data directory to save keys in")
+    }
     package func copy() async throws(KeyFilesError) -> any KeyFile {
-        throw .failed("the node has no disk")
+        throw .failed("the node has no data directory to save keys in")
     }
 }

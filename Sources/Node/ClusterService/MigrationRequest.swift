@@ -63,8 +63,8 @@ extension ClusterService {
         guard let update = found.kind.served?.update(for: change) else {
             throw .unsupported(
                 """
-                this change applies only to slot migrations, and operation \(id) does not move \
-                slots
+                operation \(id) does not move slots, and the requested action applies only to \
+                slot migrations
                 """)
         }
         return entry(.updateJob(id, update), about: id)
@@ -119,8 +119,8 @@ extension ClusterView {
             (
                 spares,
                 """
-                a spare receives slots only if you give it a weight, or increase the number of \
-                shards in the spec
+                a spare node receives slots only if you give it a weight in the rebalance, or \
+                increase the number of shards in the spec
                 """
             ),
         ]

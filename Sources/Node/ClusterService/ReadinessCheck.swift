@@ -107,7 +107,10 @@ package struct ReadinessCheck: Sendable {
         guard view.remembered == nil else {
             return ReadinessCheck(
                 .caughtUp, false,
-                "a leader has not yet confirmed the cluster state loaded from disk")
+                """
+                the node has loaded the cluster state from disk, and is waiting for a Raft \
+                leader to confirm that it is current
+                """)
         }
         return ReadinessCheck(
             .caughtUp, lag <= lagLimit, "\(lag) committed Raft entries are waiting to be applied")
@@ -137,8 +140,8 @@ package struct ReadinessCheck: Sendable {
         let slots = view.state.slots(servedBy: view.selfID).count
         if slots > 0, view.preview?.slots(servedBy: view.selfID).isEmpty == true {
             let message = """
-                another node has taken over the shard, but this node cannot write the change to \
-                its disk
+                another node has taken over as the shard's primary, but this node cannot save \
+                its new role; check this node's disk
                 """
             return ReadinessCheck(.lease, false, message)
         }
@@ -146,7 +149,7 @@ package struct ReadinessCheck: Sendable {
             .lease, isHeld || slots == 0,
             isHeld
                 ? "this node serves \(slots) slots and holds a valid lease"
-                : "this node owns \(slots) slots and has no lease to serve slots")
+                : "this node owns \(slots) slots but has no lease from the leader to serve them")
     }
 
     /// A replica without whole data can take over from nobody. Whoever restarts one node after the
@@ -165,7 +168,10 @@ package struct ReadinessCheck: Sendable {
             switch status?.primary?.link {
             case .synchronizing: "the replica is syncing with \(primary)"
             case .connected:
-                "the replica has caught up with \(primary), but is not yet recorded as in sync"
+                """
+                the replica has caught up with \(primary), and is waiting for the cluster to \
+                mark it as in sync
+                """
             case nil, .connecting:
                 "the replica is not connected to \(primary)"
                     + (status?.ended.last.map { ": \($0.reason)" } ?? "")

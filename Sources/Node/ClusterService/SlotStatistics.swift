@@ -31,7 +31,10 @@ extension ClusterService {
         let asked = view.state.shards
         guard
             case .primaries(.statistics(let reports)) = try await control.call(.query(.statistics))
-        else { throw .internal("unexpected response to a slot statistics query") }
+        else {
+            throw .internal(
+                "unexpected response while collecting slot statistics; please report this bug")
+        }
         // Two primaries report a slot that changes hands.
         var reported = SlotSet()
         let slots = reports.filter { report in

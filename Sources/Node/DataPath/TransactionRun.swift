@@ -223,7 +223,11 @@ struct TransactionRun {
             return false
         }
         guard isOverdue() else { return true }
-        reply.error("ERR the transaction has taken too long; send this command outside of it")
+        reply.error(
+            """
+            ERR the transaction has taken too long, so this command was skipped; send it outside \
+            MULTI/EXEC
+            """)
         return false
     }
 

@@ -127,7 +127,7 @@ package enum BusSecurityError: Error, Hashable, CustomStringConvertible {
             the message failed authentication: it was modified in transit, or encrypted with a \
             different secret
             """
-        case .replayed: "the message is a replay of an earlier message"
+        case .replayed: "the cluster bus message was already received, and is rejected as a replay"
         case .clear:
             """
             the message is not encrypted, but this node has a cluster secret; configure the same \

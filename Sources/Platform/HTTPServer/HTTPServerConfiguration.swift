@@ -60,23 +60,29 @@ package struct HTTPServerConfiguration: Sendable {
     /// Everything that is wrong with the settings, one sentence each.
     package var problems: [String] {
         let checks: [(Bool, String)] = [
-            ((1...64).contains(threads), "threads must be from 1 to 64"),
+            ((1...64).contains(threads), "the number of HTTP threads must be from 1 to 64"),
             (
                 connectionLimit >= threads,
-                "the connection limit must be at least the number of threads"
+                "the HTTP connection limit must be at least the number of HTTP threads"
             ),
-            (connectionsPerAddressLimit >= 0, "the limit per address must not be negative"),
-            ((1...86_400).contains(idleTimeout), "the idle timeout must be 1 s to 1 day"),
-            ((1...86_400).contains(requestTimeout), "the request timeout must be 1 s to 1 day"),
+            (
+                connectionsPerAddressLimit >= 0,
+                "the HTTP connection limit per client address must not be negative"
+            ),
+            ((1...86_400).contains(idleTimeout), "the HTTP idle timeout must be 1 s to 1 day"),
+            (
+                (1...86_400).contains(requestTimeout),
+                "the HTTP request timeout must be 1 s to 1 day"
+            ),
             (
                 (2048...1 << 20).contains(connectionMemory),
-                "connection memory must be 2 KiB to 1 MiB"
+                "the memory per HTTP connection must be 2 KiB to 1 MiB"
             ),
-            ((0...1 << 26).contains(bodyLimit), "the body limit must be at most 64 MiB"),
-            (streamLimit > 0, "the stream limit must be positive"),
+            ((0...1 << 26).contains(bodyLimit), "the HTTP body limit must be at most 64 MiB"),
+            (streamLimit > 0, "the limit on streaming HTTP responses must be positive"),
             (heartbeatInterval >= .seconds(1), "heartbeats must be at least 1 s apart"),
-            (deadline > .zero, "the deadline must be positive"),
-            ((1...65_535).contains(backlog), "the backlog must be from 1 to 65535"),
+            (deadline > .zero, "the HTTP response deadline must be positive"),
+            ((1...65_535).contains(backlog), "the HTTP listen backlog must be from 1 to 65535"),
         ]
         return checks.filter { !$0.0 }.map(\.1)
     }

@@ -107,8 +107,12 @@ package struct JSONReadError: Error, Hashable, Sendable, CustomStringConvertible
     }
 
     package var description: String {
-        issues.map { "\($0.pointer.isEmpty ? "document" : $0.pointer): \($0.message)" }
-            .joined(separator: "; ")
+        var text = ""
+        for issue in issues {
+            if !text.isEmpty { text += text.last == "." || text.last == "?" ? " " : "; " }
+            text += "\(issue.pointer.isEmpty ? "document" : issue.pointer): \(issue.message)"
+        }
+        return text
     }
 }
 

@@ -101,7 +101,7 @@ final class TrustList: @unchecked Sendable {
 
     init(_ files: [PEMFile], withSystem: Bool = false) throws(TLSError) {
         try TLSError.check(
-            gnutls_x509_trust_list_init(&handle, 0), "cannot allocate the list of CAs")
+            gnutls_x509_trust_list_init(&handle, 0), "cannot allocate memory for trusted CAs")
         for file in files {
             let code = file.withDatum {
                 gnutls_x509_trust_list_add_trust_mem(handle, $0, nil, GNUTLS_X509_FMT_PEM, 0, 0)

@@ -135,7 +135,9 @@ package final class TLSSession {
         if hasCertificate { context.forget(ObjectIdentifier(self)) }
         // A check of the port, which sends nothing, is no failure.
         guard inputCount > 0, !ember_tls_is_established(handle) else { return }
-        context.noteFailure(of: address, failure ?? TLSError("the handshake was not completed"))
+        context.noteFailure(
+            of: address,
+            failure ?? TLSError("the connection closed before the TLS handshake was completed"))
     }
 
     // MARK: Input

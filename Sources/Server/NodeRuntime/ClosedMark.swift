@@ -42,7 +42,10 @@ final class ClosedMark: Sendable {
             } else {
                 let code = errno
                 log.error(
-                    "cannot record on disk whether this node requires authentication",
+                    """
+                    cannot update the file that records whether this node requires authentication; \
+                    check that the data directory is writable
+                    """,
                     metadata: ["file": "\(path)", "errno": "\(code)"])
             }
         }

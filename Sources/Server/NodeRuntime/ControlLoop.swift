@@ -99,7 +99,9 @@ final class ControlLoop: BusReceiver {
         isWitnessLost = witness.isLost
         if isWitnessLost != wasLost {
             reportWitness()
-            if isWitnessLost { log.warning("the witness process exited; restarting it") }
+            if isWitnessLost {
+                log.warning("the witness process (crash watchdog) exited; restarting it")
+            }
         }
         if isWitnessLost { witness.replace() }
     }
@@ -108,8 +110,8 @@ final class ControlLoop: BusReceiver {
         let text =
             isWitnessLost
             ? """
-            lost: until the witness process restarts, a crash of this node takes longer to \
-            detect
+            lost: the witness process (crash watchdog) is not running; until it restarts, a crash \
+            of this node takes longer to detect
             """
             : "active: the witness process will report a crash of this node"
         published.report(
@@ -179,7 +181,7 @@ final class ControlLoop: BusReceiver {
         counters.skipped.add()
         guard let count = skips.happened(at: NodeClock.now()) else { return }
         log.notice(
-            "bus message skipped: it requires a newer version of ember-node",
+            "skipped a cluster bus message from a newer version of ember-node; upgrade this node",
             metadata: ["peer": "\(address)", "unknown": "\(error)", "times": "\(count)"])
     }
 
@@ -305,7 +307,7 @@ final class ControlLoop: BusReceiver {
         bus.requireSeals()
         log.warning(
             """
-            the cluster has users, so the cluster bus now rejects unencrypted messages; set \
+            the cluster has ACL users, so the cluster bus now rejects unencrypted messages; set \
             --cluster-secret-phase required before you restart this node
             """)
     }

@@ -15,10 +15,10 @@ extension DataDirectory {
     package static func forceNewConfiguration(in path: String) throws -> [String] {
         // This check must not create the directory.
         guard access(path + "/identity", F_OK) == 0 else {
-            throw DataDirectoryError("no node data found in \(path)")
+            throw DataDirectoryError("no node data found in \(path); check --data-dir")
         }
         switch try NodeStore.forceNewConfiguration(on: DataDirectory(path)) {
-        case .noNode: throw DataDirectoryError("no node data found in \(path)")
+        case .noNode: throw DataDirectoryError("no node data found in \(path); check --data-dir")
         case .notAMember(let identity):
             throw DataDirectoryError(
                 """

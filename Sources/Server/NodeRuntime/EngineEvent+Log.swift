@@ -30,12 +30,15 @@ struct EventLog {
             log.notice("member restarted", metadata: member(node, ["boot_epoch": "\(boot)"]))
         case .addressDiffers(let node, let listed, let heard):
             log.notice(
-                "member is using a different address",
+                "member announces an address that differs from its address in the cluster topology",
                 metadata: ["node_id": "\(node)", "listed": "\(listed)", "heard": "\(heard)"])
         case .datagramsLost: break  // The bus logs it, with the addresses.
         case .topologyDiffers(let node, let hint):
             log.error(
-                "member has a different topology at the same revision",
+                """
+                internal error: a member and this node disagree about the cluster topology at the \
+                same revision; please report this bug
+                """,
                 metadata: member(node, ["revision": .number(hint.revision)]))
         case .topologyRepaired(let revision):
             log.error(
@@ -44,7 +47,10 @@ struct EventLog {
         case .bootSuperseded(let boot): report(ownLaterBoot: boot)
         case .logMissing:
             log.error(
-                "parts of the Raft log are missing; asking to be readmitted as a new member")
+                """
+                parts of the Raft log are missing from the data directory; this node is asking the \
+                cluster to readmit it as a new member
+                """)
         case .snapshotRefused(let node):
             log.error(
                 "cannot read a member's Raft snapshot; check whether it runs a different version",
@@ -93,19 +99,22 @@ struct EventLog {
                 metadata: ["cluster_id": "\(cluster)"])
         case .joinTakenBack(let cluster, let reason):
             log.notice(
-                "the join was rolled back; this node keeps its previous state",
+                "joining the other cluster was cancelled; this node stays in its current cluster",
                 metadata: ["cluster_id": "\(cluster)", "reason": "\(reason)"])
         case .routeChanged(let node, let relay?):
             log.notice(
-                "member is reachable only through another node",
+                """
+                member is reachable only through another node; check the network between this node \
+                and the member
+                """,
                 metadata: member(node, ["relay": "\(relay.bus)"]))
         case .routeChanged(let node, nil):
             log.notice("member is directly reachable again", metadata: member(node))
         case .hostsMixed(let node, let address):
             log.warning(
                 """
-                only some members announce a loopback address, so clients cannot reach all \
-                members; set --announce-host on those members
+                some members announce a loopback address, which clients on other machines cannot \
+                reach; set --announce-host on those members
                 """,
                 metadata: ["node_id": "\(node)", "address": "\(address)"])
         default: break
@@ -146,8 +155,8 @@ struct EventLog {
     private func report(ownLaterBoot boot: Boot) {
         log.error(
             """
-            this node's data directory is outdated: the cluster has seen a later start with \
-            the same node ID; asking to be readmitted as a new member
+            this node's data directory is outdated, for example restored from an old copy; this \
+            node is asking the cluster to readmit it as a new member
             """,
             metadata: ["boot_epoch": "\(boot)"])
     }
@@ -182,11 +191,17 @@ struct EventLog {
         case .leaseGained: log.info("lease acquired")
         case .leaseEnded(let duration, let reason):
             log.notice(
-                "lease ended: this node's slots are not served",
+                """
+                lease ended: this node stops serving its slots until the Raft leader renews its \
+                lease
+                """,
                 metadata: ["held_ms": .number(duration.wholeMilliseconds), "reason": "\(reason)"])
         case .leaderMissing(let asked):
             log.warning(
-                "no leader is known; waiting for one",
+                """
+                no leader is known; if this persists, check that a majority of the Raft voters are \
+                running and reachable
+                """,
                 metadata: ["asked": .array(asked.map { "\($0.respAuthority)" })])
         case .secondLeaderFound(let node):
             log.error(
@@ -198,17 +213,23 @@ struct EventLog {
         case .otherLeaderWasFirst(let node):
             log.critical(
                 """
-                stopping because this node was forced to become leader, but the cluster \
-                already has a leader; \(ClusterEngine.secondLeaderRemedy)
+                stopping because this node was made leader with --force-new-configuration, but the \
+                cluster already has a leader; \(ClusterEngine.secondLeaderRemedy)
                 """,
                 metadata: member(node))
         case .diskHangs(let duration):
             log.error(
-                "a disk write is hanging; this node is unfit to be Raft leader",
+                """
+                a disk write is hanging; if this node is the Raft leader, it will try to transfer \
+                leadership; check the disk of the data directory
+                """,
                 metadata: ["for_ms": .number(duration.wholeMilliseconds)])
         case .fsyncOverdue(let duration):
             log.error(
-                "an fsync is overdue: a power failure would lose all writes since it started",
+                """
+                an fsync is taking too long, so recent writes would be lost in a power failure; \
+                check the disk of the data directory
+                """,
                 metadata: ["for_ms": .number(duration.wholeMilliseconds)])
         case .diskWritesAgain(let duration):
             log.notice(

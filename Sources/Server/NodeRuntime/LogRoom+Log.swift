@@ -24,14 +24,20 @@ extension LogWriter.Room {
         return switch self {
         case .enough: "there is enough disk space for the Raft log"
         case .scarce:
-            "the disk is nearly full: \(free); below \(reserve) MiB, cluster changes are refused"
+            """
+            the disk is nearly full: \(free); free some space, because cluster changes are refused \
+            below \(reserve) MiB
+            """
         case .short:
             """
-            the disk is full: \(free), and \(reserve) MiB are reserved; cluster changes are \
-            refused
+            the disk is full: \(free); cluster changes are refused until more than \(reserve) MiB \
+            are free
             """
         case .full:
-            "the disk is full: cannot write the Raft log at \(path); cluster changes are refused"
+            """
+            the disk is full: cannot write the Raft log at \(path); cluster changes are refused \
+            until you free some space
+            """
         case .noDescriptor:
             """
             no file descriptor is available for the Raft log; raise the open file limit \

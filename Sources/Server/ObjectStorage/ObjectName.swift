@@ -17,7 +17,7 @@ enum ObjectName {
     static func check(_ name: String) throws(ArchiveError) {
         guard isValid(name) else {
             throw .refused(
-                "\(name.debugDescription) is not a valid object name")
+                "\(name.debugDescription) is not a valid name for an object in the archive")
         }
     }
 

@@ -23,7 +23,10 @@ package enum RESPErrorTable {
             """
         case .blocked(let blockers): line(for: blockers)
         case .preconditionFailed(let expected, let actual):
-            "ERR The cluster has changed (revision \(actual), expected \(expected)); try again"
+            """
+            ERR The cluster configuration was changed by another request (revision \(actual), \
+            expected \(expected)); try again
+            """
         case .idempotencyKeyReused(let key):
             """
             ERR The idempotency key '\(key)' was already used for a different request; use a new \
@@ -32,8 +35,11 @@ package enum RESPErrorTable {
         case .conflictingJob(let id):
             "ERR Operation \(id) conflicts with this change; retry when it has finished"
         case .alreadyFormed(let id):
-            "ERR Operation \(id) already formed this cluster from a different manifest"
-        case .otherPrimary(let id): "ERR The master of the shard is \(id)"
+            """
+            ERR Operation \(id) already formed this cluster with a different list of nodes or slots
+            """
+        case .otherPrimary(let id):
+            "ERR The master of the shard is now node \(id); check CLUSTER NODES before you retry"
         case .jobEnded(let id): "ERR Operation \(id) has already ended"
         case .notJoining: "ERR This node is not joining another cluster"
         case .notReached(let bus, let failure):
@@ -54,10 +60,11 @@ package enum RESPErrorTable {
                 """
         case .outcomeUnknown:
             """
-            ERR Timed out waiting for the change, which may or may not have been applied; check \
-            CLUSTER NODES before you retry
+            ERR Timed out waiting for the cluster configuration change, which may or may not have \
+            been applied; check CLUSTER NODES before you retry
             """
-        case .overloaded: "TRYAGAIN Too many changes are in progress; try again"
+        case .overloaded:
+            "TRYAGAIN Too many cluster configuration changes are in progress; try again"
         case .notReady(let reason): "TRYAGAIN The node is not ready: \(reason)"
         case .unsupported(let message): "ERR \(message)"
         case .unauthenticated: "NOAUTH Authentication required."
@@ -90,8 +97,10 @@ package enum RESPErrorTable {
     private static func text(of refusal: JoinRefusal) -> String {
         switch refusal {
         case .overlap(let ranges):
-            "Both clusters own the slots \(ranges.map(\.description).joined(separator: " ")); "
-                + "remove them on one side with CLUSTER DELSLOTSRANGE"
+            """
+            Both clusters own the slots \(ranges.map(\.description).joined(separator: " ")); \
+            unassign them in one of the clusters with CLUSTER DELSLOTSRANGE
+            """
         case .bothHaveSeveralNodes:
             """
             Cannot merge two clusters that both have several nodes; run CLUSTER RESET on the nodes \
@@ -107,7 +116,11 @@ package enum RESPErrorTable {
             Node \(id) is already a member at another address; every node needs its own data \
             directory
             """
-        case .full(let limit): "The cluster has reached its limit of \(limit) nodes"
+        case .full(let limit):
+            """
+            The cluster has reached its limit of \(limit) nodes; remove a node with CLUSTER FORGET \
+            first
+            """
         case .version(let version):
             """
             The cluster is at feature level \(version), which the joining node does not support; \

@@ -43,8 +43,8 @@ enum EmberNode {
         if settings.hasWitness, witness == nil {
             log.warning(
                 """
-                cannot start the witness process; if this node crashes, failover will wait for \
-                its lease to expire
+                cannot start the witness process (crash watchdog); if this node crashes, failover \
+                will take longer
                 """)
         }
         let systemd = getenv("NOTIFY_SOCKET").flatMap { NotifySocket(name: String(cString: $0)) }
@@ -80,7 +80,11 @@ enum EmberNode {
     private static func exportSetAside(_ id: String, in directory: String) {
         do {
             if try DataDirectory.exportSetAside(id, in: directory, write: writeOutput) { return }
-            complain("the files of \(id) have gaps, so some keys may be missing or incomplete")
+            complain(
+                """
+                parts of the set-aside files of \(id) are missing or damaged, so some keys in the \
+                export may be missing or incomplete
+                """)
         } catch {
             complain("\(error)")
             exit(EX_UNAVAILABLE)

@@ -128,7 +128,7 @@ extension Node {
     private static func write(_ status: PersistenceStatus, to page: inout MetricsText) {
         page.gauge("ember_aof_size_bytes", "Size of the append-only log on disk.", status.byteCount)
         page.gauge(
-            "ember_aof_writes_refused", "Whether writes are refused, because the disk is full.",
+            "ember_aof_writes_refused", "Whether writes are refused because the disk is full.",
             status.failure == nil ? 0 : 1)
         page.gauge(
             "ember_aof_load_duration_seconds",
@@ -206,7 +206,8 @@ extension Node {
             "ember_migration_keys_total", "Keys migrated from this node to other shards.",
             metrics.keyCount)
         page.counter(
-            "ember_migration_bytes_total", "Bytes that this node has sent to other shards.",
+            "ember_migration_bytes_total",
+            "Bytes that this node has sent to other shards in slot migrations.",
             metrics.byteCount)
         page.gauge(
             "ember_migration_backlog_bytes",

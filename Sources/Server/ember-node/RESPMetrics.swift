@@ -102,7 +102,8 @@ enum RESPMetrics {
             "Free memory that cannot be returned to the kernel because of fragmentation.",
             usage.fragmented)
         page.counter(
-            "ember_memory_defragmented_blocks_total", "Blocks that defragmentation has moved.",
+            "ember_memory_defragmented_blocks_total",
+            "Memory allocations moved by active defragmentation.",
             resp.movedBlocks)
     }
 

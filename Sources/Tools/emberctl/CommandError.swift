@@ -24,7 +24,7 @@ enum ExitStatus: Int32, CaseIterable, Sendable {
         case .denied: "the credentials are missing or invalid, or lack permission"
         case .timedOut: "the --timeout expired"
         case .notConfirmed: "the plan was not confirmed"
-        case .drift: "the cluster differs from the file"
+        case .drift: "the cluster's configuration differs from the YAML file"
         case .interrupted: "interrupted with Ctrl-C"
         }
     }

@@ -69,7 +69,13 @@ struct Emberctl: ParsableCommand {
     @OptionGroup var options: GlobalOptions
 
     static func main() {
+        let arguments = Array(CommandLine.arguments.dropFirst())
         do {
+            // The parser's help ignores a word that it does not know.
+            if arguments.first == "help" {
+                let topic = Array(arguments.drop { $0 == "help" })
+                if let unknown = CommandError(unknownCommandIn: topic) { throw unknown }
+            }
             var command = try parseAsRoot()
             do { try command.run() } catch let error as ArchiveError { throw CommandError(error) }
         } catch let error as CommandError {
@@ -77,7 +83,7 @@ struct Emberctl: ParsableCommand {
             Glibc.exit(error.status.rawValue)
         } catch {
             guard exitCode(for: error) == .validationFailure else { exit(withError: error) }
-            let unknown = CommandError(unknownCommandIn: Array(CommandLine.arguments.dropFirst()))
+            let unknown = CommandError(unknownCommandIn: arguments)
             (unknown ?? usageError(fullMessage(for: error))).report()
             Glibc.exit(ExitStatus.usage.rawValue)
         }
@@ -88,7 +94,10 @@ struct Emberctl: ParsableCommand {
         let lines = text.split(separator: "\n").map { $0.drop { $0 == " " } }
         let message = lines.first?.trimmingPrefix("Error: ") ?? ""
         let help = lines.last { $0.hasPrefix("See '") }?.split(separator: "'").dropFirst().first
-        return CommandError(
-            String(message), hint: "see '\(help ?? "emberctl --help")'", status: .usage)
+        let hint =
+            message.hasSuffix("<duration>'")
+            ? "write a whole number with a unit, such as 500ms, 30s, 5m, 2h or 7d"
+            : "see '\(help ?? "emberctl --help")'"
+        return CommandError(String(message), hint: hint, status: .usage)
     }
 }

@@ -28,7 +28,7 @@ extension BlockerDocument {
         if let override {
             // In `skip_users`, the second word is the value of the option `--skip`.
             let separator = override.hasPrefix("skip_") ? " " : "-"
-            return "--\(override.replacing("_", with: separator)) overrides this"
+            return "to proceed anyway, add --\(override.replacing("_", with: separator))"
         }
         let id = subject.drop { $0 != ":" }.dropFirst()
         return switch BlockerCode(rawValue: code) {
@@ -36,7 +36,11 @@ extension BlockerDocument {
             "run 'emberctl node drain \(id.prefix(8))' first"
         case .hasReplicas?: "'emberctl node list' shows the replicas of shard \(id.prefix(8))"
         case .conflictingOperation?: "wait for it with 'emberctl operation wait \(id)'"
-        case .primaryUnreachable?: "'emberctl failover --mode forced' works without the primary"
+        case .primaryUnreachable?:
+            """
+            to promote a replica without contacting the primary, run 'emberctl failover --mode \
+            forced'
+            """
         case .nodeUnreachable?:
             "check that the node is running, and that the other nodes can reach its port"
         case .sourceUnreadable? where message.contains("AUTH") || message.contains("WRONGPASS"):
@@ -114,7 +118,7 @@ extension String {
         "GET /v1/tokens": "'emberctl token list'",
         #""merge": true"#: "--merge",
         "set is_leaving on": "run 'emberctl node set --leaving' for",
-        "set all_keys": "add --all-keys",
+        "set all_keys to true": "add --all-keys",
     ]
 
     /// The text of a node, with commands of `emberctl` in place of requests.

@@ -56,7 +56,7 @@ import WireCodec
         cluster.settings.forming.keyspace = .slots
         let other = cluster.addNode()
         cluster.run(for: .seconds(2))
-        #expect(cluster.blocker(other)?.hasSuffix("give --keyspace databases") == true)
+        #expect(cluster.blocker(other)?.hasSuffix("this node with --keyspace databases") == true)
     }
 
     @Test(arguments: ["blank", "has slots", "had slots", "databases", "two nodes"], [0, 1])
@@ -261,7 +261,7 @@ import WireCodec
         cluster.kill(members[0])
         cluster.wipe(members[1])
         cluster.run(for: .seconds(10))
-        let text = "node \(cluster.id(members[0]).short), is down, so start it"
+        let text = "node \(cluster.id(members[0]).short)) is down; start that node"
         #expect(cluster.blocker(members[1])?.contains(text) == true, "\(cluster.trace)")
         #expect(cluster.blocker(members[1])?.hasSuffix("remove member \(former.short)") == true)
         _ = cluster.answer(0, .propose(.removeNode(former)))

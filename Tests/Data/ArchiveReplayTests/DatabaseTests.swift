@@ -68,7 +68,8 @@ import Testing
         #expect(try await names(reader.keys(of: SlotSet(slotB))) == ["-/b"])
         let used = try await reader.usedDatabases()
         #expect(used.isComplete)
-        #expect(reader.mapping.warnings(about: used.slots).first?.hasSuffix("out: 3, 5") == true)
+        let warnings = reader.mapping.warnings(about: used.slots)
+        #expect(warnings.first?.hasSuffix("skipped: 3, 5") == true)
     }
 
     @Test func `all shards go into one database`() async throws {

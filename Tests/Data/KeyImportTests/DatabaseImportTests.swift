@@ -102,7 +102,11 @@ import Testing
             world.silentPort = port
             #expect(world.finish(sparing: nil)?.contains("s:\(port) is not responding") == true)
             world.silentPort = nil
-            #expect(world.finish(sparing: port) == "the source has a new replica, s:\(port)")
+            #expect(
+                world.finish(sparing: port) == """
+                    the source has a new replica, s:\(port), on which \
+                    writes have not been paused
+                    """)
         }
         world.silentPort = 91
         try expectEqualKeys(world)
@@ -112,7 +116,11 @@ import Testing
         let world = try following(isWatched: true)
         let linked = world.model.shards[0].port + 1
         world.watchedReplicas = [linked: "slave,never"]
-        #expect(world.finish(sparing: linked) == "the source has a new replica, s:\(linked)")
+        #expect(
+            world.finish(sparing: linked) == """
+                the source has a new replica, s:\(linked), on which \
+                writes have not been paused
+                """)
         world.silentPort = linked
         try expectEqualKeys(world)
     }

@@ -78,7 +78,7 @@ import Testing
     /// The replies are those to DEL, APPEND and twice EXPIRE.
     @Test(arguments: [
         ("-TRYAGAIN later\r\n-ERR too long\r\n:0\r\n:0\r\n", "TRYAGAIN later"),
-        (":0\r\n:200000\r\n:1\r\n:0\r\n", "a large value was evicted while it was being written"),
+        (":0\r\n:200000\r\n:1\r\n:0\r\n", "a large value was evicted while it was being imported"),
     ])
     func `a large value is sent again if a piece is refused or evicted`(
         replies: String, expected: String
@@ -144,7 +144,10 @@ import Testing
     @Test func `errors of a source are short, have no password, and may pass`() {
         let text = "ERR unknown command 'AUTH', with args beginning with: 'secret'"
         let refusal = ImportError(text, isOfLogin: true)
-        #expect(refusal == .refused("login failed with ERR; the source may not have a password"))
+        #expect(
+            refusal
+                == .refused(
+                    "login failed with ERR; omit the password if the source does not require one"))
         #expect("\(ImportError(String(repeating: "x", count: 9_000)))".utf8.count < 300)
         #expect(ImportError("LOADING Redis is loading the dataset in memory").mayPass)
         #expect(!ImportError("WRONGTYPE").mayPass)

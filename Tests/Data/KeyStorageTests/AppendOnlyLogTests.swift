@@ -54,7 +54,7 @@ import Testing
             #expect(throws: AppendOnlyLogError.self) { try KeptStore(volume) }
         } else {
             let next = try KeptStore(volume)
-            #expect(next.repair == "no data had been fsynced")
+            #expect(next.repair == "the log was reset, because none of its data had been fsynced")
             #expect(next.store.position == nil)
             next.lead(since: 2)
             try next.fill(10)

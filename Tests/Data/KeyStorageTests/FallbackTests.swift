@@ -64,7 +64,7 @@ import Testing
         try beginCopy(from: successor(at: own.store.offset))
         try own.disk.write([0xFF], to: own.segments[0], at: offset)
         own.lead(since: 8, isFollowed: true)
-        #expect(own.failure?.contains("is damaged; restart the node") == true)
+        #expect(own.failure?.contains("is damaged; restart it") == true)
         #expect(own.send("GET", "{t0}1").hasPrefix("-LOADING"))
         #expect(try KeptStore(own.volume).store.isDamaged)
     }

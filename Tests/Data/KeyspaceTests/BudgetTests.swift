@@ -136,10 +136,10 @@ import Testing
         let value = String(repeating: "v", count: 100_000)
         let keys = Array(repeating: "{a}", count: 1_000)
         let union = makeStore("ZADD {a} 1 \(value)", count: 1).send(["ZUNION", "1000"] + keys)
-        #expect(union.hasPrefix("-ERR the repeated keys"))
+        #expect(union.hasPrefix("-ERR large input keys are listed"))
         let read = ["XREAD", "STREAMS"] + keys + keys.map { _ in "0" }
         let entries = makeStore("XADD {a} #-1 f \(value)", count: 1).send(read)
-        #expect(entries.hasPrefix("-ERR the repeated streams"))
+        #expect(entries.hasPrefix("-ERR large streams are listed"))
     }
 
     // MARK: Undoing

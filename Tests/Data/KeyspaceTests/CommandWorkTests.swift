@@ -12,7 +12,7 @@ import Testing
         let keys = (0..<1_500).map { "{a}\($0)" }
         for key in keys { _ = store.send("COPY", "{a}", key) }
         let reply = store.send(command.split(separator: " ").map(String.init) + keys)
-        #expect(reply.hasPrefix("-ERR the keys have too many members"))
+        #expect(reply.hasPrefix("-ERR the input sets have too many members"))
         // A small input makes an intersection or a difference cheap.
         _ = store.send("SADD", "{a}small", "m1", "x")
         #expect(bulks(store.send(["SINTER"] + keys + ["{a}small"])) == ["m1"])
@@ -58,7 +58,7 @@ import Testing
         // No member is common now, so the limit ends nothing.
         _ = store.send("DEL", keys[0])
         _ = store.send(["SADD", keys[0]] + (100..<199).map { "\($0)" + padding })
-        #expect(store.send(request).hasPrefix("-ERR the keys have too many members"))
+        #expect(store.send(request).hasPrefix("-ERR the input sets have too many members"))
     }
 
     @Test(arguments: [0, 1, 88, 344, 599])

@@ -7,6 +7,6 @@ import Testing
         _ = store.send(["SADD", "k"] + (0..<1_000).map { "m\($0)" })
         #expect(store.send("ZINTERCARD", "3", "k", "k", "k") == ":1000\r\n")
         let reply = store.send(["ZUNION", "2000"] + Array(repeating: "k", count: 2_000))
-        #expect(reply.hasPrefix("-ERR the repeated keys"))
+        #expect(reply.hasPrefix("-ERR large input keys are listed"))
     }
 }

@@ -304,7 +304,7 @@ final class OpenSlotPair {
         let reason =
             lack == "OOM"
             ? "the source replied OOM command not allowed when used memory > 'maxmemory'."
-            : "the disk of the source is full"
+            : "the disk of the migration source is full"
         #expect(blockers.map(\.reason) == [.notReady(reason)])
         pair.leaveFree(1_000_000, at: 0)
         pair.disks[0].admission = .unlimited

@@ -91,7 +91,8 @@ import Testing
         }
         await expectInternal { _ = try await $0.linearizableView() }
         let control = ScriptedControl(draft, answers: [.success(.readable(1))])
-        let unexpected = ClusterError.internal("unexpected response to a request to add a node")
+        let unexpected = ClusterError.internal(
+            "unexpected response while adding a node; please report this bug")
         await #expect(throws: unexpected) {
             try await ClusterService(control).meet(host: "h", respPort: 7_001)
         }

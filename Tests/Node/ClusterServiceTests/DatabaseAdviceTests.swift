@@ -30,7 +30,7 @@ import Testing
         draft.apply(.automate(.report([outage])))
         let rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 0)
         let finding = try #require(rules.findings(.writesRefused).first)
-        #expect(finding.remedy.contains("restoring a backup of database 0"))
+        #expect(finding.remedy.contains("restore a backup of database 0"))
         #expect(!"\(rules.all)".contains("rebalance"))
     }
 

@@ -92,7 +92,8 @@ extension ViewDraft {
         draft.health[5] = .dead
         draft.restarted = [5]
         #expect(findings(draft.view).map(\.code) == [.nodeDown])
-        #expect(findings(draft.view).first?.evidence.hasSuffix("no other replica ready") == true)
+        let ending = "no other replica that could take over in a failover"
+        #expect(findings(draft.view).first?.evidence.hasSuffix(ending) == true)
         draft.apply(.removeNode(node(5)))
         #expect(ClusterSummary(draft.view).health == .degraded)
         #expect(findings(draft.view).map(\.code) == [.replicasMissing])

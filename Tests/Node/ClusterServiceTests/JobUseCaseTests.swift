@@ -41,7 +41,7 @@ import Testing
     func `a key is 1 to 64 printable characters`(key: String) async {
         await #expect(
             throws: ClusterError.invalidArgument(
-                pointer: "Idempotency-Key", message: "1 to 64 printable ASCII characters")
+                pointer: "Idempotency-Key", message: "must be 1 to 64 printable ASCII characters")
         ) {
             try await join(3, key: key)
         }
@@ -68,6 +68,10 @@ import Testing
         }
         await expectRefusal(tooMany, "must list 1 to 1000 nodes")
         await expectRefusal([target(1), target(2), target(1)], "the same node is listed twice")
+        let sameRedisPort = JoinTarget(host: "10.0.0.1", respPort: 7_000, busPort: 17_001)
+        await expectRefusal([target(1), sameRedisPort], "the same node is listed twice")
+        let sameBusPort = JoinTarget(host: "10.0.0.1", respPort: 7_001, busPort: 17_000)
+        await expectRefusal([target(1), sameBusPort], "the same node is listed twice")
         #expect(control.calls.isEmpty)
         let manifest = BootstrapManifest(nodes: Array(tooMany.dropLast()))
         let job = try await service.startBootstrap(

@@ -48,6 +48,13 @@ import Testing
         try await ClusterService(control).meet(host: "h", respPort: 55_535)
     }
 
+    @Test func `the refusal of an explicit bus port names the valid range`() {
+        let message = "0 is not a valid cluster bus port; use 1 to 65535"
+        #expect(throws: ClusterError.invalidArgument(pointer: "/bus_port", message: message)) {
+            try ClusterService(control).joinTarget(host: "h", respPort: 1, busPort: 0)
+        }
+    }
+
     private func expectRefusal(
         pointer: String, _ body: (ClusterService) async throws -> Void,
         at location: SourceLocation = #_sourceLocation

@@ -60,7 +60,8 @@ import WireCodec
     @Test func `an unknown question is refused, and an unknown field is skipped`() async throws {
         let service = ClusterService(control, memory: [:])
         let unknown = await control.published.answer(.question([200], to: node(1)))
-        #expect(unknown == .failure(.unsupported("this node cannot read the question")))
+        let message = "cannot decode a request from another node; check the nodes' versions"
+        #expect(unknown == .failure(.unsupported(message)))
         let longer = NodeQuestion.boot.wireBytes + [1, 2]
         let reply = try await control.published.answer(.question(longer, to: node(1))).get()
         #expect(reply == .answer(NodeAnswer.boot(service.view.boot).wireBytes))

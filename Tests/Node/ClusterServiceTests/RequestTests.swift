@@ -83,8 +83,8 @@ import Testing
         let job = try await service.startJoin(target, createdBy: "test", idempotencyKey: nil)
         await #expect(
             throws: ClusterError.unsupported(
-                "this change applies only to slot migrations, and operation \(job.id) does not "
-                    + "move slots")
+                "operation \(job.id) does not move slots, and the requested action applies "
+                    + "only to slot migrations")
         ) {
             try await service.controlMigration(job.id, MigrationOptionsChange(isPaused: true))
                 .commit()

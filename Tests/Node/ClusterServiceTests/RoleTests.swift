@@ -50,7 +50,7 @@ import Testing
         let uncovered = service(ViewDraft(nodes: 3, slots: 16_000))
         #expect(uncovered.primaryRole.holds)
         uncovered.published.requireFullCoverage(true)
-        #expect(uncovered.primaryRole.reason.contains("full coverage"))
+        #expect(uncovered.primaryRole.reason.contains("cluster-require-full-coverage"))
     }
 
     // MARK: Replica

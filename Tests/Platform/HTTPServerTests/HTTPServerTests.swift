@@ -282,7 +282,7 @@ private func withServer(
             let client = try HTTPClient(port: server.port)
             let form = try await client.post(
                 "/v1/items", "a=1", ["Content-Type": "application/x-www-form-urlencoded"])
-            #expect(form.status == 415 && form.body.contains("application/json, not as"))
+            #expect(form.status == 415 && form.body.contains("must be application/json, but"))
             client.send(HTTPClient.request("POST", "/v1/items", body: "{}"))
             #expect(try await client.reply().status == 415)
             let absent = try await client.post("/v1/items", "")

@@ -288,6 +288,13 @@ private func complaints<T: Decodable>(_ type: T.Type, _ text: String) -> [String
             mode?.description == #"/0: "rude" is not one of "graceful", "forced", "unsafe"."#)
     }
 
+    @Test func `several issues are joined as sentences`() {
+        let error = #expect(throws: JSONReadError.self) {
+            try read(Move.self, #"{"slots":[],"target":"b","mode":"forced","xxxx":1,"yyyy":2}"#)
+        }
+        #expect(error?.description.contains(". /yyyy: ") == true)
+    }
+
     @Test func `bounds of integers are those of their type`() throws {
         #expect(try read(Int64.self, "9223372036854775807") == .max)
         #expect(try read(Int8.self, "-128") == -128)

@@ -146,7 +146,7 @@ private struct StubImports: KeyImports {
             let refused = try await second.send(.get(path + "0", ["X-Request-Id": "r7"]))
             #expect(refused.status == 400 && refused.text.contains("request:r7"))
             let many = (0...ForwardedRequest.fieldLimit).map { "&a\($0)" }.joined()
-            #expect(try await second.send(.get(path + "1" + many)).text.contains("too many"))
+            #expect(try await second.send(.get(path + "1" + many)).text.contains("Use fewer"))
         }
     }
 

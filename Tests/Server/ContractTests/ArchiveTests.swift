@@ -274,7 +274,7 @@ extension RunningAPI {
         try await withArchive { api in
             _ = try await api.send(.post("/v1/archive/reset", ""))
             let reply = try await api.sendInVain(.post("/v1/restore_points", #"{"name":"now"}"#))
-            #expect(reply.text.contains("outside the restorable window"), "\(reply.text)")
+            #expect(reply.text.contains("recovery is currently unavailable"), "\(reply.text)")
             Exchanges.start(.migration(MigrationPlan([])), api.cluster)
             try await api.expectRefusal(
                 "archive_unavailable", of: #"{"name":"now"}"#, to: "/v1/restore_points")
@@ -291,7 +291,7 @@ extension RunningAPI {
         (#"{"at":"latest","with":["users","keys"]}"#, "/with/1"),
         (#"{"at":"latest","on_conflict":"merge"}"#, "/on_conflict"),
         (#"{"at":"latest","slots":[]}"#, "/slots"),
-        (#"{"at":"latest","with":["users"],"skip":["users"]}"#, "also listed in skip"),
+        (#"{"at":"latest","with":["users"],"skip":["users"]}"#, "restored and skipped"),
         (#"{"at":"latest","pattern":""}"#, "/pattern"),
     ])
     func `a wrong restore is refused with its fault`(body: String, hint: String) async throws {

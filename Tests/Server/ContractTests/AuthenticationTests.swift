@@ -120,6 +120,7 @@ extension RunningAPI {
             }
             let mixed = #"{"keys_per_second":5,"priority":1}"#
             #expect(try await api.status(.patch(path, mixed), as: "admin") == 400)
+            #expect(try await api.status(.patch(path, "{}"), as: "admin") == 400)
         }
     }
 

@@ -44,7 +44,7 @@ import Testing
         try await RunningAPI.run { api in
             api.cluster.published.publishLease(until: .zero)
             let reply = try await api.send(.get(path))
-            #expect(reply.status == 503 && reply.text.contains("does not hold the lease"))
+            #expect(reply.status == 503 && reply.text.contains("lease from the Raft leader"))
         }
     }
 

@@ -83,7 +83,8 @@ import Testing
         cluster.published.access.setBootstrapTokens([])
         for position in 1...2 { provocation.report(of: position) { $0.failures = [] } }
         let one = await evidence()
-        #expect(one == ["clients need no credentials at node 40000000 at 127.0.0.1:7004"])
+        let node = "node 40000000 at 127.0.0.1:7004"
+        #expect(one == ["clients can connect without authentication to \(node)"])
         provocation.report(of: 3) { $0.failures = [] }
         let none = await evidence()
         #expect(none == [])

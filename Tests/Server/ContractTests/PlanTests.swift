@@ -27,6 +27,21 @@ struct PlanTests {
         #expect(member.warnings == [.isMember(target(1))])
     }
 
+    @Test func `a join is refused at the bus address of a member`() async throws {
+        let twin = JoinTarget(host: "127.0.0.1", respPort: 7_099, busPort: 17_002)
+        let refusal = ClusterError.joinRefused(.addressTaken(by: nodes[1], address: twin.bus))
+        let plan = try ClusterService.planJoin(twin, idempotencyKey: nil, in: view)
+        #expect(plan.blockers == [refusal])
+        let takeover = try ClusterService.planJoin(
+            twin.takingOverAddress, idempotencyKey: nil, in: view)
+        #expect(takeover.blockers.isEmpty)
+        try await RunningAPI.run { api in
+            let body = #"{"address":"127.0.0.1:7099@17002"}"#
+            let response = try await api.send(.post("/v1/nodes", body))
+            #expect(response.status == 422)
+        }
+    }
+
     @Test func `the plan of a join warns only of a node that does not answer`() async throws {
         try await RunningAPI.run { api in
             let silent = JoinTarget(host: "127.0.0.1", respPort: 7_017, busPort: 17_017).address

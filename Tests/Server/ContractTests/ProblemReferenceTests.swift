@@ -101,8 +101,8 @@ struct ProblemReferenceTests {
             The REST API reports an error as `application/problem+json` (RFC 9457). Scripts
             should check `code`, which is stable. `detail` is human-readable and may change.
 
-            *Retry* says whether the same request can usually succeed later; `retryable` in the
-            response applies to the specific error. *RESP* is the error prefix that a
+            The column *Retry* says whether the same request can usually succeed later. In a
+            script, use the response's `retryable` field. The column *RESP* has the prefix that a
             `CLUSTER` command returns for the same cause. It is empty for HTTP-only errors.
 
             \(problems)

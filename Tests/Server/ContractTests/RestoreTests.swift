@@ -51,7 +51,7 @@ import Testing
         }
         try await withFormedCluster { api in
             try await expect(
-                Self.upload(merges: true), blockedBy: nil, warnings: ["3 keys already exist"],
+                Self.upload(merges: true), blockedBy: nil, warnings: ["already contain 3 keys"],
                 at: api)
         }
     }
@@ -69,7 +69,7 @@ import Testing
             try await expect(Self.upload("tuesday"), blockedBy: "holds_keys", at: api)
             try await expect(
                 Self.upload(), blockedBy: merged ? "holds_keys" : nil,
-                warnings: merged ? [] : ["it will be repeated"], at: api)
+                warnings: merged ? [] : ["restore will run again"], at: api)
         }
     }
 
@@ -237,7 +237,7 @@ import Testing
             request.fields["Authorization"] = "Bearer bootstrap"
             let warnings = [
                 "unauthenticated access",
-                "users are created: old (admin)", "tokens are created: old (admin)",
+                "creates these users: old (admin)", "creates these tokens: old (admin)",
             ]
             try await expect(request, blockedBy: nil, warnings: warnings, at: api)
             #expect(try await status(of: nil, at: api) == 401)
@@ -259,7 +259,7 @@ import Testing
             api.cluster.close()
             api.cluster.chooseDatabases()
             let app = Self.user("app", nil)
-            for (users, warnings) in [([], []), ([app], ["db=0", "created: app (no role)"])] {
+            for (users, warnings) in [([], []), ([app], ["db=0", "these users: app (no role)"])] {
                 var request = Exchanges.restoreUsers(users)
                 request.fields["Authorization"] = "Bearer admin"
                 try await expect(request, blockedBy: nil, warnings: warnings, at: api)

@@ -1,3 +1,4 @@
+import BusSecurity
 import ClusterEngine
 import ClusterService
 import EmberCluster
@@ -79,6 +80,32 @@ import WireCodec
         }.get()
         #expect(sent == nil)
         try await loop.submit { port.value.close() }.get()
+    }
+
+    @Test func `a handshake that times out is not a security error`() async throws {
+        let loop: any EventLoop = MultiThreadedEventLoopGroup.singleton.next()
+        let listener = try await ServerBootstrap(group: loop).bind(host: "127.0.0.1", port: 0)
+            .get()
+        let port = listener.localAddress?.port ?? 0
+        let address = try SocketAddress(ipAddress: "127.0.0.1", port: 0)
+        let ring = try KeyRing(secretFile: "first+secret+first+secret+first")
+        let failure = loop.makePromise(of: Optional<ReachFailure>.self)
+        let (names, stream) = try await loop.submit {
+            let names = HostNames(loop: loop) { _ in [address] }
+            let stream = PeerStream(
+                loop: loop, host: "a.test", port: port, guard: BusGuard(BusProtection(ring: ring)),
+                names: names, broke: { failure.succeed($0 as? ReachFailure) })
+            _ = stream.send([1]) { [1] }
+            return (NIOLoopBound(names, eventLoop: loop), NIOLoopBound(stream, eventLoop: loop))
+        }.get()
+        let reason = try await failure.futureResult.get()
+        #expect(reason == ReachFailure.unanswered)
+        #expect(ReachFailure.unanswered.explanation(of: "a.test:1").contains("cluster secret"))
+        try await loop.submit {
+            stream.value.close()
+            names.value.close()
+        }.get()
+        try await listener.close().get()
     }
 
     @Test func `datagrams return to the address of the open stream`() async throws {

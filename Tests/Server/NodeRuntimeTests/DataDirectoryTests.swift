@@ -223,7 +223,9 @@ import WireCodec
         let missing = #expect(throws: DataDirectoryError.self) {
             try DataDirectory.forceNewConfiguration(in: directory("nothing"))
         }
-        #expect(missing?.description == "no node data found in \(directory("nothing"))")
+        #expect(
+            missing?.description
+                == "no node data found in \(directory("nothing")); check --data-dir")
         #expect(!FileManager.default.fileExists(atPath: directory("nothing")))
         #expect(holder.path == directory("a"))
     }

@@ -18,7 +18,8 @@ import Testing
         busGuard.replaceRing(try KeyRing(secretFile: "\(new)\n\(old)"))
         #expect(input.revocation == nil)
         busGuard.replaceRing(try KeyRing(secretFile: new))
-        #expect(input.revocation == "the connection's cluster secret was removed")
+        let reason = "this connection uses a secret that is no longer in --cluster-secret-file"
+        #expect(input.revocation == reason)
     }
 
     @Test func `an unencrypted stream is revoked when the bus requires encryption`() throws {
@@ -28,6 +29,7 @@ import Testing
         _ = try input.receive(Array("plain text".utf8))
         #expect(input.revocation == nil)
         busGuard.requireSeals()
-        #expect(input.revocation == "the bus now requires encryption")
+        let reason = "this connection is not encrypted, and the cluster bus now requires encryption"
+        #expect(input.revocation == reason)
     }
 }

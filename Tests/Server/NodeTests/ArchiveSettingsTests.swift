@@ -57,7 +57,7 @@ import Testing
         ("s3://b --archive-endpoint host:9000", "https://HOST:PORT"),
         ("s3://b --archive-endpoint https://id:hidden@host", "https://HOST:PORT"),
         ("s3://b --archive-region a:b", "invalid region"),
-        ("s3://b --archive-addressing virtual", "auto, path or host"),
+        ("s3://b --archive-addressing virtual", "'auto', 'path' or 'host'"),
         ("s3://b --archive-ca-file /no/file", "PEM"),
         ("s3://b --archive-sse yes", "AES256"), ("/d --archive-sse AES256", "an S3 bucket"),
         ("s3://b --archive-sse-kms-key-id k", "--archive-sse aws:kms"),

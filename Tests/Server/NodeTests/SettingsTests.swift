@@ -152,10 +152,14 @@ import Testing
         let few = read(data, environment: ["EMBER_MAX_MEMORY=7"]).problems
         #expect(few.count == 1 && few[0].contains("EMBER_MAX_MEMORY"), "\(few)")
         #expect(read(data + ["--max-memory", "1gb"]).settings.resp.memoryLimit == 1 << 30)
+        #expect(read(data + ["--max-memory", "1GiB"]).settings.resp.memoryLimit == 1 << 30)
         // An empty store takes more than this.
         let small = read(data + ["--max-memory", "1mb"]).problems
         #expect(small.count == 1 && small[0].contains("2097152"), "\(small)")
-        #expect(read(data + ["--max-memory", "1 gig"]).problems.count == 1)
+        for text in ["1 gig", "1.5gb", "4ib"] {
+            let wrong = read(data + ["--max-memory", text]).problems
+            #expect(wrong.count == 1 && wrong[0].contains("kb, mb or gb"), "\(wrong)")
+        }
     }
 
     @Test func `two listeners cannot have one port`() {
@@ -367,16 +371,17 @@ import Testing
 
     @Test func `a size is taken up to its limits, with or without a unit`() {
         let base = ["--data-dir", "/tmp/d", "--client-buffer-limit"]
-        #expect(read(base + ["0"]).settings.resp.heldInputLimit == 0)
+        #expect(read(base + ["1048576"]).settings.resp.heldInputLimit == 1 << 20)
         #expect(read(base + ["1024mb"]).settings.resp.heldInputLimit == 1 << 30)
-        for text in ["1025mb", "-1", "+1", ""] {
+        // With 0, which means no limit elsewhere, every transaction would fail.
+        for text in ["0", "256", "1025mb", "-1", "+1", ""] {
             #expect(
                 read(base + [text]).problems
-                    == ["--client-buffer-limit: '\(text)' is not a size from 0mb to 1gb"])
+                    == ["--client-buffer-limit: '\(text)' is not a size from 1mb to 1gb"])
         }
         #expect(
-            read(base + ["8", "--max-memory-clients", "7"]).problems
-                == ["max-memory-clients must not be below client-buffer-limit"])
+            read(base + ["8mb", "--max-memory-clients", "7mb"]).problems
+                == ["--max-memory-clients must be at least --client-buffer-limit"])
     }
 
     @Test func `a number is taken up to its limits, and has no sign`() {
@@ -414,7 +419,7 @@ import Testing
         expected.probeTimeout = .milliseconds(700)
         #expect(wan.settings.engine.gossip == expected)
         let wrong = read(base + ["--gossip-profile", "moon", "--probe-timeout-ms", "900"]).problems
-        #expect(wrong.contains { $0.contains("'moon'") && $0.contains("lan, wan or local") })
+        #expect(wrong.contains { $0.contains("'moon'") && $0.contains("'lan', 'wan' or 'local'") })
         #expect(wrong.contains { $0.contains("must be shorter than the probe interval") })
     }
 }

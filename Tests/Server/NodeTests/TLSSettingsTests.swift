@@ -50,7 +50,7 @@ import TransportSecurity
         for (line, problem) in [
             ("--tls-port 7101", "--tls-port: requires --tls-cert-file"),
             ("\(files) --tls-auth-clients yes", "--tls-auth-clients: requires --tls-ca-cert-file"),
-            ("\(files) --tls-auth-clients-user CN", "--tls-auth-clients-user: needs"),
+            ("\(files) --tls-auth-clients-user CN", "--tls-auth-clients-user: requires"),
             ("\(files) --port 7001 --tls-port 8001", "--http-port and --tls-port are both 8001"),
             ("--tls-cert-file /none", "TLS: /none: No such file"),
             ("\(files) --tls-key-file \(ca.root.key)", "does not match the certificate"),

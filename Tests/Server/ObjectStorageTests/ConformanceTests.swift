@@ -91,7 +91,7 @@ import Testing
         try await kind.with { store in
             for name in ["../x", "a/../../x", "/x", "a//b", "a/", "", ".x", "a?b", "a\0"] {
                 let refusal = ArchiveError.refused(
-                    "\(name.debugDescription) is not a valid object name")
+                    "\(name.debugDescription) is not a valid name for an object in the archive")
                 await #expect(throws: refusal) { try await store.create(name, [0]) }
                 await #expect(throws: refusal) { try await store.whole(name) }
                 await #expect(throws: refusal) { try await store.remove([name]) }

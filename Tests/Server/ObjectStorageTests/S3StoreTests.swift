@@ -150,7 +150,7 @@ import Testing
     @Test(arguments: [
         (FakeServer.Reply.error(404, "NoSuchBucket"), "create the bucket"),
         (.http(404), "check the endpoint"), (.error(403, "AccessDenied"), "s3:ListBucket"),
-        (.error(403, "SignatureDoesNotMatch"), "check the secret key"),
+        (.error(403, "SignatureDoesNotMatch"), "check the AWS secret access key"),
         (.http(301, headers: ["x-amz-bucket-region: eu-west-1"]), "--archive-region eu-west-1"),
         (.http(307, headers: ["Location: /elsewhere"]), "with 307"),
         (.http(200, String(repeating: "x", count: 100_000)), "too large"),

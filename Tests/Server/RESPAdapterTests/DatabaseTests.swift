@@ -91,7 +91,7 @@ extension RESPClient {
                 try await client.expectInline(line, shows: " is not supported")
             }
             for rule in ["db=0,1", "(~a db=0 +get)", "resetdbs"] {
-                try await client.expect("ACL", "SETUSER", "u", rule, shows: "are not supported")
+                try await client.expect("ACL", "SETUSER", "u", rule, shows: "are supported only")
             }
         }
     }
@@ -218,7 +218,7 @@ extension RESPClient {
                 try await expectRefusal(of: line, "is not an active primary")
             }
             for line in ["SAVE", "BGSAVE", "SYNC"] {
-                try await expectRefusal(of: line, "has no databases")
+                try await expectRefusal(of: line, "serves no databases")
             }
             let pipeline = try await node.client()
             try await pipeline.send("MULTI\r\nDBSIZE\r\nEXEC\r\n")
@@ -310,7 +310,7 @@ extension RESPClient {
         try await withNode(.alone(slots: [])) { node, client in
             let misled = try await node.client()
             try await misled.expect("SELECT", "1", begins: "-ERR")
-            try await client.expect("ACL", "SETUSER", "u", "db=0", shows: "are not supported")
+            try await client.expect("ACL", "SETUSER", "u", "db=0", shows: "are supported only")
             var fixture = ClusterFixture.databases()
             fixture.revision += 1
             node.publish(fixture)

@@ -141,7 +141,7 @@ import Testing
             try await client.expect("FUNCTION", "LOAD", large, shows: "not exceed 1048576 bytes")
             let long = String(repeating: "n", count: 201)
             for code in [Self.code(long), Self.code("one", long)] {
-                try await client.expect("FUNCTION", "LOAD", code, shows: "a name must be 1 to 200")
+                try await client.expect("FUNCTION", "LOAD", code, shows: "names must be 1 to 200")
             }
             // One compressed byte claims to be 256 MiB.
             var bomb: [UInt8] = [0xF5, 0xC3, 1, 0x80, 0x10, 0, 0, 0, 0, 10, 0]

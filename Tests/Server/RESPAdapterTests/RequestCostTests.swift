@@ -70,7 +70,8 @@ import Testing
     {
         try await withNode(configure: { $0.transactionTimeLimit = .zero }) { _, client in
             let late =
-                "-ERR the transaction has taken too long; send this command outside of it\r\n"
+                "-ERR the transaction has taken too long, so this command was skipped; "
+                + "send it outside MULTI/EXEC\r\n"
             let reply = try await exec(["KEYS *", "SET k 1", "CLIENT LIST", "GET k"], on: client)
             #expect(reply == "*4\r\n\(late)+OK\r\n\(late)$1\r\n1\r\n")
         }

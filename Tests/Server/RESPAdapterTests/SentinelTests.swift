@@ -296,7 +296,7 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
         try await withNode(configure: { $0.sentinelPort = 0 }) { node, _ in
             let client = try await connect(node)
             for line in [question, "SENTINEL MASTERS", "SENTINEL SENTINELS mymaster", "INFO"] {
-                try await client.expectInline(line, shows: "has the keyspace 'slots'")
+                try await client.expectInline(line, shows: "is sharded (keyspace 'slots')")
             }
         }
     }

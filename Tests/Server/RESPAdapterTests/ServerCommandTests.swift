@@ -178,7 +178,7 @@ import Testing
             (.overloaded, "TRYAGAIN "),
             (.joining(target: ClusterID(high: 1, middle: 1, low: 1)), "TRYAGAIN "),
             (.notReady("starting"), "TRYAGAIN The node is not ready: starting"),
-            (.outcomeUnknown, "ERR Timed out waiting for the change"),
+            (.outcomeUnknown, "ERR Timed out waiting for the cluster configuration change"),
             (.conflictingJob(job), "ERR Operation \(job)"),
             (.joinRefused(.bothHaveSeveralNodes), "ERR Cannot merge two clusters"),
             (.joinRefused(.overlap([.all])), "ERR Both clusters own the slots 0-16383"),

@@ -378,6 +378,22 @@ import TransportSecurity
         }
     }
 
+    @Test(arguments: ["grow()", "pcall(grow)"])
+    func `a script that exceeds the Lua memory limit is rolled back`(call: String) async throws {
+        try await withNode(configure: { $0.scripts.memoryLimit = 8 << 20 }) { _, client in
+            let script = """
+                redis.call('SET', 'k', 'new') redis.call('RPUSH', '{k}list', 1)
+                local function grow() local text = 'x' for i = 1, 25 do text = text .. text end end
+                \(call)
+                """
+            try await client.expect("SET", "k", "old", is: ok)
+            try await client.expect("EVAL", script, "0", begins: "-ERR Script exceeded the memory")
+            try await client.expect("GET", "k", is: "$3\r\nold\r\n")
+            try await client.expect("DBSIZE", is: ":1\r\n")
+            try await client.expect("EVAL", "return 1", "0", is: ":1\r\n")
+        }
+    }
+
     @Test func `a full cache drops the scripts of EVAL first`() {
         let cache = ScriptCache(byteLimit: 10_000)
         let digests = (0..<100).map { number in

@@ -100,7 +100,8 @@ import TransportSecurity
             guesser.pour(String(repeating: "AUTH bad\r\n", count: 1_500))
             let wrong = "-WRONGPASS invalid username-password pair or user is disabled.\r\n"
             for _ in 0..<10 { try await guesser.expectReply(is: wrong) }
-            let refusal = "too many failed logins; wait for the reply to AUTH before sending more"
+            let refusal =
+                "too many failed logins; wait for the reply to AUTH before sending more commands"
             try await guesser.expectReply(is: "-ERR \(refusal)\r\n")
             try await guesser.waitForClose()
         }

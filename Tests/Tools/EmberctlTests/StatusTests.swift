@@ -85,7 +85,7 @@ struct StatusTests {
 
     @Test func `totals that lack a primary say so`() throws {
         var status = try status(host: "a", zone: "")
-        let note = "These totals leave out 1 shard whose primary did not answer."
+        let note = "These totals exclude 1 shard whose primary did not respond."
         status.statistics.removeLast()
         #expect(!text(status).contains(note))
         status.statistics.removeFirst()

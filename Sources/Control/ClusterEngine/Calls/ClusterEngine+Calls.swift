@@ -46,7 +46,10 @@ extension ClusterEngine {
         if !origin.isPeer, case .change(let command) = request,
             (try? command.readableWireBytes()) == nil
         {
-            let message = "a value in the request is too large for the Raft log"
+            let message = """
+                a value in the request is too large to be stored in the cluster state; use a \
+                smaller value
+                """
             return refuse(.invalidArgument(pointer: "", message: message))
         }
         let id = local.nextRequestID()
@@ -156,14 +159,21 @@ extension ClusterEngine {
         }
         if mustYieldVote(command.change, at: now) {
             let refusal = ClusterError.notReady(
-                "the node cannot be removed from the voters right now; try again later")
+                """
+                the node cannot be removed yet, because it is still a Raft voter; try again \
+                shortly
+                """)
             return calls.postpone(id, by: .milliseconds(50), because: refusal, at: now)
         }
         if case .setInSync(let shard, let since, _) = command.action,
             controllers.failovers.isDeciding(shard, since: since)
         {
             // The next primary is chosen from the set as it is.
-            let refusal = ClusterError.notReady("the shard is choosing a new primary")
+            let refusal = ClusterError.notReady(
+                """
+                the list of in-sync replicas cannot change while the shard is choosing a new \
+                primary
+                """)
             return calls.postpone(id, by: .milliseconds(50), because: refusal, at: now)
         }
         let entry = command.dated(clock.wallTime(at: now))

@@ -25,7 +25,10 @@ extension ClusterEngine {
             ? "; writes may still be paused on the source, so run CLIENT UNPAUSE there"
             : ""
         let error = ClusterError.notReady(
-            "node \(order.node) \(reason); start the import again\(advice)")
+            """
+            the import was running on node \(order.node), which \(reason); start the import \
+            again\(advice)
+            """)
         proposeInternally(.endJob(job.id, .failed(error), at: time), at: now)
     }
 

@@ -59,7 +59,8 @@ extension ClusterEngine {
         guard let node = state.nodes[change.node], node.shard == change.shard,
             let shard = state.shards[change.shard]
         else {
-            let error = ClusterError.notReady("node \(change.node.short) has left the shard")
+            let error = ClusterError.notReady(
+                "node \(change.node.short) left the shard before it finished syncing as a replica")
             return take(.end(.failed(error)), for: job, at: now)
         }
         if shard.isInSync(anyOf: [node.id]) { return take(.end(.succeeded), for: job, at: now) }

@@ -52,8 +52,8 @@ extension ClusterEngine {
         let blocker = Blocker(
             code: .servesSlots, subject: "shard:\(shard)",
             message: """
-                shard \(shard.short) received more slots during the operation; send the request \
-                again
+                shard \(shard.short) is not empty, because it received more slots while it was \
+                being drained; send the request again
                 """)
         return .failed(.blocked([blocker]))
     }

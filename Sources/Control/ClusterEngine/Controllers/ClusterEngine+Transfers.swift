@@ -75,13 +75,17 @@ extension ClusterEngine {
                     .blocked([
                         Blocker(
                             code: .lastNode, subject: "node:\(local.id)",
-                            message: "no other node is a voter")
+                            message: """
+                                leadership cannot be transferred, because no other node is a voter
+                                """)
                     ]))
             }
             let best = raft.status.peers.filter { raft.configuration.isVoter($0.id) }
                 .filter { addresses.node(of: $0.id).map { isAlive($0) } ?? false }
                 .max { ($0.match, $1.id) < ($1.match, $0.id) }
-            return best.map { .success($0.id) } ?? .failure(.notReady("no other voter is alive"))
+            return best.map { .success($0.id) }
+                ?? .failure(
+                    .notReady("leadership cannot be transferred, because no other voter is alive"))
         }
         guard let record = state.nodes[node] else { return .failure(.unknownNode(node)) }
         guard raft.configuration.voters.contains(RaftID(record.raftID)) else {
@@ -109,9 +113,23 @@ extension ClusterEngine {
             let node = addresses.node(of: member) ?? local.id
             endTransfer(id, .success(.leads(node, term: leaderTerm)))
         } else if leaderTerm > term {
-            endTransfer(id, .failure(.notReady("a different node was elected leader")))
+            endTransfer(
+                id,
+                .failure(
+                    .notReady(
+                        """
+                        the leadership transfer failed, because a different node was elected \
+                        leader; try again
+                        """)))
         } else if raft.isLeader, raft.transferTarget == nil {
-            endTransfer(id, .failure(.notReady("the node did not become the leader in time")))
+            endTransfer(
+                id,
+                .failure(
+                    .notReady(
+                        """
+                        the requested node did not become the leader in time; try the transfer \
+                        again
+                        """)))
         }
     }
 

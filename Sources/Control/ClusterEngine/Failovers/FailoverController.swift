@@ -271,7 +271,10 @@ struct FailoverController: Sendable {
         if since.advanced(by: Self.readyWait) <= now {
             let names = (order.successor.map { [$0] } ?? view.shard.replicas).map(\.short)
             let reason =
-                "no replica is both in sync and responding: \(names.joined(separator: ", "))"
+                """
+                cannot fail over, because no replica is both in sync and responding (checked: \
+                \(names.joined(separator: ", ")))
+                """
             ended[id] = (job, .notReady(reason))
         }
         return false
@@ -341,7 +344,13 @@ struct FailoverController: Sendable {
         }
         // Another replica than the named one may have the most. The usual failover need not wait.
         defer { if isFenced { pauses[attempt.id] = nil } }
-        return give(up: attempt, .notReady("the primary did not complete the handover"), at: now)
+        return give(
+            up: attempt,
+            .notReady(
+                """
+                the planned failover was abandoned, because the primary did not complete the \
+                handover; check the primary, and try again
+                """), at: now)
     }
 
     /// The old primary serves nothing any more. Its replicas stop taking its effects.

@@ -124,7 +124,8 @@ struct FailoverPlan: Equatable, Sendable {
         }
         if !awaited.isEmpty, let fit = candidates.first {
             return """
-                node \(fit.node.short) has restarted and may be missing data; waiting for \(names)
+                the failover is waiting for a response from \(names), because node \
+                \(fit.node.short) has restarted and may be missing data
                 """
         }
         let reasons = candidates.map { "node \($0.node.short) \($0.verdict.explanation)" }

@@ -235,7 +235,9 @@ extension ClusterEngine {
         ofEnrolling peer: PeerIdentity, _ status: FormationStatus, as own: FormationStatus
     ) -> ClusterError? {
         if own.stage != .formed {
-            guard status.isFounder else { return .notReady("not all founders have joined yet") }
+            guard status.isFounder else {
+                return .notReady("not all nodes listed in --founders have joined yet")
+            }
             if let mismatch = status.mismatch(with: own) {
                 return .unsupported("\(local.address.respAuthority) \(mismatch)")
             }
@@ -249,10 +251,14 @@ extension ClusterEngine {
         // Such a node would serve the cluster's keys to anybody.
         if own.isClosedByFile, !status.isClosedByFile {
             return .unsupported(
-                "the members use --bootstrap-token-file; start this node with that option too")
+                """
+                the cluster's nodes were started with --bootstrap-token-file; start this node with \
+                that option too
+                """)
         }
         if state.hasExpelled(peer.node) {
-            return .unsupported("the node was removed; add it again, or empty its data directory")
+            return .unsupported(
+                "the node was removed from the cluster; add it again, or empty its data directory")
         }
         if let refusal = levelRefusal(of: peer) { return .joinRefused(refusal) }
         // A newcomer takes over only the address of a member that is known to be gone.
@@ -260,7 +266,10 @@ extension ClusterEngine {
             holder.id == local.id || gossip.health(of: holder.id)?.isPresent != false
         else { return nil }
         return .notReady(
-            "member \(holder.id.short) has the same address and has not been declared dead")
+            """
+            member \(holder.id.short) has the same address as the joining node and is still \
+            considered alive; wait until it is declared dead, or use another address
+            """)
     }
 
     mutating func formationAnswered(

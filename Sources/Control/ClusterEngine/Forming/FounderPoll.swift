@@ -44,7 +44,7 @@ struct FounderPoll: Sendable {
     /// Since when nothing speaks against a founding.
     private var unanimousSince: Instant?
     /// The result of the latest poll, as a clause.
-    var blocker = "the founders have not been contacted yet"
+    var blocker = "the nodes listed in --founders have not been contacted yet"
     private var logged: (text: String, at: Instant)?
 
     init(_ settings: FormingSettings, at address: NodeAddress) {

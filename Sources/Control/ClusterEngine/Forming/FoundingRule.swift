@@ -37,7 +37,10 @@ struct FoundingRule {
         if let step = stepIntoCluster { return step }
         if poll.knowsCluster(at: now) {
             return .wait(
-                "these founders already have a cluster, but its other members are not responding")
+                """
+                the nodes listed in --founders already have a cluster, but its members are not \
+                responding; check that they are running
+                """)
         }
         let ownPositions = poll.ownPositions(identity.node, at: now)
         let coordinator = poll.settings.coordinator ?? 0
@@ -139,7 +142,11 @@ struct FoundingRule {
         var parts = Array(blockers.prefix(Self.namedLimit))
         if blockers.count > parts.count { parts.append("\(blockers.count - parts.count) more") }
         if !own.isFounder {
-            parts.insert("this node is not a founder and is waiting for the founders", at: 0)
+            parts.insert(
+                """
+                this node is not listed in --founders, and is waiting for the listed nodes to form \
+                the cluster
+                """, at: 0)
         }
         return parts.joined(separator: "; ")
     }

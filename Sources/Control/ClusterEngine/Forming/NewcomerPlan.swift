@@ -54,8 +54,10 @@ struct NewcomerPlan {
         guard isReplaced(shard.primary) else {
             guard !alive.contains(shard.primary) else { return text }
             let advice = serving.contains(shard.id) ? "" : ", or remove member \(former.id.short)"
-            return "\(text); the primary of shard \(shard.id), node \(shard.primary.short), is "
-                + "down, so start it, even with an empty disk\(advice)"
+            return """
+                \(text); the primary of shard \(shard.id) (node \(shard.primary.short)) is down; \
+                start that node, even with an empty disk\(advice)
+                """
         }
         let hasCopy = shard.inSync.contains { state.nodes[$0.node]?.address != NodeAddress.none }
         return hasCopy

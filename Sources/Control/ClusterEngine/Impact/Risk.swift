@@ -71,8 +71,8 @@ extension Impact {
             add(
                 .losesKeys,
                 """
-                archived history and restore points older than the new window would be deleted \
-                permanently
+                archived writes and restore points older than the new retention window would be \
+                deleted permanently
                 """)
         }
         if old.archivesContinuously, !new.archivesContinuously {

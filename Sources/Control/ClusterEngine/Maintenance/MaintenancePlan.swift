@@ -187,7 +187,8 @@ private struct Assessment {
         let name = "shard \(shard.id.short)"
         let subject = "shard:\(shard.id)"
         if let failover = state.runningFailover(of: shard.id) {
-            return addBlocker(node, .conflictingJob(failover.id))
+            // Usually the maintenance has started this failover, so nobody should cancel it.
+            return addBlocker(node, .notReady("\(name) is failing over (operation \(failover.id))"))
         }
         guard !absent.contains(shard.primary), state.outage(of: shard)?.kind != .unserved else {
             let cause = cause(among: [shard.primary])
@@ -251,8 +252,8 @@ private struct Assessment {
                 let relay = relays.first(where: plan.nodes.contains)
             else { continue }
             let risk = """
-                shard \(shard.id.short) would lose the only node through which it can reach the \
-                leader
+                shard \(shard.id.short) would be cut off from the cluster leader, which it can \
+                reach only through a node that would be stopped
                 """
             addRisk(.outage, relay, "shard:\(shard.id)", risk, because: Cause(clause: link.clause))
         }

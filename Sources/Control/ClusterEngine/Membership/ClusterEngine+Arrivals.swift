@@ -39,7 +39,12 @@ extension ClusterEngine {
     func acceptance(of admission: NodeAdmission, _ outcome: ApplyOutcome) -> BusReply {
         if case .refused(let error) = outcome { return .refused(error) }
         guard let node = state.nodes[admission.id], node.joinNonce == admission.nonce else {
-            return .refused(.notReady("this node has not applied the new member's admission yet"))
+            return .refused(
+                .notReady(
+                    """
+                    this node has not yet learned that the new node was added to the cluster; try \
+                    again
+                    """))
         }
         return .joined(acceptance(of: node))
     }

@@ -90,7 +90,7 @@ extension ClusterEngine {
         // During a change of cluster, or before its first entry, a node cannot describe itself.
         guard state.nodes[local.id] != nil else { return .notReady("the node is starting") }
         guard introduction.nodeCount > 0 else {
-            return .notReady("the requesting node has not loaded its own cluster state yet")
+            return .notReady("the node that sent the join request is still starting; try again")
         }
         if introduction.intent != .confirm,
             let refusal = joiner.refusal(of: introduction.identity.cluster, at: now)

@@ -47,7 +47,10 @@ extension Planner {
                 let name = "node \(member.id.short)"
                 if present.overdueCopies.contains(member.id) {
                     let message =
-                        "\(name) is still not in sync; check its log, or mark it as leaving"
+                        """
+                        \(name) is still not in sync with its primary; check its log, or replace \
+                        it with 'emberctl node set \(member.id.short) --leaving'
+                        """
                     addBlocker(.stepFailed, .copies, subject, message)
                 } else {
                     let absence =
@@ -208,7 +211,10 @@ extension Planner {
         } else if lack > 0, hasFailedReplacement(group) {
             addBlocker(
                 .impairmentPersists, .copies, group.subject,
-                "the replicas of \(group.name) keep failing, and so do their replacements")
+                """
+                the replicas of \(group.name) keep failing, even after being replaced; check their \
+                logs and hosts
+                """)
         } else if lack > 0, group.primary.status == .up {
             if let link = cutLink(againstAdding: layout.spares, to: group) {
                 return addBlocker(
@@ -224,7 +230,10 @@ extension Planner {
         } else if group.primary.node.isLeaving, !group.isChanging, lack <= 0 {
             explainNoSuccessor(
                 among: Array(group.replicas), of: group, .copies,
-                "the primary of \(group.name) is leaving, and no replica is eligible for failover")
+                """
+                the primary of \(group.name) is marked as leaving, but no replica is eligible for \
+                failover; check the replicas' health and promotion rules
+                """)
         }
     }
 

@@ -97,8 +97,8 @@ extension Planner {
         addBlocker(
             .impairmentPersists, goal, group.subject,
             """
-            node \(member.id.short) \(cause.predicate), as did node \(former.short) before it, so \
-            another replacement is unlikely to help \(group.name)
+            node \(member.id.short) \(cause.predicate); node \(former.short) had the same problem \
+            in \(group.name), so another replacement is unlikely to help
             """)
         return true
     }
@@ -141,8 +141,8 @@ extension Planner {
         guard impairment.cause != .fsyncOverdue || canSparePrimary(of: group) else {
             let message =
                 """
-                \(group.name) needs a spare before it can fail over: its writes require a replica, \
-                and the current primary cannot act as one while its fsync is stalled
+                \(group.name) cannot fail over from its primary, whose fsync is stalled, because \
+                the new primary would have no replica to confirm writes; add a spare
                 """
             return addBlocker(.needsNodes, .primaries, group.subject, message)
         }

@@ -15,8 +15,8 @@ extension Planner {
             return addBlocker(
                 .waiting, .load, wholeCluster,
                 """
-                load is measured for \(spec.loadWindow.wholeMilliseconds / 1_000) s before any \
-                slot is moved
+                the autopilot measures the load for \(spec.loadWindow.wholeMilliseconds / 1_000) s \
+                before it moves any slots
                 """)
         }
         let typical = ShardLoads(load, shards, held: restraints.heldSlots)
@@ -129,7 +129,10 @@ extension Planner {
         } else if lacksRoom {
             addBlocker(
                 .noRoom, .load, group.subject,
-                "the less loaded shards do not have enough memory for slots of \(group.name)")
+                """
+                cannot move slots away from \(group.name), because the less loaded shards do not \
+                have enough memory; add a shard, or raise the memory limit
+                """)
         } else if !loads.hasHotSlot(index, beyond: threshold) {
             reportHotSlot(of: index, loads)
         }

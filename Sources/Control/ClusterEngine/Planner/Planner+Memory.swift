@@ -91,7 +91,10 @@ extension Planner {
         } else if given.isEmpty, missingShardCount(shards) == nil {
             addBlocker(
                 .noRoom, .load, group.subject,
-                "no other shard has enough memory for a movable slot of \(group.name)")
+                """
+                \(group.name) is nearly out of memory, and no other shard has enough memory to \
+                take slots from it; add a shard, or raise the memory limit
+                """)
         }
         return given.sorted { $0.key < $1.key }.map {
             SlotMove($0.value, from: group.id, to: shards[$0.key].id)

@@ -130,7 +130,8 @@ extension Planner {
         var links = partial.compactMap { cutLink(againstAdding: spares, to: $0) }
         links += spares.compactMap { view.cutLink(againstPromoting: $0.id) }
         if lack <= 0, let link = links.first {
-            return addBlocker(by: link, .shards, wholeCluster, "the spares cannot form a shard")
+            return addBlocker(
+                by: link, .shards, wholeCluster, "the spare nodes cannot form a new shard")
         }
         addBlocker(.needsNodes, .shards, wholeCluster, "the cluster needs \(more(max(1, lack)))")
     }

@@ -135,7 +135,10 @@ struct Planner {
         for index in held { plan.steps[index].isReady = false }
         addBlocker(
             .waiting, plan.steps[first].goal, wholeCluster,
-            "a client such as redis-cli is moving slots, or did so recently")
+            """
+            the autopilot is waiting, because a client such as redis-cli is moving slots, or did \
+            so recently
+            """)
     }
 
     /// Whether the step helps a shard that refuses writes, or that has a failing member.

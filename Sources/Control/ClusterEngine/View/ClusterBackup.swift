@@ -34,7 +34,11 @@ package struct ClusterBackup: Hashable, Sendable {
     package func state() throws(ClusterError) -> ClusterState {
         guard crc32c(bytes) == checksum else {
             throw .invalidArgument(
-                pointer: "/crc32c", message: "does not match the state; the snapshot is damaged")
+                pointer: "/crc32c",
+                message: """
+                    the checksum does not match the contents, so the snapshot is damaged; use \
+                    another copy
+                    """)
         }
         let state: ClusterState
         do {
@@ -46,7 +50,10 @@ package struct ClusterBackup: Hashable, Sendable {
         guard state.id == cluster, state.revision == revision else {
             throw .invalidArgument(
                 pointer: "/state",
-                message: "does not match the cluster ID or revision of the snapshot")
+                message: """
+                    the encoded state does not match the cluster ID or revision given in the \
+                    snapshot; use an unedited snapshot
+                    """)
         }
         return state
     }

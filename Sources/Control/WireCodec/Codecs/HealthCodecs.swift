@@ -49,7 +49,9 @@ extension CutLink: WireCodable {
         let second: NodeID = try reader.value()
         guard first < second else {
             throw reader.error(
-                "cut link", .malformed("the link's nodes are not in ascending order"))
+                "cut link",
+                .malformed(
+                    "the two node IDs of a network link are not in ascending order"))
         }
         self.init(first, second)
     }

@@ -138,7 +138,10 @@ extension WireReader {
         let nodes: [JoinTarget] = try list("nodes", limit: BootstrapManifest.nodeLimit)
         let replicas = try number("replicas", limit: Shard.replicaLimit)
         guard nodes.count % (replicas + 1) == 0 else {
-            throw error("replicas", .malformed("the nodes do not form complete shards"))
+            throw error(
+                "replicas",
+                .malformed(
+                    "the number of nodes is not a multiple of the number of nodes per shard"))
         }
         return BootstrapManifest(nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec)
     }
@@ -148,7 +151,8 @@ extension WireReader {
         let replicas = try number("replicas", limit: Shard.replicaLimit)
         let writesSpec = try bool("writes spec")
         guard nodes.count > replicas else {
-            throw error("replicas", .malformed("the nodes do not form a shard"))
+            throw error(
+                "replicas", .malformed("there are too few nodes for one primary and its replicas"))
         }
         return BootstrapManifest(
             nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec, keyspace: .databases)

@@ -138,7 +138,7 @@ extension WireReader {
     mutating func keyCount() throws(WireError) -> Int {
         let start = offset
         guard let count = Int(exactly: try counter("keys")) else {
-            throw error("keys", .malformed("the count exceeds the maximum"), at: start)
+            throw error("keys", .malformed("the number of keys is too large"), at: start)
         }
         return count
     }

@@ -43,7 +43,10 @@ extension SlotWeights: WireCodable {
         for slot in slots.slots {
             let weight = try reader.counter("weight")
             guard weight <= Self.limit else {
-                throw reader.error("weight", .malformed("the value exceeds the limit"))
+                throw reader.error(
+                    "weight",
+                    .malformed(
+                        "the load or size reported for a slot exceeds the limit of \(Self.limit)"))
             }
             self[slot] = weight
         }

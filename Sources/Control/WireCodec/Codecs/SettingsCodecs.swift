@@ -125,7 +125,10 @@ extension WireReader {
         let range = ClusterSettings.leaseLengthRange
         let milliseconds = try number("lease length", limit: Int(range.upperBound))
         guard milliseconds >= range.lowerBound else {
-            throw error("lease length", .malformed("\(milliseconds) ms is below the minimum"))
+            throw error(
+                "lease length",
+                .malformed(
+                    "a lease of \(milliseconds) ms is below the minimum of \(range.lowerBound) ms"))
         }
         return .milliseconds(milliseconds)
     }

@@ -65,16 +65,16 @@ package struct RestorePolicy: Sendable {
             throw .invalidArgument(
                 pointer: "/slots",
                 message: """
-                    requires a sharded backup and cluster (keyspace slots); select a database \
-                    instead
+                    slots can be selected only if both the backup and the cluster are sharded; \
+                    select a database instead
                     """)
         }
         if let part = added.first(where: skipped.contains) {
             throw .invalidArgument(
                 pointer: "/with",
                 message: """
-                    includes the \(part), which are also listed in skip; remove them from one of \
-                    the two lists
+                    the \(part) cannot be both restored and skipped; remove them from either \
+                    'with' or 'skip'
                     """)
         }
         return mapping
@@ -103,18 +103,19 @@ package struct RestorePolicy: Sendable {
     /// The warning for a restore with these complete counts; nil if it writes keys.
     package static func noWritesWarning(for counts: ArchiveCounts) -> String? {
         guard counts.createdCount + counts.replacedCount == 0 else { return nil }
-        let cause =
-            if counts.keptCount > 0 {
-                "they all exist in the cluster already; if keys are missing, choose an earlier time"
-            } else if counts.expiredCount > 0 {
-                "all of them have expired"
-            } else {
-                """
-                none were found; check the time, the filters, and the source cluster (emberctl: \
-                --from-cluster)
-                """
-            }
-        return "this restore writes no keys, because \(cause)"
+        return if counts.keptCount > 0 {
+            """
+            this restore writes no keys, because they all exist in the cluster already; if \
+            keys are missing, choose an earlier time
+            """
+        } else if counts.expiredCount > 0 {
+            "this restore writes no keys, because all of them have expired"
+        } else {
+            """
+            this restore writes no keys, because none were found; check the time, the filters, \
+            and the source cluster (emberctl: --from-cluster)
+            """
+        }
     }
 }
 

@@ -92,7 +92,10 @@ extension Catalog {
                 let ranges = streams[shard]?.ranges(to: cut, after: base.anchor)
             else {
                 throw .refused(
-                    "the archive no longer contains the required writes of shard \(shard.short)")
+                    """
+                    the archive no longer contains the writes of shard \(shard.short) that this \
+                    restore needs; choose another time, or restore a backup
+                    """)
             }
             sources[position].ranges = ranges
             guard !sources[position].beginsEmpty else { continue }

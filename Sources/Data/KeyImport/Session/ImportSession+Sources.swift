@@ -203,7 +203,10 @@ extension ImportSession {
         libraryByteCount += command.byteCount
         guard libraryByteCount <= Self.libraryByteLimit else {
             throw .interrupted(
-                "the source's functions change faster than this cluster can store them")
+                """
+                the function libraries on the source change faster than this cluster can import \
+                them
+                """)
         }
     }
 

@@ -216,14 +216,14 @@ extension ImportSession {
     /// - Returns: Why the import cannot end now; nil if it will.
     package func finish(paused: [ImportAddress], since start: Instant) -> String? {
         guard polledAt >= start else {
-            return "the source has not reported its offset since writes were paused"
+            return "the source has not reported its replication offset since writes were paused"
         }
         if let cutOverBlocker { return cutOverBlocker }
         guard sourceAddresses.allSatisfy(paused.contains) else {
-            return "the primaries of the source have changed"
+            return "the primaries of the source changed during the cut-over"
         }
         if let replica = topology?.candidates.first(where: { !paused.contains($0) }) {
-            return "the source has a new replica, \(replica)"
+            return "the source has a new replica, \(replica), on which writes have not been paused"
         }
         for number in sources.indices {
             sources[number].end = sources[number].address.flatMap {

@@ -78,7 +78,10 @@ struct SentinelWatch: Sendable {
         guard let newest = reports.map(\.epoch).max(),
             newest >= epoch || reports.count == sentinelCount
         else {
-            blocker = "none of the responding sentinels knows about the latest failover"
+            blocker = """
+                the responding sentinels have an outdated view of the source's primary; check that \
+                all sentinels are reachable
+                """
             return
         }
         let named = reports.filter { $0.epoch == newest }.map(\.primary)

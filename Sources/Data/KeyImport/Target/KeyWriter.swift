@@ -137,7 +137,7 @@ struct KeyWriter {
         if replies.count > 2 { keys = Int64(SourceReport.keyCount(in: replies[2].text ?? "")) }
         return replicas >= replicaCount
             ? .confirmed(keyCount: Int(min(max(0, keys), Int64(RDBStream.keyCountLimit))))
-            : .unconfirmed(reason: "a replica does not have all keys yet")
+            : .unconfirmed(reason: "a replica has not received all imported keys yet")
     }
 
     /// The first bytes for a new connection.

@@ -17,7 +17,7 @@ struct LargeWrites {
     /// A hash would lose the mark when its first fields have all expired. This field keeps it.
     private static let anchorField = Array("ember-import-incomplete-5f0c9e1b7a3d4862".utf8)
 
-    static let evicted = "a large value was evicted while it was being written"
+    static let evicted = "a large value was evicted while it was being imported"
 
     /// Of the present value; nil between two values.
     private(set) var staging: [UInt8]?

@@ -144,7 +144,8 @@ package struct EffectReader: ~Copyable {
         var refusal: String?
         keyspace.withUnit(scope, original: unit) { held in
             if isArriving, let slot = head.slot, !held.keyspace.isArriving(slot) {
-                refusal = "slot \(slot) is not importing keys from another shard"
+                refusal =
+                    "received migrated keys for slot \(slot), which this node is not importing"
             } else if let slot = head.slot, head.kind == .copyPart || head.kind == .copyEnd {
                 held.setPartial(hasCommands, slot)
                 if hasCommands { refusal = execute(body, behind: head, in: held) }

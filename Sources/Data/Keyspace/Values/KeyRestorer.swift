@@ -54,7 +54,7 @@ package final class KeyRestorer {
     /// The elements of a piece take at most about so many bytes more in the store.
     private static let pieceOverhead = 256 << 10
     private static let fullMemory =
-        "its memory is full; raise maxmemory, or add a shard if the keyspace is 'slots'"
+        "its memory is full; raise maxmemory, or add a shard if the cluster is sharded"
 
     private var request = ReplyWriter(capacity: 256)
     private var reply = ReplyWriter(capacity: 64)
@@ -165,7 +165,7 @@ package final class KeyRestorer {
             payload.withUnsafeBytes { request.restore(name, $0, expiry: key.expiry) }
         }
         guard let (call, _) = nextCall(of: request.bytes, in: slot) else {
-            return .refused("ERR the key name is too long")
+            return .refused("ERR cannot restore a key whose name is longer than 512 MiB")
         }
         /// Nil if the value does not fit into the memory share of its partition.
         func write(hasRoom: Bool) -> Step? {
@@ -370,7 +370,8 @@ package final class KeyRestorer {
         var rest = commands
         while !rest.isEmpty {
             guard let (call, byteCount) = nextCall(of: rest, in: slot) else {
-                return .refused("ERR a collection element is too large to restore")
+                return .refused(
+                    "ERR cannot restore a key that contains an element larger than 512 MiB")
             }
             partition.execute(call, into: &reply)
             if let failure { return failure }

@@ -147,7 +147,7 @@ extension EmbeddedKeyspace {
         var rest = commands
         while !rest.isEmpty {
             guard case .request(let frame, let byteCount) = parser.next(rest) else {
-                return "ERR a collection element is too large to restore"
+                return "ERR cannot restore a key that contains an element larger than 512 MiB"
             }
             if let refusal = execute(frame, in: slot, now: now) { return refusal }
             rest = UnsafeRawBufferPointer(rebasing: rest[byteCount...])

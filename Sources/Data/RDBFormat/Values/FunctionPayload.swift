@@ -12,7 +12,10 @@ package enum FunctionPayload {
         case versionOrChecksum = "DUMP payload version or checksum are wrong"
         case notFunction = "given type is not a function"
         case damaged = "Failed loading library payload"
-        case tooLarge = "the libraries exceed the limits of the cluster"
+        case tooLarge = """
+            the function libraries in the payload exceed the limit of 1024 libraries or 4 MiB in \
+            total
+            """
     }
 
     /// The payload with these libraries.

@@ -263,7 +263,8 @@ extension BodyReader {
             let keys = try dumps(in: slot)
             // The source would close the slot without these keys.
             guard keys.isEmpty || !isEmpty else {
-                throw .malformed("received keys for a slot that is marked as empty")
+                throw .malformed(
+                    "the migration source reported a slot as empty, but also sent keys for it")
             }
             guard Set(keys.map(\.key)).count == keys.count else {
                 throw .malformed("duplicate key")

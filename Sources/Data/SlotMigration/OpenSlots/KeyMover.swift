@@ -175,7 +175,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Moves keys to the target of their slot. ``KeyMoverAction/finish(_:_:)`` answers.
     package func transfer(_ transfer: KeyTransfer, for ticket: KeyTicket, at now: Instant) {
         guard let sender = sender(of: transfer.slot, transfer.opening) else {
-            let reason = "the slot is no longer being migrated, or its primary has changed"
+            let reason = "the slot's migration has ended, or a failover has interrupted it"
             return actions.append(.finish(ticket, .interrupted(reason)))
         }
         sender.add(transfer, for: ticket, at: now)
@@ -296,11 +296,15 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
                 throw .notPrimary
             }
             guard offers[offer.source].map(offer.isNewer) ?? true else {
-                throw .refused("the source has opened a new connection")
+                throw .refused("the migration source has replaced this connection with a new one")
             }
             offers[offer.source] = offer
             for other in receivers where other.offer?.source == offer.source {
-                end(other.id, .refused("the source has opened a new connection"), at: now)
+                end(
+                    other.id,
+                    .refused(
+                        "the migration source has replaced this connection with a new one"), at: now
+                )
             }
             receivers.update(id) { receiver in
                 receiver.offer = offer
@@ -443,7 +447,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         queries.removeAll { $0.deadline <= now }
         for id in outbound.filter({ $0.usedAt.duration(to: now) > settings.idleTimeout }).map(\.id)
         {
-            end(id, .disconnected("no slot is being migrated any more"), at: now)
+            end(id, .disconnected("the slot migration connection was idle for too long"), at: now)
         }
         let heard =
             outbound.map { ($0.id, $0.link.heard) } + receivers.map { ($0.id, $0.link.heard) }

@@ -132,7 +132,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// The slot is closed, or this node is no primary any more.
     func end() {
         keyspace.setRules(nil, of: slot)
-        dismissCallers("the slot is no longer being migrated, or its primary has changed")
+        dismissCallers("the slot's migration has ended, or a failover has interrupted it")
     }
 
     func add(_ transfer: KeyTransfer, for ticket: KeyTicket, at now: Instant) {
@@ -169,7 +169,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     func linkEnded(_ reason: LinkEnd) {
         requests = []
         mustRelease = true
-        failure = reason.description
+        failure = reason.farewell
         switch step {
         case .storing(let batch): addDuplicates(batch.keys)
         case .discarding, .fetching: break
@@ -206,7 +206,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// The slot is still open, so the question is repeated.
     func closingEnded(at now: Instant) {
         guard case .closing = step else { return }
-        retry(because: "the cluster has not committed the end of the slot's migration yet", at: now)
+        retry(because: "waiting for the cluster leader to confirm the finished migration", at: now)
     }
 
     func tick(at now: Instant) {
@@ -418,7 +418,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         _ dumps: [DumpedKey], answering wanted: ArraySlice<[UInt8]>, at now: Instant
     ) -> Bool {
         guard store.hasDiskRoom(for: dumps) else {
-            retry(because: "the disk of the source is full", at: now)
+            retry(because: "the disk of the migration source is full", at: now)
             return false
         }
         let time = wallClock()
@@ -468,8 +468,11 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     private var blocker: String {
-        if awaitedOffset != nil { return "waiting for the source's replicas or disk to catch up" }
-        return failure ?? "the target is not responding, or its replicas or disk are lagging"
+        if awaitedOffset != nil {
+            return "waiting for the source shard to replicate or persist its latest writes"
+        }
+        return failure
+            ?? "the target shard is not responding, or is slow to replicate or persist the keys"
     }
 
     private func setStalled(_ isStalled: Bool) {

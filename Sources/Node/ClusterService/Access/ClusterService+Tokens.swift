@@ -49,7 +49,8 @@ extension ClusterService {
         }
         let now = wallMilliseconds()
         guard request.expiresAt ?? .max > now else {
-            throw .invalidArgument(pointer: "/expires_at", message: "must be in the future")
+            throw .invalidArgument(
+                pointer: "/expires_at", message: "the token's expiry time must be in the future")
         }
         guard request.user != User.defaultName else {
             throw .invalidArgument(

@@ -113,8 +113,8 @@ extension ClusterService {
             if let count = fields.keptPasswordCount {
                 guard count == hashes.count else {
                     let message = """
-                        must equal the user's current number of passwords (\(hashes.count)); to \
-                        change the passwords, set the field passwords
+                        the password count must equal the user's current number of passwords \
+                        (\(hashes.count)); to change the passwords, set the field passwords
                         """
                     throw .invalidArgument(pointer: "/password_count", message: message)
                 }

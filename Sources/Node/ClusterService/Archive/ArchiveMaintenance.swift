@@ -8,7 +8,7 @@ struct ArchiveMaintenance {
         case scrubbing = "cannot check the archive's objects"
         case reading = "cannot verify the contents of the archive's objects"
         case sweeping = "cannot delete old objects, so the archive keeps growing"
-        case merging = "cannot merge log segments, so restores get slower"
+        case merging = "cannot merge the archive's log segments, so restores get slower"
         case removingMerged = "cannot delete merged log segments, so the archive keeps growing"
     }
 

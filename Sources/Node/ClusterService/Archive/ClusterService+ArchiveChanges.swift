@@ -58,9 +58,9 @@ extension ClusterService {
             try await catalog(of: nil)?.isWindowGrowing != true
         {
             let message = """
-                the current time is outside the restorable window, and a new window cannot start \
-                while operation \(move.id) is moving slots; wait for the operation to finish, or \
-                cancel it
+                cannot create a restore point: point-in-time recovery is unavailable, and cannot \
+                resume while operation \(move.id) is moving slots; wait for the operation to \
+                finish, or cancel it
                 """
             plan.blockers.append(.archiveUnavailable(message, at: "operation:\(move.id)"))
         }
@@ -78,8 +78,9 @@ extension ClusterService {
             guard try await catalog(satisfying: \.isWindowGrowing) != nil else {
                 throw .archiveUnavailable(
                     """
-                    the current time is outside the restorable window; retry after the next \
-                    backup has finished, or see GET /v1/cluster/findings
+                    cannot create a restore point, because point-in-time recovery is currently \
+                    unavailable; retry after the next backup has finished, or see GET \
+                    /v1/cluster/findings
                     """)
             }
             let point = RestorePoint(name, createdBy: author, cuts: try await cutAllStreams())
@@ -111,9 +112,10 @@ extension ClusterService {
         }
         let cause = state.archive.trouble?.message ?? "see GET /v1/archive"
         throw .unsupported(
-            "the restore point was rolled back, because the writes before it were not archived "
-                + "in time; "
-                + cause)
+            """
+            the restore point was rolled back, because the writes before it were not archived in \
+            time; \(cause)
+            """)
     }
 
     /// The points of the last manifest, with the changes that the log has for the next one.
@@ -226,15 +228,15 @@ extension ClusterService {
             var plan = try Self.plan(entry: .archive(.reset), in: view)
             if await lacksManifests(of: view.state) {
                 let message = """
-                    the archive location contains no manifest of this cluster, so a reset would \
-                    start an empty archive; if the volume is only unmounted, mount it instead
+                    this cluster's backups were not found at the archive location; if the volume \
+                    is only unmounted, mount it instead of resetting the archive
                     """
                 plan.warnings.append(.risk(message))
             }
             if view.state.archivesStreams {
                 plan.warnings.append(
                     .risk(
-                        "the restorable window will have a gap until the next backup"))
+                        "point-in-time recovery will have a gap until the next backup"))
             }
             if let end = view.state.archive.summary.window?.upperBound,
                 TimeMark.isSetback(from: end, to: wallMilliseconds())
@@ -242,8 +244,8 @@ extension ClusterService {
                 plan.warnings.append(
                     .risk(
                         """
-                        the clocks were set back, so restorable times after the clock correction \
-                        will be discarded
+                        the nodes' clocks were set back; after the reset, you can no longer \
+                        restore to the archived times that now lie in the future
                         """))
             }
             if view.state.archive.trouble?.kind == .diverged {
@@ -253,9 +255,9 @@ extension ClusterService {
                 plan.warnings.append(
                     .risk(
                         """
-                        objects that the latest manifest does not list will be deleted, except \
-                        complete backups; if you are still copying the archive to this location, \
-                        finish the copy first
+                        files in the archive that its latest manifest does not list will be \
+                        deleted, except complete backups; if you are still copying the archive \
+                        to this location, finish the copy first
                         """))
             }
             return plan
@@ -293,8 +295,8 @@ extension ArchiveState {
         guard adoptsLocation, isUnavailable else { return refusalOfWrites }
         return .archiveUnavailable(
             """
-            cannot delete from the archive until the reset has written a manifest; if the \
-            archive location is full, free enough space for one small object
+            cannot delete from the archive until the archive reset has finished; if the archive \
+            location is full, free enough space for the reset to write one small manifest file
             """)
     }
 }

@@ -24,7 +24,13 @@ extension ClusterService {
                 return .done
             case .probe(let name):
                 guard name.hasPrefix(ArchiveNames(of: view.state.id).folder), !name.contains(".")
-                else { throw .refused("the object does not belong to this cluster") }
+                else {
+                    throw .refused(
+                        """
+                        cannot test access to the archive: the test object is outside this \
+                        cluster's folder
+                        """)
+                }
                 try await archive.location.readProbe(name)
                 return .done
             case .damage: return reportUnrecordedDamage(in: archive)
@@ -45,7 +51,10 @@ extension ClusterService {
             case .mark(let token):
                 guard let cut = await archive.stream.markPoint(token) else {
                     throw .interrupted(
-                        "the write pause ended before the restore point was recorded")
+                        """
+                        the brief pause of client writes timed out before the restore point was \
+                        recorded
+                        """)
                 }
                 return .cut(cut)
             case .preview(let order):
@@ -79,7 +88,10 @@ extension ClusterService {
                 {
                     return cut.mark.revision >= state.revision ? cut : nil
                 }
-                blocker = "the primary \(state.address(of: node) ?? node.short) did not confirm it"
+                blocker = """
+                    the primary \(state.address(of: node) ?? node.short) did not confirm the \
+                    restore point
+                    """
                 return nil
             }
             let after = try await linearizableView().state

@@ -92,7 +92,11 @@ extension ClusterService {
     ) async throws(ArchiveError) {
         let archive = try requireArchive()
         guard let history = await archive.stream.history(), history.shard == share.shard else {
-            throw .interrupted("this node is not a primary yet")
+            throw .interrupted(
+                """
+                this node cannot run its part of the operation, because it is not the shard's \
+                primary yet
+                """)
         }
         guard let reading = job.order.reading else {
             return try await save(share, of: job, in: history, state, to: archive)
@@ -127,7 +131,13 @@ extension ClusterService {
         let state = view.state
         guard isRunning, state.jobs[job.id]?.status == .running,
             state.shards[history.shard]?.primarySince == history.since
-        else { throw .interrupted("the operation has ended or moved to another node") }
+        else {
+            throw .interrupted(
+                """
+                this node stopped working on the operation, because the operation has ended or \
+                the shard has a new primary
+                """)
+        }
     }
 
     /// - Parameter order: Nil to get the keys as the backup has them.
@@ -138,7 +148,7 @@ extension ClusterService {
         guard let catalog = try await archive.location.catalog(of: reading.cluster) else {
             throw .unavailable(
                 """
-                the node cannot find a manifest of cluster \(reading.cluster); all nodes need \
+                the node cannot find the archive of cluster \(reading.cluster); all nodes need \
                 the same directory or bucket
                 """)
         }
@@ -180,7 +190,7 @@ extension ClusterService {
         // A failover within the in-sync set then keeps all that the part has.
         guard let saved, await archive.stream.secure(history) else {
             if saved != nil { try await archive.location.store.remove([folder.part(part.id)]) }
-            throw .interrupted("no slots were backed up in this attempt")
+            throw .interrupted("this backup attempt was interrupted before it saved any slots")
         }
         try await commitForArchive(.steerArchiveJob(job.id, .saved(saved)))
     }
@@ -292,7 +302,7 @@ extension ClusterService {
             try await reader.read(slots, matching: order.pattern) { batch throws(ArchiveError) in
                 sink.yield(batch)
                 guard await receipt.next() != nil else {
-                    throw .interrupted("the restore stopped writing keys")
+                    throw .interrupted("the restore was interrupted before all keys were written")
                 }
                 return true
             }
@@ -319,7 +329,8 @@ extension ClusterService {
             var waits = true
             if Mutant.restoreReportedEarly.isPlanted { waits = false }
             if waits, await !stream.secure(history) {
-                throw .interrupted("the restored keys have not reached the replicas or the disk")
+                throw .interrupted(
+                    "could not confirm that the restored keys were replicated and written to disk")
             }
             let done = written.subtracting(unserved)
             try await commitForArchive(

@@ -148,8 +148,8 @@ extension ClusterService {
             throw .invalidArgument(
                 pointer: "/at",
                 message: """
-                    is not in the restorable window; GET /v1/archive shows which times can be \
-                    restored
+                    the requested time is not in the restorable window; GET /v1/archive shows \
+                    which times can be restored
                     """)
         }
         return found

@@ -171,7 +171,11 @@ extension ClusterService {
             // A later writer may have gone on while this one has read.
             guard (try? await linearizableView())?.state.archive.writers.last == writer.number
             else {
-                throw .interrupted("another leader has taken over writing the archive's manifests")
+                throw .interrupted(
+                    """
+                    this node stopped updating the archive, because another node has become the \
+                    Raft leader
+                    """)
             }
             let cause =
                 catalog.number < known.manifest
@@ -180,8 +184,7 @@ extension ClusterService {
             return ArchiveTrouble(
                 .diverged,
                 "the latest manifest in the archive is not the one that this cluster last wrote "
-                    + "(number \(known.manifest)); "
-                    + cause)
+                    + "(number \(known.manifest)); \(cause)")
         }
         writer.catalog = catalog
         writer.passedAt = writer.writtenAt
@@ -216,7 +219,11 @@ extension ClusterService {
     ) async throws(ArchiveError) -> Catalog {
         // The state must have every job and move that the runs show, also on a deposed leader.
         guard let state = runs.isEmpty ? view.state : try? await linearizableView().state else {
-            throw .interrupted("this node may no longer be the leader")
+            throw .interrupted(
+                """
+                this node cannot update the archive, because it could not confirm that it is \
+                still the Raft leader
+                """)
         }
         let time = wallMilliseconds()
         let elapsed = writer.passedAt?.duration(to: now()) ?? .zero
@@ -224,7 +231,13 @@ extension ClusterService {
         writer.passedAt = now()
         guard let last = writer.catalog, let number = writer.number,
             state.archive.writers.last == number, state.id == last.cluster
-        else { throw .interrupted("another leader has taken over writing the archive's manifests") }
+        else {
+            throw .interrupted(
+                """
+                this node stopped updating the archive, because another node has become the Raft \
+                leader
+                """)
+        }
         if state.archive.isUnavailable, !writer.isAdopted, !state.hasArchiveReader,
             let expiry = last.expiry(for: state, at: retentionTime)
         {

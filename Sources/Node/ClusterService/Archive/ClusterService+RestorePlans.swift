@@ -45,8 +45,8 @@ extension ClusterService {
                     ? "verify backup \(order.reading.backup); if the verification fails, "
                         + "restores to this time will start from an earlier backup, if the "
                         + "archive contains one"
-                    : "restores to any later time before the next backup also need this object; "
-                        + "create a new backup now"
+                    : "the damaged archive object also prevents restores to any later time "
+                        + "until the next backup; create a new backup now"
                 plan.warnings.append(.risk(advice))
             }
             return plan.blockers.append(error)
@@ -107,7 +107,10 @@ extension ClusterService {
                 if !found.isComplete, mapping.target == .slots {
                     plan.warnings.append(
                         .risk(
-                            "the preview is incomplete, so other databases may also be skipped"))
+                            """
+                            the preview timed out before it read the whole backup, so the backup \
+                            may contain more databases that will not be restored
+                            """))
                 }
             } catch {
                 // The count of the keys, or the verification, names a damaged object.
@@ -246,20 +249,22 @@ extension RestoreRequest {
             return Risk(code: nil, subject: subject, message: "\(shortage.clause), so \(risk)")
         }
         var advice = [
-            "raise maxmemory, " + (state.hasDatabases ? "" : "add shards, ")
-                + "or restore fewer keys by using a pattern"
+            state.hasDatabases
+                ? "raise maxmemory, or restore fewer keys by using a pattern"
+                : "raise maxmemory, add shards, or restore fewer keys by using a pattern"
         ]
         if takesSettings {
             advice.append(
                 """
-                if this maxmemory comes from the backup's settings, do not restore the settings \
-                (emberctl: --skip settings)
+                if the maxmemory limit comes from the backup, restore without the backup's \
+                settings (emberctl: --skip settings)
                 """)
         }
         if evicts {
             advice.append("to evict the keys that do not fit, set allow_eviction")
         } else if allowsEviction {
-            advice.append("allow_eviction applies only to a cache that is still empty")
+            advice.append(
+                "allow_eviction applies only to an empty cluster that has an eviction policy")
         }
         let message = ([shortage.clause] + advice).joined(separator: "; ")
         return Risk(code: .noMemory, subject: subject, message: message)
@@ -312,16 +317,16 @@ extension Catalog {
         {
             doubts.append(
                 """
-                the archive contains another \((recorded - end) / 1_000) s of writes after the \
-                end of the restorable window, but \(causeOfHiddenTimes)
+                the last \((recorded - end) / 1_000) s of archived writes cannot be restored, \
+                because \(causeOfHiddenTimes)
                 """)
         }
         if !reading.cuts.isEmpty, isAmbiguous(reading.time) {
             doubts.append(
                 """
-                the requested time is ambiguous, because the clocks were set back; if they had \
-                been running ahead, you will get older data than expected, and the newer data is \
-                only available from a backup
+                the requested time occurred twice, because the clocks were set back; the restore \
+                may return older data than you expect, in which case restore a later backup \
+                instead
                 """)
         }
         if let flush = recentFlush(ofKeysIn: order, state) {
@@ -339,8 +344,8 @@ extension Catalog {
         {
             doubts.append(
                 """
-                some shards have data that is up to \(lead / 1_000) s newer; to include it, \
-                restore to latest-per-shard
+                the archive contains writes of some shards that are up to \(lead / 1_000) s \
+                newer than the restore time; to include them, restore to latest-per-shard
                 """)
         }
         return doubts + doubtsAboutLostShards(in: order)

@@ -123,8 +123,8 @@ extension ChangePlan {
             "set on_conflict to keep or replace to choose what happens to keys that already exist"
         if order.reading.cluster != state.id, order.slots == .all, order.parts.isEmpty {
             advice += """
-                ; users, functions and settings are then restored only if you request them \
-                (emberctl: --with)
+                ; with that option, the backup's users, functions and settings are restored only \
+                if you request them (emberctl: --with)
                 """
         }
         blockers.append(state.refusal(ofKeys: count, in: slots, advice: advice, note: note))

@@ -45,8 +45,8 @@ extension FindingRules {
                 .archiveDiverged, of: cluster, "archiving has stopped: \(trouble.message)",
                 remedy: """
                     if the archive's volume is unmounted, mount it; otherwise check \
-                    --archive-url, stop any copy of this cluster, and reset the archive to \
-                    continue from its current contents
+                    --archive-url, stop any clone of this cluster that writes to the same \
+                    location, and reset the archive to resume archiving
                     """,
                 [Self.showArchive, .request(method: "POST", path: "/v1/archive/reset")])
         }
@@ -69,8 +69,8 @@ extension FindingRules {
         return Finding(
             .archiveDamaged, of: cluster, "a part of the archive cannot be read: \(damage)",
             remedy: """
-                find out what deleted or changed the object, such as a bucket lifecycle rule; \
-                then put the object back, or accept the loss and create a new backup
+                find out what deleted or changed the archive object, such as a bucket lifecycle \
+                rule; then put the object back, or accept the loss and create a new backup
                 """,
             [Self.showArchive, .request(method: "POST", path: "/v1/backups")])
     }
@@ -92,7 +92,10 @@ extension FindingRules {
         if let end, state.archivesStreams, TimeMark.isSetback(from: end, to: wallTime) {
             return Finding(
                 .archiveBehind, of: cluster,
-                "the restorable window ends \((end &- wallTime) / 1_000) s in the future",
+                """
+                the latest restorable time in the archive is \((end &- wallTime) / 1_000) s in \
+                the future, so a node's clock is or was wrong
+                """,
                 remedy: "correct the clocks of all nodes; if they were ahead, reset the archive",
                 [Self.showArchive, .request(method: "POST", path: "/v1/archive/reset")])
         }
@@ -132,8 +135,8 @@ extension FindingRules {
         return state.runningMigration.map {
             (
                 """
-                operation \($0.id) is moving slots, and a restorable window cannot start during \
-                a migration
+                operation \($0.id) is moving slots, and point-in-time recovery cannot resume \
+                during a migration
                 """,
                 "wait for the migration to finish, or cancel it"
             )
@@ -189,7 +192,10 @@ extension FindingRules {
         return Finding(
             .backupOverdue, of: "schedule:\(schedule.id)", since: due + Self.scheduleGrace,
             fact + (cause.map { ": \($0)" } ?? ""),
-            remedy: "fix the cause of the delay; the backup then continues automatically",
+            remedy: """
+                fix the problem that delays the scheduled backup; the backup then continues \
+                automatically
+                """,
             [.request(method: "GET", path: path)]
         ).part(of: archiveCauses, adding: fact)
     }
@@ -215,7 +221,8 @@ extension ClusterState {
                 ? nil : "point-in-time recovery is unavailable; see GET /v1/cluster/findings"
         }
         guard end < now - windowGrace || TimeMark.isSetback(from: end, to: now) else { return nil }
-        return "the restorable window is not up to date; see GET /v1/cluster/findings"
+        return
+            "point-in-time recovery does not cover the latest writes; see GET /v1/cluster/findings"
     }
 
     /// A clause about a backup that is over 30 s old, and whose last attempt has failed.

@@ -28,8 +28,9 @@ extension FindingRules {
                 .slotsEmptied, of: "loss:\(record.id)", since: record.time,
                 "slots \(ranges) were reassigned to another shard without their keys",
                 remedy: """
-                    restore these slots to the last restorable time before they were reassigned, \
-                    keeping newer keys; or dismiss this finding to accept the loss
+                    to recover the keys, restore these slots to the last restorable time before \
+                    they were reassigned, with on_conflict set to keep; to accept the loss, \
+                    dismiss this finding
                     """,
                 [.request(method: "GET", path: "/v1/archive")])
         }

@@ -13,7 +13,10 @@ extension FindingRules {
             automatic failover is suspended for shard \(shard.id.short), because it has had too \
             many failovers
             """,
-            remedy: "find the cause of the failovers, then acknowledge the latest failover",
+            remedy: """
+                find the cause of the repeated failovers, then acknowledge the latest failover \
+                to enable automatic failover again
+                """,
             [.request(method: "POST", path: "/v1/failovers/\(last)/acknowledge")])
     }
 

@@ -14,14 +14,14 @@ extension FindingRules {
         guard let further = state.archive.furtherFlushes, !further.isExpired(at: wallTime) else {
             return []
         }
-        let subject =
+        let keys = further.keyCount.keys
+        let evidence =
             further.roundCount == 1
-            ? "one more FLUSHALL or FLUSHDB has"
-            : "\(further.roundCount) more FLUSHALL or FLUSHDB commands have"
+            ? "one more FLUSHALL or FLUSHDB has removed \(keys)"
+            : "\(further.roundCount) more FLUSHALL or FLUSHDB commands have removed \(keys)"
         return [
             Finding(
-                .keysFlushed, of: further.subject, since: further.times.lowerBound,
-                "\(subject) removed \(further.keyCount.keys)",
+                .keysFlushed, of: further.subject, since: further.times.lowerBound, evidence,
                 remedy: """
                     look up the flush times in the audit log or in GET /v1/archive, and restore \
                     to those times if you need the keys; then dismiss this finding
@@ -48,7 +48,10 @@ extension FindingRules {
         // The log knows only the latest span of the window.
         let isInWindow = state.archive.summary.window?.contains(round.time) == true
         if !isInWindow, wallTime &- round.time > state.windowGrace {
-            remedy += "; if that time cannot be restored, the error shows the latest time that can"
+            remedy += """
+                ; if the archive does not cover that time, the restore fails and reports the \
+                latest restorable time
+                """
         }
         return Finding(
             .keysFlushed, of: round.subject, since: round.time, evidence, remedy: remedy,

@@ -22,7 +22,10 @@ extension FindingRules {
             offer = nil
         } else if hasPersistentFault(node) {
             offer = (
-                "see the autopilot's plan for why replacing the node would not help",
+                """
+                see the autopilot's plan; the node that this node replaced had the same problem, \
+                so another replacement would not help
+                """,
                 [Self.showPlan]
             )
         }
@@ -37,10 +40,12 @@ extension FindingRules {
     func clockSkew(_ skew: ClockSkew) -> Finding? {
         guard view.health(of: skew.id).isPresent else { return nil }
         let seconds = (skew.milliseconds.magnitude + 500) / 1_000
+        let evidence =
+            skew.milliseconds > 0
+            ? "the clock of \(name(skew.id)) is about \(seconds) s ahead of the other nodes"
+            : "the clock of \(name(skew.id)) is about \(seconds) s behind the other nodes"
         return Finding(
-            .clockSkew, of: "node:\(skew.id)",
-            "the clock of \(name(skew.id)) is about \(seconds) s "
-                + (skew.milliseconds > 0 ? "ahead of" : "behind") + " the other nodes",
+            .clockSkew, of: "node:\(skew.id)", evidence,
             remedy: "synchronise the clock of the node's machine with NTP",
             [.shell("timedatectl set-ntp true")])
     }
@@ -97,7 +102,7 @@ extension Impairment.Cause {
             "check the node's disk for errors, throttling and competing I/O"
         case .cpuStarved:
             "check the node's machine for CPU limits, swapping and competing processes"
-        case .packetLoss: "check the network between these nodes"
+        case .packetLoss: "check the node's network connections for packet loss"
         case .outOfSync:
             "check that the replica can reach its primary and has enough space for a full sync"
         }

@@ -19,7 +19,8 @@ extension FindingRules {
             case .primaryAndReplica: "the replica cannot replicate from its primary"
             case .leaderAndFollower: "the leader cannot send its Raft log to the follower"
             case .replicas: "neither replica could replicate from the other after a failover"
-            case .other: "they cannot exchange slots or Pub/Sub messages"
+            case .other:
+                "the two nodes cannot migrate slots or forward Pub/Sub messages to each other"
             }
         }
     }

@@ -38,30 +38,34 @@ extension FindingRules {
         if let maintenance {
             let show = Finding.Command.request(
                 method: "GET", path: "/v1/maintenance_windows/\(maintenance)")
-            return ("it is not treated as failed until its maintenance window ends", [show])
+            return ("the node is not treated as failed until its maintenance window ends", [show])
         }
         guard let shard = state.shards[node.shard] else {
             return (
-                "it does not belong to a shard",
+                "the node does not belong to a shard",
                 []
             )
         }
         let hasSlots = !state.slots.slots(of: shard.id).isEmpty
         if hasSlots, shard.replicas.isEmpty {
-            return ("no other node has its keys, so the cluster cannot replace it", [])
+            return (
+                "the node holds the only copy of its keys, so the cluster cannot replace it", []
+            )
         }
         if hasSlots, !view.health(of: shard.primary).isPresent {
-            return ("it cannot be replaced or removed until its shard has a primary again", [])
+            return (
+                "the node cannot be replaced or removed until its shard has a primary again", []
+            )
         }
         guard let spec = state.shapingSpec else {
             let removal = Finding.Command.request(method: "DELETE", path: "/v1/nodes/\(node.id)")
             let isRemovable = state.removalBlockers(of: node).isEmpty
-            return ("remove it only if it is permanently lost", isRemovable ? [removal] : [])
+            return ("remove the node only if it is permanently lost", isRemovable ? [removal] : [])
         }
         if state.isSpare(node.id), state.isNeededAsVoter(node.id) {
             let remedy = """
-                if it is permanently lost, add a new node; the lost node remains a member until \
-                then, because removing it would reduce the number of voters
+                if the node is permanently lost, add a new node; the lost node remains a member \
+                until then, because removing it would reduce the number of voters
                 """
             return (remedy, [Self.addNode])
         }
@@ -72,10 +76,10 @@ extension FindingRules {
         }
         // The planner removes a member that its shard needs only when a successor is in sync.
         let isNeeded = hasSlots && shard.replicas.count <= summary.wantedReplicaCount
-        let fate = state.isNeededAsVoter(node.id) ? "releases" : "removes"
+        let fate = state.isNeededAsVoter(node.id) ? "makes the node a spare" : "removes the node"
         let wait = spec.repairWait.wholeMilliseconds / 1_000
         let clause = """
-            the autopilot's plan \(isNeeded ? "replaces" : fate) the node once it has been down \
+            the autopilot's plan \(isNeeded ? "replaces the node" : fate) once it has been down \
             for \(wait) s
             """
         return (clause, [Self.showPlan])

@@ -48,13 +48,17 @@ extension FindingRules {
                 let body = #"{"promotion_rule": "neutral"}"#
                 return Finding(
                     .noPromotableReplica, of: subject, evidence,
-                    remedy: "allow \(name(barred.node)) to become the primary",
+                    remedy: """
+                        change the promotion rule of \(name(barred.node)) so that it can become \
+                        the primary
+                        """,
                     [.request(method: "PATCH", path: "/v1/nodes/\(barred.node)", body: body)])
             }
             let offer = replicaOffer(to: shard, among: offers)
             let finding = Finding(
                 .noPromotableReplica, of: subject, evidence,
-                remedy: (reasons.isEmpty ? "" : "bring a replica back in sync, or ") + offer.remedy,
+                remedy: reasons.isEmpty
+                    ? offer.remedy : "bring a replica back in sync, or \(offer.remedy)",
                 offer.commands)
             guard !shard.replicas.isEmpty else {
                 let causes: [Finding.Whole] = [
@@ -66,7 +70,11 @@ extension FindingRules {
                 [(.nodeDown, "node:\(replica)"), (.replicaBehind, "node:\(replica)")]
             }
             return finding.part(
-                of: causes, adding: "shard \(shard.id.short) has no other replica ready")
+                of: causes,
+                adding: """
+                    shard \(shard.id.short) has no other replica that could take over in a \
+                    failover
+                    """)
         }
     }
 
@@ -84,7 +92,9 @@ extension FindingRules {
         if let cause = view.impairment(of: id).map(nodeImpaired) {
             return Finding(
                 .replicaBehind, of: subject, evidence, remedy: cause.remedy, cause.commands
-            ).part(of: [(.nodeImpaired, subject)], adding: "it is not in sync with its primary")
+            ).part(
+                of: [(.nodeImpaired, subject)],
+                adding: "the replica is not in sync with its primary")
         }
         let finding = Finding(
             .replicaBehind, of: subject, evidence,
@@ -140,8 +150,8 @@ extension FindingRules {
             var commands = attach(nil, to: shard)
             if let partner {
                 remedy = """
-                    swap this replica with \(name(partner.replica)); both nodes will need a full \
-                    sync
+                    swap the shards of this replica and \(name(partner.replica)); both nodes \
+                    will need a full sync
                     """
                 commands = attach(partner.replica, to: shard) + attach(replica, to: partner.shard)
             }

@@ -14,10 +14,10 @@ extension FindingRules {
             entries.count > setAsideLimit
             ? "; the node has \(entries.count) set-aside entries in total" : ""
         return entries.prefix(setAsideLimit).map { entry in
-            let message =
-                "\(entry.byteCount) bytes of keys that may exist on no other node were saved to "
-                + "files, as set-aside entry "
-                + entry.id + total
+            let message = """
+                \(entry.byteCount) bytes of keys that may exist on no other node were saved to \
+                files, as set-aside entry \(entry.id)\(total)
+                """
             return (setAsideCheckPrefix + entry.id, message)
         }
     }

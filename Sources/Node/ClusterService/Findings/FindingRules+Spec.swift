@@ -59,18 +59,16 @@ extension FindingRules {
         case .needsNodes:
             return ("add nodes, start the nodes that are down, or change the spec", [Self.addNode])
         case .tooFewDomains:
-            let domain = state.automation.spec?.failureDomain == .host ? "host-label" : "zone"
-            return (
-                """
-                add a node in the missing failure domain, or correct the nodes' --\(domain) \
-                option
-                """,
-                [Self.addNode]
-            )
+            let isByHost = state.automation.spec?.failureDomain == .host
+            let remedy =
+                isByHost
+                ? "add a node on another host, or correct the nodes' --host-label option"
+                : "add a node in another zone, or correct the nodes' --zone option"
+            return (remedy, [Self.addNode])
         case .noRoom:
             let remedy = """
-                raise maxmemory, free up disk space (check for files of set-aside keys), or add \
-                larger nodes
+                raise maxmemory, free up disk space (GET /v1/set_aside lists saved key files \
+                that you may no longer need), or add larger nodes
                 """
             return (remedy, [Self.showPlan])
         case .noCandidate where !state.impairments.isEmpty:
@@ -91,22 +89,31 @@ extension FindingRules {
             let resume = Finding.Command.request(
                 method: "DELETE", path: "/v1/cluster/pauses/autopilot")
             return ("resume the autopilot when you no longer need the pause", [resume])
-        case .paused: return ("wait, or lower hold_ms in the spec", [Self.showSpec])
-        case .stepFailed: return ("fix the error that made the step fail", [Self.showPlan])
+        case .paused:
+            let remedy = """
+                wait until the autopilot may move manually placed primaries and slots again, or \
+                shorten that delay with hold_ms in the spec
+                """
+            return (remedy, [Self.showSpec])
+        case .stepFailed:
+            return ("fix the error that made the autopilot's step fail", [Self.showPlan])
         case .risky:
             let remedy = """
-                fix the cause of the risk, or change the spec; to accept losing keys, set the \
-                spec again with the override loses_keys
+                see the autopilot's plan for why its next step would stop writes or lose keys, \
+                and fix the cause or change the spec; to accept losing keys, set the spec again \
+                with the override loses_keys
                 """
             return (remedy, [Self.showPlan])
         case .impairmentPersists:
-            let remedy = "check the size and the load of that shard, and the network of its primary"
+            let remedy = """
+                check whether the affected shard is too large or too busy for its nodes, and \
+                check the network of its primary
+                """
             return (remedy, [Self.showPlan])
         case .linkCut: return ("repair the network between these nodes", [Self.showPlan])
         case .hotSlot:
-            return (
-                "spread the hot slot's keys or load over more slots", [Self.showPlan]
-            )
+            let remedy = "use different hash tags to spread the hot slot's keys over more slots"
+            return (remedy, [Self.showPlan])
         case .needsShards:
             return (
                 "add nodes, and increase the number of shards in the spec",

@@ -87,8 +87,10 @@ extension TimingConflict {
         case .shortLease(let length, let timeout):
             (
                 Finding.Code.leaseTooShort.rawValue,
-                "its election timeout is \(timeout.wholeMilliseconds) ms, more than a third of "
-                    + "the cluster's lease_ms of \(length.wholeMilliseconds)"
+                """
+                the node's election timeout is \(timeout.wholeMilliseconds) ms, more than a \
+                third of the cluster's lease_ms of \(length.wholeMilliseconds)
+                """
             )
         }
     }

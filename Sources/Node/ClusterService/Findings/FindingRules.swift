@@ -139,7 +139,7 @@ package struct FindingRules: Sendable {
         guard !state.hasDatabases else {
             return (
                 """
-                move to a sharded cluster (keyspace 'slots') by restoring a backup of database 0 \
+                create a sharded cluster (keyspace 'slots') and restore a backup of database 0 \
                 into it
                 """,
                 [usage]
@@ -186,7 +186,7 @@ package struct FindingRules: Sendable {
                 """
             remedy = "start the other voters"
         } else if missing > 0 {
-            evidence += ", because too few voters are alive to form a quorum"
+            evidence = "no leader is known, because too few voters are alive to form a quorum"
             remedy = """
                 start \(missing) of the voters that are down, or see --force-new-configuration \
                 if they are permanently lost
@@ -266,7 +266,7 @@ package struct FindingRules: Sendable {
                 \(summary.nodeCount(.alive)), voters: \(voters)
                 """,
                 remedy: isSmall
-                    ? "add nodes until there are three"
+                    ? "add nodes until the cluster has at least three"
                     : "start the voters that are down, or add nodes that can replace them",
                 [Self.addNode]
             ).part(of: causes, adding: clause)
@@ -289,7 +289,8 @@ package struct FindingRules: Sendable {
             Finding(
                 .mixedTLS, of: cluster,
                 clauses.joined(separator: ", and ")
-                    + "; clients that need such a port fail when they are redirected there",
+                    + "; clients that use the missing type of port cannot follow redirects to "
+                    + "those nodes",
                 remedy: """
                     restart these nodes with the same TLS and plaintext ports enabled as on the \
                     other nodes
@@ -318,10 +319,15 @@ package struct FindingRules: Sendable {
         if !foundersAwaited.isEmpty {
             let listing = Finding.Command.request(
                 method: "GET", path: "/v1/cluster/findings?code=not_formed", to: view.selfID)
-            let remedy = "the slots are assigned automatically when all founders have joined"
+            let remedy = """
+                start all founding nodes; the slots are assigned automatically when all of them \
+                have joined
+                """
             return [
                 Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [listing])
-                    .part(of: foundersAwaited, adding: "no slot is served until then")
+                    .part(
+                        of: foundersAwaited,
+                        adding: "no slot is served until the cluster has formed")
             ]
         }
         if view.membership == .removed {
@@ -357,8 +363,8 @@ package struct FindingRules: Sendable {
             method: "PUT", path: "/v1/slots/assignments",
             body: #"{"assignments": [{"shard_id": "\#(target)", "slots": [\#(ranges)]}]}"#)
         let remedy = """
-            assign the slots to the shard that holds their keys, or otherwise to the shard with \
-            the fewest slots
+            assign the unassigned slots to the shard that still holds their keys; if no shard \
+            does, choose the shard with the fewest slots
             """
         return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [assignment])]
     }
@@ -383,7 +389,7 @@ package struct FindingRules: Sendable {
                     + (view.raft.leader == nil
                         ? "there is no leader to renew the lease of \(primary)"
                         : "\(primary) is suspected to be down"),
-                remedy: "check the network of the primary and of the voters",
+                remedy: "check the network between the shard's primary and the Raft voters",
                 [canFailOver ? preview : members]
             ).lowered(to: .warning, if: true)
                 .part(of: view.health(of: shard.primary) == .alive ? [(.noLeader, cluster)] : [])
@@ -395,8 +401,9 @@ package struct FindingRules: Sendable {
         return Finding(
             .slotsUnserved, of: subject,
             since: isAlive ? state.outage(of: shard)?.noticedAt : healthChange(of: shard.primary),
-            "\(slots) are not served: \(primary) is "
-                + (isAlive ? "alive but not serving requests" : "down"),
+            isAlive
+                ? "\(slots) are not served: \(primary) is alive but not serving requests"
+                : "\(slots) are not served: \(primary) is down",
             remedy: (isAlive ? "check /readyz?verbose on that node" : "start that node")
                 + (hasSuccessor ? ", or fail over to a replica" : "; no replica can take over")
                 + (isAlive || hasSuccessor || !state.archive.isOn
@@ -464,7 +471,8 @@ package struct FindingRules: Sendable {
                 : "slot \(slot) is open for a manual migration from shard \(source) to shard "
                     + "\(target)",
             remedy: open.isReturning
-                ? "wait for the keys to move back; both primaries must be up"
+                ? "wait for the keys to move back to the source shard; the source and target "
+                    + "primaries must both be up"
                 : "migrate the slot's remaining keys, or cancel operation \(open.job) to move "
                     + "the migrated keys back",
             [open.isReturning ? .request(method: "GET", path: "/v1/operations/\(open.job)") : move]

@@ -154,7 +154,7 @@ extension KeyName: WireCodable {
         let name = try reader.counted("name", limit: ListedKey.nameByteLimit)
         self.init(name, isTruncated: try reader.bool("is truncated"))
         guard bytes.count == name.count else {
-            throw reader.error("name", .malformed("the name ends with an incomplete character"))
+            throw reader.error("name", .malformed("the key name ends with an incomplete character"))
         }
     }
 }

@@ -42,7 +42,8 @@ extension NodeQuestion: WireCodable {
         case 3:
             let window = Duration.milliseconds(try reader.number("window", limit: Int(Int32.max)))
             guard KeyRates.windowRange.contains(window) else {
-                throw reader.error("window", .malformed("the duration is out of range"))
+                throw reader.error(
+                    "window", .malformed("the hot key sampling duration is out of range"))
             }
             self = .hotKeys(window: window, database: try reader.optionalDatabase())
         case 4: self = .keys(try reader.value(), from: try reader.value(), try reader.value())

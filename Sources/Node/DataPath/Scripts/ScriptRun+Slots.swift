@@ -209,7 +209,8 @@ extension ScriptRun {
             return false
         }
         let mark = reply.count
-        reply.error("TRYAGAIN The node cannot serve the keys of the script at the moment")
+        reply.error(
+            "TRYAGAIN The keys that the script accesses are temporarily unavailable on this node")
         return interrupt(since: mark, &reply)
     }
 

@@ -95,7 +95,8 @@ struct KeyJobWorker {
         if walk.isExhausted, !isFailureProposed {
             isFailureProposed = true
             let error = ClusterError.invalidArgument(
-                pointer: "/pattern", message: "takes too long to match; use a shorter pattern")
+                pointer: "/pattern",
+                message: "the pattern takes too long to match; use a shorter pattern")
             return .endJob(part.job, .failed(error), at: wallTime)
         }
         var safeOffset = safeOffset

@@ -106,7 +106,7 @@ struct RestoreWriter {
                 nextRefresh = byteCount + Self.refreshInterval
             }
             guard let gate, gate.mayRead else {
-                return .blocked("it is not serving its slots at the moment")
+                return .blocked("the node is not serving its slots at the moment")
             }
             let key = call.keys[call.position]
             let slot = key.slot
@@ -126,10 +126,11 @@ struct RestoreWriter {
                     continue
                 }
                 guard call.written.counts.count(step) else { return step }
-            case .wait(.links): return .blocked("its replicas or its disk cannot keep up")
+            case .wait(.links):
+                return .blocked("replication or disk writes cannot keep up with the restore")
             case .wait:
                 return .blocked(
-                    "a slot is paused, or the append-only log must be rewritten first")
+                    "writes are waiting for a paused slot or for a rewrite of the append-only log")
             case .refuse(.diskFull): return .blocked("its disk is full")
             case .openSlot, .readCopy, .serveWithoutLease, .refuse:
                 restorer.abandon(in: keyspace, removing: false, now: wallTime)

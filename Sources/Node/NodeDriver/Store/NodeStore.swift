@@ -101,7 +101,11 @@ package struct NodeStore<Files: NodeFiles> {
         let names = try onDisk { () throws(DiskError) in try files.root.list() }
         guard let log = names.first(where: { $0.hasPrefix("log-") }) else { return }
         throw .missing(
-            file: "identity", why: "the data directory contains \(log), so it has been used before")
+            file: "identity",
+            why: """
+                the data directory contains the Raft log \(log) of an unknown node; restore the \
+                identity file, or use an empty data directory
+                """)
     }
 
     /// Recovers the log of a generation, or begins it.

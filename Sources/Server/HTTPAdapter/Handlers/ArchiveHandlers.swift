@@ -46,7 +46,9 @@ extension ControlHandlers {
                 return .failure(error)
             }
         }
-        switch contents ?? .failure(.notReady("the archive location is not responding")) {
+        let reason =
+            "the archive location is not responding; check the server or directory in --archive-url"
+        switch contents ?? .failure(.notReady(reason)) {
         case .success((let catalog, let clusters)):
             document.add(catalog ?? Catalog(of: state.id), in: state)
             document.cluster_ids = clusters.map { "\($0)" }
@@ -153,8 +155,8 @@ extension ArchiveDocument {
             message =
                 hasLocation
                 ? """
-                archiving starts once slots are assigned and the Raft leader runs with \
-                --archive-url
+                archiving has not started yet; it requires assigned slots, and a Raft leader that \
+                was started with --archive-url
                 """
                 : "this node was started without --archive-url"
             return

@@ -69,7 +69,8 @@ extension PauseRequestDocument {
                 fault: "must be a timestamp such as 2026-10-02T09:14:05Z", at: "/expires_at")
         }
         guard end > now, end - now <= AutomationPause.lengthLimit else {
-            throw Problem(fault: "must be in the future, within a week", at: "/expires_at")
+            throw Problem(
+                fault: "must be in the future, and at most one week from now", at: "/expires_at")
         }
         guard (1...AutomationPause.reasonByteLimit).contains(reason.utf8.count) else {
             throw Problem(

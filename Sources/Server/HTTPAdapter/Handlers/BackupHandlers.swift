@@ -15,7 +15,7 @@ extension ControlHandlers {
         guard open == nil || slots?.count == 1 else {
             throw Problem(
                 parameter: "open_revision",
-                "requires exactly one slot in the slots parameter")
+                "is only valid if the parameter 'slots' contains exactly one slot")
         }
         let id = try shardID(in: request)
         let view = localReading.view

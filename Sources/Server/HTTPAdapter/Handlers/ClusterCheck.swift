@@ -62,7 +62,8 @@ struct ClusterCheck {
                 """
             }
             return ([.noLeader], leader ?? "a leader is known")
-        case .singleLeader: return ([.secondLeader], "no other leader is known")
+        case .singleLeader:
+            return ([.secondLeader], "no second Raft leader (split brain) was detected")
         case .slotsAssigned: return ([.slotsUnassigned], "every slot has an owner")
         case .slotsServed: return ([.slotsUnserved], "every slot is served")
         case .writesAccepted: return ([.writesRefused], "no shard refuses writes")
@@ -72,7 +73,10 @@ struct ClusterCheck {
         case .toleratesFailure:
             return (
                 [.lowFailureTolerance],
-                "voter failures that the quorum tolerates: \(summary.failureTolerance)"
+                """
+                number of Raft voters that can fail without loss of quorum: \
+                \(summary.failureTolerance)
+                """
             )
         case .replicasInSync:
             let claim =
@@ -89,7 +93,11 @@ struct ClusterCheck {
                 "automatic failover is available"
             )
         case .notJoining: return ([.joining], "this node is not joining another cluster")
-        case .formed: return ([.notFormed], "no node is waiting for the founders or for a role")
+        case .formed:
+            return (
+                [.notFormed],
+                "no node is waiting for the cluster to form, or to be assigned to a shard"
+            )
         }
     }
 }

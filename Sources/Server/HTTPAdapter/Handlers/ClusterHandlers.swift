@@ -55,7 +55,7 @@ extension BootstrapRequestDocument {
     fileprivate func manifest(_ service: ClusterService) throws(Problem) -> BootstrapManifest {
         let targets = try nodes.targets(service)
         guard let kind = KeyspaceKind.allCases.first(where: { "\($0)" == keyspace ?? "slots" })
-        else { throw Problem(fault: "must be one of slots, databases", at: "/keyspace") }
+        else { throw Problem(fault: "must be 'slots' or 'databases'", at: "/keyspace") }
         return try validated(
             ClusterService.manifest(
                 of: targets, replicasPerShard: replicas_per_shard, writesSpec: write_spec ?? true,

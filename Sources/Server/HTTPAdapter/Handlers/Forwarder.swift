@@ -114,8 +114,8 @@ extension Problem {
         self.init(
             needing: node,
             """
-            runs an older release that cannot respond over the cluster bus; upgrade that node \
-            and retry
+            runs an older release that cannot serve this request when it is forwarded; upgrade \
+            that node and retry
             """,
             blocker: .olderRelease)
     }
@@ -175,7 +175,10 @@ extension ForwardedRequest {
         else {
             throw Problem(
                 .invalidArgument,
-                "The request has too many parameters, or a parameter is too long.")
+                """
+                The request is too large to forward to node \(node). Use fewer or shorter \
+                parameters, or send the request directly to that node.
+                """)
         }
     }
 }

@@ -24,8 +24,9 @@ extension ControlHandlers {
             let view = service.view
             guard let node = job.importer, node != view.selfID else { return try operation(job) }
             let url = view.state.nodes[node].map { " at \($0.baseURL)" } ?? ""
-            throw Problem(.wrongNode, "Send the data to node \(node)\(url), which runs the import.")
-                .at(view)
+            throw Problem(
+                .wrongNode, "This import runs on another node. Send the data to node \(node)\(url)."
+            ).at(view)
         }
     }
 }
@@ -81,7 +82,7 @@ extension ImportRequestDocument {
             guard tls != true else {
                 throw Problem(
                     fault:
-                        "is only valid for an import from a server", at: "/tls")
+                        "is only valid for an import from a server, not from a file", at: "/tls")
             }
             return .file(file)
         case (nil, nil, nil, let upload?):
@@ -91,8 +92,11 @@ extension ImportRequestDocument {
             return .upload(try upload.checked)
         default:
             throw Problem(
-                fault:
-                    "must contain exactly one of source, sentinel, file and upload", at: "")
+                fault: """
+                    must contain exactly one of the fields 'source', 'sentinel', 'file' and \
+                    'upload'
+                    """,
+                at: "")
         }
     }
 
@@ -200,7 +204,7 @@ extension SlotWeights {
     fileprivate init?(_ numbers: [UInt64]?, at location: String) throws(Problem) {
         guard let numbers else { return nil }
         guard numbers.count == HashSlot.count else {
-            throw Problem(fault: "must contain one number per slot", at: location)
+            throw Problem(fault: "must contain 16384 numbers, one for each hash slot", at: location)
         }
         self.init()
         for slot in SlotSet.all.slots { self[slot] = numbers[slot.index] }

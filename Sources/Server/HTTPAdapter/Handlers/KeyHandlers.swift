@@ -22,7 +22,10 @@ extension ControlHandlers {
         if let cursor, let database = filter.database, cursor.slot != database.slot {
             throw Problem(
                 parameter: "page_token",
-                "belongs to a listing of database \(cursor.slot)")
+                """
+                was issued for database \(cursor.slot); request that database, or omit page_token \
+                to start a new listing
+                """)
         }
         let page = try await result(
             of: await service.scanKeys(filter, from: cursor, budget: budget))

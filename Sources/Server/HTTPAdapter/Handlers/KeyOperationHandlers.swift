@@ -88,7 +88,10 @@ extension KeyOperationRequestDocument {
         }
         guard !order.changesKeys || !order.matchesAnyName || all_keys == true else {
             throw Problem(
-                fault: "contains only wildcards; to \(action) all matching keys, set all_keys",
+                fault: """
+                    contains only wildcards, which can match every key; to confirm that you want \
+                    to \(action) all matching keys, set all_keys to true
+                    """,
                 at: "/pattern")
         }
         return order
@@ -100,11 +103,11 @@ extension KeyOperationRequestDocument {
         if kind != .expire, ttl_ms != nil || condition != nil {
             throw Problem(
                 fault:
-                    "is only valid with the action expire",
+                    "is only valid if the action is 'expire'",
                 at: ttl_ms == nil ? "/condition" : "/ttl_ms")
         }
         if kind != .analyze, analysis != nil {
-            throw Problem(fault: "is only valid with the action analyze", at: "/analysis")
+            throw Problem(fault: "is only valid if the action is 'analyze'", at: "/analysis")
         }
         switch kind {
         case .count: return .count

@@ -64,8 +64,8 @@ final class LongPolls: Sendable {
                 throw Problem(
                     ClusterError.notReady(
                         """
-                        this node has not caught up with the version in 'since'; retry, or \
-                        omit 'since'
+                        this node has not caught up with the cluster version given in the \
+                        parameter 'since'; retry, or omit the parameter
                         """))
             }
         }

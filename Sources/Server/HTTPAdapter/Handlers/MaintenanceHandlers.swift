@@ -93,7 +93,8 @@ extension ControlHandlers {
         default:
             throw Problem(
                 fault:
-                    "must contain exactly one of nodes, host and zone", at: "/nodes")
+                    "must contain exactly one of the fields 'nodes', 'host' and 'zone'",
+                at: "/nodes")
         }
         guard body.owner != "" else {
             throw Problem(fault: "must not be empty; omit it to use the default", at: "/owner")

@@ -16,7 +16,7 @@ extension ControlHandlers {
     private func migrationJob(in request: HTTPRequest) throws(Problem) -> JobSubmission {
         let order = try request.json(MigrationRequestDocument.self)
         guard !order.slots.isEmpty else {
-            throw Problem(fault: "must contain at least one range", at: "/slots")
+            throw Problem(fault: "must contain at least one slot range", at: "/slots")
         }
         let slots = SlotSet(order.slots.map(\.range))
         let goal = MigrationGoal.move(
@@ -65,11 +65,23 @@ extension ControlHandlers {
             bytes_per_second: body.bytes_per_second, priority: body.priority,
             cutover: body.cutover, cutover_at: body.cutover_at)
         guard let rate = body.keys_per_second else {
+            guard options != MigrationOptionsDocument() else {
+                throw Problem(
+                    fault: """
+                        nothing to change; set keys_per_second for a key operation, or an option \
+                        such as bytes_per_second for a slot migration
+                        """,
+                    at: "")
+            }
             return try await steer(options.change(at: ""), by: request)
         }
         guard options == MigrationOptionsDocument() else {
             throw Problem(
-                fault: "cannot be combined with the options of a migration", at: "/keys_per_second")
+                fault: """
+                    applies only to key operations, and cannot be combined with slot migration \
+                    options
+                    """,
+                at: "/keys_per_second")
         }
         return try await limitKeyOperation(to: rate, by: request)
     }

@@ -31,8 +31,8 @@ extension ControlHandlers {
             if $0 { return noContent() }
             throw missing(
                 """
-                No dismissible finding has this ID. Most findings clear only when their cause \
-                is fixed.
+                This finding does not exist or cannot be dismissed. Most findings clear only when \
+                their cause is fixed.
                 """)
         }
     }

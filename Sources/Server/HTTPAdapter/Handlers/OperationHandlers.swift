@@ -82,8 +82,8 @@ extension ControlHandlers {
         guard kind.admits(job.kindName) else {
             throw missing(
                 """
-                Operation \(id) is of the wrong kind for this endpoint; see \
-                \(job.location).
+                This endpoint does not handle operations of the kind '\(job.kindName.rawValue)'. \
+                Operation \(id) is at \(job.location).
                 """)
         }
         return job

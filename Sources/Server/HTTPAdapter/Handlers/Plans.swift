@@ -81,8 +81,8 @@ extension ChangePlan.Warning {
         switch self {
         case .targetsSilent(let first, let count):
             """
-            \(first.respAuthority)\(count > 1 ? " and \(count - 1) more have" : " has") not \
-            responded on the cluster bus; the operation will wait, and may time out
+            no response on the cluster bus from \(first.respAuthority)\
+            \(count > 1 ? " and \(count - 1) more" : ""); the operation will wait, and may time out
             """
         case .zonesUnknown(let first, let count):
             """
@@ -96,18 +96,19 @@ extension ChangePlan.Warning {
             """
         case .isMember(let target): "\(target.respAuthority) is already a member"
         case .survivesNoFailure:
-            "a cluster of fewer than three nodes cannot tolerate a node failure"
+            """
+            a cluster of fewer than three nodes cannot tolerate a node failure; use at least three \
+            nodes for high availability
+            """
         case .everySlotIsAssigned: "all slots are already assigned; nothing would change"
         case .removesThisNode: "the node to be removed is the one serving this request"
-        case .nodeIsAbsent: "the node is down; it will be notified when it comes back"
+        case .nodeIsAbsent:
+            "the node to be removed is down; it will be notified of its removal when it comes back"
         case .ownsSlotsAlready(let shard): "shard \(shard.short) already owns the requested slots"
-        case .ownsNoneOfThem: "none of these slots is assigned"
+        case .ownsNoneOfThem:
+            "there are no matching slot assignments to remove; nothing would change"
         case .risk(let clause), .uneven(let clause): clause
-        case .memoryUnknown(let shards):
-            """
-            cannot check whether the keys of \(shards.names) fit in memory: a primary did not \
-            respond, or runs an older version
-            """
+        case .memoryUnknown, .roomUnknown, .movesInPart: memoryMessage
         case .leavesKeys(let left):
             "\(left.clause); these keys are not served until the shard owns the slots again"
         case .leavesOut, .keysAreSampled, .sourceHasModules, .continuesUpload, .repeatsRestore,
@@ -122,8 +123,9 @@ extension ChangePlan.Warning {
         case .waitsForReplica: "no replica is in sync yet; the operation will wait until one is"
         case .leavesSetAsideData:
             """
-            the node holds set-aside files that may be the only copy of some keys, and the \
-            cluster will stop reporting them; check them first with GET /v1/set_aside
+            the node has keys saved in set-aside files, which may be their only copy; check GET \
+            /v1/set_aside before you remove the node, because the cluster will stop reporting \
+            these files
             """
         case .keepsOneReplica:
             """
@@ -131,6 +133,16 @@ extension ChangePlan.Warning {
             requires a replica to accept writes
             """
         case .waits(let reason): reason
+        }
+    }
+
+    private var memoryMessage: String {
+        switch self {
+        case .memoryUnknown(let shards):
+            """
+            cannot check whether the keys of \(shards.names) fit in memory: a primary did not \
+            respond, or runs an older version
+            """
         case .roomUnknown(let shard):
             """
             cannot check whether the keys fit in the memory of shard \(shard.short): a primary \
@@ -141,6 +153,7 @@ extension ChangePlan.Warning {
             the operation would fail when shard \(shard.short) runs out of memory; slots \
             migrated by then would stay on that shard
             """
+        default: preconditionFailure("\(self) is not a warning about memory")
         }
     }
 
@@ -153,7 +166,11 @@ extension ChangePlan.Warning {
                 the source contains \(thing), which this cluster does not support; the \
                 import will fail unless you allow a partial import\(thing.exampleNote)
                 """
-        case .keysAreSampled: "only a sample of the source's keys was checked"
+        case .keysAreSampled:
+            """
+            only a sample of the source's keys was checked, so the import may still find \
+            unsupported data
+            """
         case .sourceHasModules:
             """
             the source has modules loaded; if they store data outside of keys, the import will \
@@ -162,16 +179,19 @@ extension ChangePlan.Warning {
         case .continuesUpload(let job): "this upload resumes operation \(job)"
         case .repeatsRestore(let job, let count):
             """
-            operation \(job) did not finish this restore, so it will be repeated although \
-            \(count) keys already exist; with an eviction policy, any of them may be evicted \
-            if memory fills up
+            operation \(job) left the same restore unfinished, so the restore will run again \
+            although \(count) keys already exist; if memory fills up and an eviction policy is \
+            set, existing keys may be evicted
             """
         case .overwritesKeys(let count):
-            "\(count) keys already exist; keys with the same name will be overwritten"
+            """
+            the target slots already contain \(count) keys; any that have the same name as an \
+            incoming key will be overwritten
+            """
         case .lacksMemory(let shortage): "\(shortage)"
         case .replaces(let kind, let names):
             """
-            these \(kind) of the cluster will be replaced: \
+            the following existing \(kind) will be replaced: \
             \(names.prefix(10).joined(separator: ", "))
             """
                 + (names.count > 10 ? " and \(names.count - 10) more" : "")
@@ -188,22 +208,30 @@ extension ChangePlan.Warning {
             """
         case .opensAllDatabases:
             """
-            the backup comes from a cluster with the keyspace 'slots'; after the restore, its \
-            users can access every database, even users created with db=0
+            the backup comes from a sharded cluster (keyspace 'slots'), so its ACL users will be \
+            able to access every database, even users created with db=0; review their rules after \
+            the restore
             """
         case .userCannotFindNodes:
-            "client libraries cannot connect to a cluster without CLUSTER SLOTS and COMMAND; add "
-                + "+@handshake as the last rule"
+            """
+            this user's rules deny CLUSTER SLOTS or COMMAND, which cluster client libraries need \
+            to connect; add +@handshake as the last rule
+            """
         case .userErasesAllKeys:
             """
-            the user can delete all keys with FLUSHALL or FLUSHDB, regardless of its key \
-            patterns; add -@dangerous before +@handshake
+            the user can delete all keys with FLUSHALL or FLUSHDB, regardless of its key patterns; \
+            to prevent this, add the rule -@dangerous before +@handshake
             """
-        case .userIsOpen(let name, let role):
-            "anyone who can reach a node can log in as '\(name)' without a password, and gets "
-                + (role.map {
-                    "that user's permissions and the role \($0.name)"
-                } ?? "that user's permissions")
+        case .userIsOpen(let name, let role?):
+            """
+            anyone who can reach a node can log in as '\(name)' without a password, run that \
+            user's commands, and use the role \(role.name); set a password or disable the user
+            """
+        case .userIsOpen(let name, nil):
+            """
+            anyone who can reach a node can log in as '\(name)' without a password and run that \
+            user's commands; set a password or disable the user
+            """
         case .keepsToken(let name):
             """
             the backup's token '\(name)' is skipped, because you are using a token with the \

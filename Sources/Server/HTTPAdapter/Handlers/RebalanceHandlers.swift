@@ -27,7 +27,8 @@ extension RebalanceRequestDocument {
     fileprivate func goal(shard: Lookup) throws(Problem) -> MigrationGoal {
         if let plan { return try reviewed(plan) }
         guard based_on_revision == nil else {
-            throw Problem(fault: "is only valid together with plan", at: "/based_on_revision")
+            throw Problem(
+                fault: "is only valid together with the field 'plan'", at: "/based_on_revision")
         }
         let weights = try checkedWeights(shard)
         var excluded: Set<ShardID> = []
@@ -47,7 +48,8 @@ extension RebalanceRequestDocument {
         else {
             throw Problem(
                 fault:
-                    "can only be combined with based_on_revision and options", at: "/plan")
+                    "can only be combined with the fields 'based_on_revision' and 'options'",
+                at: "/plan")
         }
         guard let revision = based_on_revision else {
             throw Problem(
@@ -103,7 +105,9 @@ extension PlanStepDocument {
             throw Problem(fault: "must have the form shard:ID", at: pointer + "/subject")
         }
         guard slots.allSatisfy({ 0 <= $0.start && $0.start <= $0.end && $0.end < HashSlot.count })
-        else { throw Problem(fault: "must be ranges within 0 to 16383", at: pointer + "/slots") }
+        else {
+            throw Problem(fault: "must be slot ranges within 0 to 16383", at: pointer + "/slots")
+        }
         return (target, SlotSet(slots.compactMap { SlotRange(start: $0.start, end: $0.end) }))
     }
 }

@@ -20,7 +20,7 @@ extension ControlHandlers {
     func verifyArchive(_ request: HTTPRequest) async throws -> Change {
         let body = try request.json(VerificationRequestDocument.self)
         guard (body.at == nil) != (body.point == nil) else {
-            throw Problem(fault: "must contain exactly one of at and point", at: "")
+            throw Problem(fault: "must contain exactly one of the fields 'at' and 'point'", at: "")
         }
         let keys = try RestoreRequestDocument(
             at: body.at, point: body.point, cluster_id: body.cluster_id
@@ -100,7 +100,10 @@ extension RestoreRequestDocument {
             }
             return .time(time)
         case (nil, nil, let name?): return .point(name)
-        default: throw Problem(fault: "must contain exactly one of backup_id, at and point", at: "")
+        default:
+            throw Problem(
+                fault: "must contain exactly one of the fields 'backup_id', 'at' and 'point'",
+                at: "")
         }
     }
 

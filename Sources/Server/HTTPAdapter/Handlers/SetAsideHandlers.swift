@@ -31,7 +31,8 @@ extension ControlHandlers {
         return try await service.removeSetAside(request.parameter("id")).replying { isRemoved in
             if isRemoved { return noContent() }
             throw Problem(
-                .notFound, "Set-aside entry not found on this node; see GET /v1/set_aside.")
+                .notFound,
+                "This node has no set-aside files with this ID; GET /v1/set_aside lists the IDs.")
         }
     }
 }

@@ -103,7 +103,7 @@ extension ControlHandlers {
         for (position, assignment) in assignments.enumerated() {
             guard !assignment.slots.isEmpty else {
                 throw Problem(
-                    fault: "must contain at least one range",
+                    fault: "must contain at least one slot range",
                     at: "/assignments/\(position)/slots")
             }
             result.append(

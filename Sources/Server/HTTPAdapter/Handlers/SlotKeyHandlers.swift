@@ -61,7 +61,7 @@ extension ControlHandlers {
         guard let primary = silent.first else { return slots }
         throw Problem(
             needing: primary,
-            "is not responding; use ?node_id= to get the slots of another node's shard"
+            "is not responding; retry, or add ?node_id=ID to get the statistics of a single shard"
         ).at(service.view)
     }
 }

@@ -72,7 +72,7 @@ extension Problem {
         case .unauthenticated(hasToken: false):
             "Authentication is required. Send the header 'Authorization: Bearer TOKEN'."
         case .unauthenticated(hasToken: true):
-            "The token is unknown, has expired, or has been revoked."
+            "The token is unknown, has expired, or has been revoked. Use a valid API token."
         case .forbidden(let role):
             "This request requires the role \(role); GET /v1/whoami shows your role."
         case .throttled: "Too many invalid tokens were sent from your address. Retry later."

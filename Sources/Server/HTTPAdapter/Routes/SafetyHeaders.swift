@@ -22,7 +22,7 @@ extension HTTPRequest {
     private func fault(ofHeader name: String) -> String? {
         switch name {
         case "if-match" where method.isRead:
-            "is only valid for changes; use If-None-Match for reads"
+            "is only valid for requests that make a change; use If-None-Match for reads"
         case "idempotency-key" where method != .post:
             "is only valid with POST; use If-Match to retry this request safely"
         case "if-unmodified-since", "if-range":

@@ -163,10 +163,12 @@ struct StreamInput: Sendable {
         case .undecided:
             return nil
         case .clear:
-            return protection.phase == .required ? "the bus now requires encryption" : nil
+            return protection.phase == .required
+                ? "this connection is not encrypted, and the cluster bus now requires encryption"
+                : nil
         case .sealed(let opener):
             return opener.isTrusted(by: protection.ring)
-                ? nil : "the connection's cluster secret was removed"
+                ? nil : "this connection uses a secret that is no longer in --cluster-secret-file"
         }
     }
 
@@ -206,7 +208,11 @@ struct StreamInput: Sendable {
             mode = .clear
             let plain = try opener.receive(bytes)
             guard plain.isEmpty || isTrusted(opener) else {
-                throw .malformed("the connection's cluster secret was removed; reconnecting")
+                throw .malformed(
+                    """
+                    this connection uses a secret that is no longer in --cluster-secret-file; \
+                    reconnecting
+                    """)
             }
             mode = .sealed(opener)
             return plain

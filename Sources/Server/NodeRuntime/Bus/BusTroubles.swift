@@ -64,7 +64,7 @@ final class BusTroubles {
         let advice: String
         if let target, let error = losses[address.bus] {
             metadata["error"] = "\(errorName(error))"
-            advice = "this host cannot send to \(target)"
+            advice = "this host cannot send to \(target); check its routes and firewall"
         } else if target != nil {
             advice =
                 "check the member's address, and that firewalls allow UDP to the cluster bus port"

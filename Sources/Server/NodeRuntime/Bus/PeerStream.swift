@@ -192,9 +192,9 @@ final class PeerStream {
         state = .greeting(channel)
         loop.scheduleTask(in: Self.greetingTimeout) {
             if case .greeting(channel) = bound.value.state {
-                let reason =
-                    "the handshake timed out; the peer has no cluster secret, or is stalled"
-                bound.value.failed(BusSecurityError.malformed(reason))
+                // A frozen peer is as silent as one without a secret, so this is no security error.
+                // A member without a secret is recognized by the messages that it sends.
+                bound.value.failed(ReachFailure.unanswered)
                 channel.close(promise: nil)
             }
         }

@@ -277,7 +277,10 @@ struct ImportAttempt {
         if let heldSince {
             deadline = await prolongPause(since: heldSince)
             guard heldSince.duration(to: NodeClock.now()) < Self.pauseTime else {
-                return "the write pause on the source expired too early"
+                return """
+                    the write pause (CLIENT PAUSE) on the source expired before the cutover \
+                    finished
+                    """
             }
         }
         let count = await finalKeyCount(progress)
@@ -287,7 +290,7 @@ struct ImportAttempt {
         let isDone = await run.end(.succeeded, by: deadline)
         // The log may still take the end. After this entry it does not.
         if run.isRunning, await run.confirm(.cuttingOver) {
-            return "timed out waiting for a Raft commit"
+            return "timed out waiting for the cluster to record that the import is complete"
         }
         run.log.info("import ended", metadata: ["keys": "\(count)", "succeeded": "\(isDone)"])
         return nil

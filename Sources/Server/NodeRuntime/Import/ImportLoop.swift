@@ -73,7 +73,7 @@ final class ImportLoop {
 
     private func carryOutTick() {
         guard NodeClock.now() < deadline.advanced(by: Self.contactLimit) else {
-            window.end(.anew("the node lost contact with the cluster"))
+            window.end(.anew("the node that runs the import lost contact with the cluster"))
             return halt()
         }
         carryOut(session.tick(at: .now))

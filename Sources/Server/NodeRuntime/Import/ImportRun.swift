@@ -30,7 +30,9 @@ struct ImportRun: Sendable {
     /// Attempts to empty the cluster, at least a second apart.
     private static let emptyingLimit = 60
     private static let cutOverAdvice =
-        "the import restarted before the cutover; request the cutover again"
+        """
+        the import had to restart, which cancelled the requested cutover; request the cutover again
+        """
     static let checkInterval = Duration.milliseconds(100)
 
     func run() async {
@@ -258,7 +260,8 @@ struct ImportRun: Sendable {
                 return try await service.endImport(job, status)
             } catch {
                 log.warning(
-                    "cannot record the result of the import", metadata: ["reason": "\(error)"])
+                    "cannot record the result of the import in the Raft log; retrying",
+                    metadata: ["reason": "\(error)"])
                 await pause(.seconds(1))
             }
         }

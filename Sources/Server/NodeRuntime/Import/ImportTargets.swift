@@ -60,7 +60,10 @@ struct ImportTargets: Sendable {
         let after = run.service.view.state
         guard after.slots == before.slots, after.lossOfKeys(since: before) == nil else {
             throw .notTaken(
-                "the shards changed while the previously imported keys were being deleted")
+                """
+                a failover or slot change interrupted the deletion of the keys from the previous \
+                import attempt
+                """)
         }
         return true
     }

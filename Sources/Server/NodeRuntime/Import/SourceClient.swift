@@ -100,7 +100,10 @@ final class SourceClient: Sendable {
         if let blocker = topology.blocker { throw .busy(blocker) }
         _ = try round.first { $0.address == topology.missingAddress }?.result.get()
         throw .busy(
-            "\(topology.missingAddress) owns no slots, and knows of no primary that does")
+            """
+            the source node \(topology.missingAddress) reports no primary that owns slots; check \
+            CLUSTER NODES on the source
+            """)
     }
 
     private func report(

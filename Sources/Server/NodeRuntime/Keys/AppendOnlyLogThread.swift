@@ -195,14 +195,22 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
         let before = old.admission
         let now = state.admission
         if now.isStalled, !before.isStalled {
-            log.error("writes are refused: cannot write to the append-only log")
+            log.error(
+                """
+                writes are refused: cannot write to the append-only log; check the disk of the \
+                data directory
+                """)
         } else if now.refusesWrites, !before.refusesWrites {
-            log.error("writes are refused: \(Self.shortage); delete keys, or free some space")
+            log.error("writes are refused: \(Self.shortage); delete keys, or free some disk space")
         } else if before.refusesWrites, !now.refusesWrites {
             log.notice("writes are accepted again: disk space is available")
         }
         if state.isRewriteBlocked, !old.isRewriteBlocked {
-            log.warning("cannot rewrite the append-only log: not enough disk space")
+            log.warning(
+                """
+                cannot rewrite the append-only log: not enough disk space; free some space on the \
+                volume of the data directory
+                """)
         }
     }
 
@@ -226,13 +234,17 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
     }
 
     func didSetAside(_ id: SetAsideID) {
-        let data =
+        let message: Logger.Message =
             id.reason == .orphaned
-            ? "keys in slots that this shard no longer owns"
-            : "writes that are missing on the primary"
-        log.warning(
-            "\(data) were saved to set-aside files; GET /v1/set_aside lists them",
-            metadata: ["id": "\(id)"])
+            ? """
+            keys in slots that this shard no longer owns were saved to set-aside files; \
+            GET /v1/set_aside lists them
+            """
+            : """
+            writes that are missing on the primary were saved to set-aside files; \
+            GET /v1/set_aside lists them
+            """
+        log.warning(message, metadata: ["id": "\(id)"])
     }
 
     // MARK: StoreDisk and KeyDiskPort
@@ -311,7 +323,10 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
         } catch {
             guard !hasListingFailed.exchange(true, ordering: .relaxed) else { return }
             log.warning(
-                "cannot list the set-aside files; findings about them may be out of date",
+                """
+                cannot list the set-aside files; health reports about these saved keys may be out \
+                of date
+                """,
                 metadata: ["error": "\(error)"])
         }
     }

@@ -118,7 +118,10 @@ extension ReplicationService {
         return { [log] skipped in
             for effect in skipped.descriptions {
                 log.warning(
-                    "write skipped because of --repair-keys", metadata: ["write": "\(effect)"])
+                    """
+                    --repair-keys skipped a write in the append-only log that could not be replayed
+                    """,
+                    metadata: ["write": "\(effect)"])
             }
             guard skipped.count > 0 else { return }
             log.error(
@@ -135,10 +138,10 @@ extension ReplicationService {
             let next =
                 store.value?.isDamaged == true
                 ? """
-                waiting for another member of the shard that has the data; if there is \
-                none, start this node once with --repair-keys
+                waiting to copy the data from another node of the shard; if no other node has the \
+                data, start this node once with --repair-keys
                 """
-                : "continuing with the data before the damage"
+                : "continuing with the writes that precede the damaged part"
             log.error(
                 "the append-only log is damaged; \(next)",
                 metadata: ["damage": "\(reason)", "set_aside": "\(id)"])

@@ -14,14 +14,18 @@ final class UnsavedOrphans: Sendable {
         guard hasFailed, !hadFailed else { return }
         log.error(
             """
-            orphaned keys cannot be set aside because the disk is full or failing; free some \
-            space before you stop this node, or they will be lost
+            cannot save the keys of slots that this shard no longer owns, because the disk is full \
+            or failing; free some space before you stop this node, or these keys will be lost
             """)
     }
 
     /// Call this after the last attempt.
     func recordStop() {
         guard areWaiting.load(ordering: .relaxed) else { return }
-        log.error("the node is stopping with orphaned keys that could not be set aside")
+        log.error(
+            """
+            the node is stopping, and the keys of slots that its shard no longer owns could not be \
+            saved to files; this node's copy of these keys is lost
+            """)
     }
 }

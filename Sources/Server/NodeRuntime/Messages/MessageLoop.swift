@@ -117,8 +117,8 @@ final class MessageLoop: @unchecked Sendable {
             case .timedOut(let node):
                 log.warning(
                     """
-                    a node is not responding; new subscriptions are confirmed without waiting \
-                    for it
+                    a node is not responding, so new subscribers on this node may miss pub/sub \
+                    messages that are published on that node
                     """,
                     metadata: ["node_id": "\(node)"])
             }

@@ -73,8 +73,8 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
         }
         log.warning(
             """
-            the witness process cannot keep all replica connections open; a crash may lose the \
-            latest writes
+            the witness process (crash watchdog) cannot keep all replica connections open after a \
+            crash; if this node crashes, its latest writes may not reach the replicas
             """)
     }
 
@@ -198,7 +198,7 @@ extension DataLoop: DataPorts {
                 metadata: ["peer": "\(link.node?.short ?? "unknown")", "reason": "\(link.end)"])
         case .migrationInterrupted(let reason):
             log.notice(
-                "a migration was interrupted and will resume automatically",
+                "a slot migration was interrupted and will resume automatically",
                 metadata: ["reason": "\(reason)"])
         case .stepped:
             let mover = driver.mover

@@ -140,7 +140,13 @@ final class CredentialChain: Sendable {
     private func assume(
         _ role: String?, withTokenIn file: String, for call: BlockingCalls.Call
     ) throws(ArchiveError) -> AccessKeys {
-        guard let role else { throw .unavailable("a web identity token requires AWS_ROLE_ARN") }
+        guard let role else {
+            throw .unavailable(
+                """
+                a web identity token requires AWS_ROLE_ARN, or role_arn if the token file is set \
+                in an AWS profile
+                """)
+        }
         let form = canonicalQuery([
             "Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "RoleArn": role,
             "RoleSessionName": environment["AWS_ROLE_SESSION_NAME"] ?? "ember-cluster",
@@ -224,7 +230,7 @@ final class CredentialChain: Sendable {
     ) throws(ArchiveError) -> AccessKeys {
         guard var keys else {
             throw .unavailable(
-                "the response from \(source) contains no credentials")
+                "the response from \(source) contains no AWS credentials")
         }
         keys.expiry = keys.expiry ?? now() + 900_000
         return keys

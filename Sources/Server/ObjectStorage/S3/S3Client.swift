@@ -144,15 +144,17 @@ final class S3Client: Sendable {
             advice = "set --archive-region \(region?.prefix(64) ?? "")"
         case (_, "NoSuchBucket"): advice = "create the bucket \(address.bucket), or check its name"
         case (_, "RequestTimeTooSkewed"): advice = "synchronize this machine's clock"
-        case (_, "SignatureDoesNotMatch"): advice = "check the secret key and the region"
+        case (_, "SignatureDoesNotMatch"):
+            advice = "check the AWS secret access key and --archive-region"
         case (_, let code) where Self.staleKeyCodes.contains(code):
             advice = "configure valid S3 credentials on the node"
         case (401, ""), (403, ""), (403, "AccessDenied"):
             advice = Self.advice(forDenialOf: request, message: reply.errorMessage)
         case (501, _):
-            advice = quotation ?? "the server must support conditional writes and multipart uploads"
+            advice =
+                quotation ?? "the S3 server must support conditional writes and multipart uploads"
         case (429, _), (500..., _):
-            advice = quotation ?? "check the server, its load and its free space"
+            advice = quotation ?? "check whether the S3 server is overloaded or out of space"
         default: advice = quotation ?? "check the endpoint, the region and --archive-addressing"
         }
         let action = request.query["list-type"] == nil ? request.method : "a listing"

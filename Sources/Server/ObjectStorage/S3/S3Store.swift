@@ -194,7 +194,7 @@ package final class S3Store: ObjectStore {
 
 extension S3Client {
     fileprivate var foreignReply: ArchiveError {
-        .unavailable("\(address.base) did not return a valid S3 response; check the endpoint")
+        .unavailable("\(address.base) did not return a valid S3 response; check --archive-endpoint")
     }
 }
 

@@ -106,7 +106,7 @@ let clusterHelp = [
     "RESET [SOFT]", "    Drops this node's slots and leaves the cluster.",
     "SAVECONFIG", "    Does nothing, because the topology is always saved to disk.",
     "SET-CONFIG-EPOCH epoch",
-    "    Accepted only in a single-node cluster. Epochs come from the Raft log.",
+    "    Does nothing: epochs are assigned automatically. Fails in a multi-node cluster.",
     "SETSLOT slot (IMPORTING|MIGRATING|NODE node-id|STABLE)",
     "    Starts, completes or rolls back a key-by-key migration of a slot.",
     "SHARDS", "    Lists the shards with their slots and nodes.",

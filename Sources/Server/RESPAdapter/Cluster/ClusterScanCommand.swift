@@ -71,7 +71,10 @@ enum ClusterScanCommand {
         case .wait where !client.isInExec: client.wait(for: .service)
         case .wait, .stalled:
             reply.error(
-                "TRYAGAIN The slot is being migrated, so its keys are split between two nodes")
+                """
+                TRYAGAIN The slot is being migrated, so its keys are split between two nodes; \
+                retry when the migration has finished
+                """)
         case .patternTooSlow: GlobMatcher.refuse(into: &reply)
         case .pageFull, .end: preconditionFailure("a scan stops at \(stop) without progress")
         }

@@ -14,7 +14,11 @@ enum FileCommands {
         guard ServingGate(request.server.serving, at: NodeClock.now()).lacksDatabases else {
             return
         }
-        throw .line("READONLY This node has no databases; connect to the primary or a replica.")
+        throw .line(
+            """
+            READONLY This node is a spare and serves no databases; connect to the primary or a \
+            replica.
+            """)
     }
 
     static func save(_ request: Request) throws(CommandError) -> PendingReply {

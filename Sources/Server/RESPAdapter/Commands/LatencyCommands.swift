@@ -99,9 +99,9 @@ enum LatencyCommands {
         var paragraphs = request.server.latency.histories.map { event, history in
             let times = history.samples.map(\.milliseconds)
             return """
-                \(event.rawValue): \(times.count) seconds with spikes, on average \
-                \(times.reduce(0, +) / Int64(times.count)) ms, at worst \
-                \(history.maxMilliseconds) ms.
+                \(event.rawValue): \(times.count) latency spikes, on average \
+                \(times.reduce(0, +) / Int64(times.count)) ms, at worst \(history.maxMilliseconds) \
+                ms.
                 \(advice(for: event))
 
                 """

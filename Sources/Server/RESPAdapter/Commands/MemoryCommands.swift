@@ -142,7 +142,10 @@ enum MemoryCommands {
             findings.append(
                 "\(allocator.fragmented) bytes are lost to fragmentation. "
                     + (isEnabled
-                        ? "Defragmentation reclaims only key memory. Restart to reclaim the rest."
+                        ? """
+                        Active defragmentation is on, but it only compacts keys and values. \
+                        Restart the node to reclaim the rest.
+                        """
                         : "Run CONFIG SET activedefrag yes to reclaim memory."))
         }
         if allocator.allocated > known / 2 * 3 + slack {

@@ -46,7 +46,13 @@ enum TrackingCommands {
                 sender.id, skipsOwnChanges: options.skipsOwnChanges, adding: added)
             if hasRoom { sender.details.withLock { [options] in $0.tracking = options } }
         }
-        guard hasRoom else { throw .line("ERR the clients of this node track too many prefixes") }
+        guard hasRoom else {
+            throw .line(
+                """
+                ERR this node has reached its limit of CLIENT TRACKING prefixes for all clients \
+                together; use fewer prefixes
+                """)
+        }
         client.options.tracker = Tracker(
             client: sender.id, cachesReads: !options.isBroadcast && !options.isOptIn,
             touchesKeys: client.options.tracker.touchesKeys)

@@ -222,7 +222,8 @@ extension RESPConnection {
     func refusesToHold(_ byteCount: Int, into reply: inout ReplyWriter) -> Bool {
         guard access.login == nil, byteCount > Self.unauthenticatedBacklogLimit
         else { return false }
-        reply.error("ERR too many failed logins; wait for the reply to AUTH before sending more")
+        reply.error(
+            "ERR too many failed logins; wait for the reply to AUTH before sending more commands")
         inbound.close()
         return true
     }

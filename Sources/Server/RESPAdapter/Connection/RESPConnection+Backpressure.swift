@@ -62,7 +62,10 @@ extension RESPConnection {
     func limitIncomplete(_ byteCount: Int, _ context: ChannelHandlerContext) {
         guard !memory.holdIncomplete(byteCount, isProtected: isProtected) else { return }
         thread.reply.error(
-            "ERR large requests from other clients have used up --max-memory-clients; try again")
+            """
+            ERR not enough memory to buffer this request: other clients have used up \
+            --max-memory-clients; try again, or raise the limit
+            """)
         write(context)
         backlog = ByteBuffer()
         inbound.close()

@@ -133,8 +133,8 @@ extension RESPConnection {
         socket.discard()
         server.logger.notice(
             """
-            connection closed without a reply: the primary's lease ended, or the write could not \
-            be made durable
+            connection closed without a reply: the client's command could not be confirmed, \
+            because this node lost its lease as primary or could not make a write durable
             """,
             metadata: ["client": "\(info.address)"])
         context.close(promise: nil)

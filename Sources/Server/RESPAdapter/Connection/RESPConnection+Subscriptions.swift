@@ -59,7 +59,10 @@ extension Client {
         let receipt = server.broker.publish(message, within: &connection.publishBudgets)
         if connection.publishBudgets.hasSkippedPatterns, !hadSkipped {
             server.logger.warning(
-                "pub/sub messages dropped: pattern matching takes too long",
+                """
+                pub/sub messages dropped: pattern matching takes too long; use fewer or simpler \
+                PSUBSCRIBE patterns
+                """,
                 metadata: ["client": "\(connection.info.address)"])
         }
         return receipt

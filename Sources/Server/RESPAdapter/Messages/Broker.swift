@@ -69,7 +69,10 @@ final class Broker: Sendable {
             }
             if budget.hasSkippedPatterns {
                 logger.warning(
-                    "pub/sub messages from other nodes dropped: pattern matching takes too long")
+                    """
+                    pub/sub messages from other nodes dropped: pattern matching takes too long; \
+                    use fewer or simpler PSUBSCRIBE patterns
+                    """)
             }
             return !isCongested
         }
@@ -129,7 +132,8 @@ final class Broker: Sendable {
             guard state.cost + cost <= Topic.totalCostLimit else {
                 return """
                     ERR the subscriptions on this node have reached their memory limit of \
-                    \(Topic.totalCostLimit >> 20) MiB
+                    \(Topic.totalCostLimit >> 20) MiB; unsubscribe from unused channels, or use \
+                    another node
                     """
             }
             let patterns = topics.count { $0.kind == .pattern && state.subscribers[$0] == nil }

@@ -165,7 +165,11 @@ final class KeyEventDispatcher: KeyEventSink {
             }
         }
         if budget.hasSkippedPatterns {
-            server.logger.warning("keyspace notifications dropped: pattern matching takes too long")
+            server.logger.warning(
+                """
+                keyspace notifications dropped: pattern matching takes too long; use fewer or \
+                simpler PSUBSCRIBE patterns
+                """)
         }
     }
 

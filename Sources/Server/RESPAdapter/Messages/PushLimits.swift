@@ -100,7 +100,10 @@ extension ConfigParameter {
                 let other =
                     words[start] == "normal" ? "max-memory-clients" : "replication-backlog-size"
                 throw ParameterError(
-                    "limits for the class \(words[start]) are not supported; use --\(other)")
+                    """
+                    output buffer limits for the client class '\(words[start])' are not supported; \
+                    use --\(other)
+                    """)
             }
         }
         return found

@@ -22,9 +22,11 @@ struct SentinelView {
         var reason: String {
             switch self {
             case .slots:
-                "this cluster has the keyspace 'slots', where no single primary has all keys; "
-                    + "use a cluster client, or form a cluster with the keyspace 'databases'"
-            case .notFormed: "this node is not part of a formed cluster yet"
+                """
+                this cluster is sharded (keyspace 'slots'), so Sentinel has no single primary to \
+                report; use a cluster client, or form a cluster with the keyspace 'databases'
+                """
+            case .notFormed: "this node has not formed or joined a cluster yet"
             case .noLeader: "this node sees no Raft leader, so the primary may have changed"
             case .unknown: "this node does not know the primary's address yet"
             }

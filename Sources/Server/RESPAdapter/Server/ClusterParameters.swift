@@ -46,7 +46,8 @@ final class ClusterParameters: Sendable {
             if canonical == "client-output-buffer-limit",
                 !parsed.split(separator: " ").contains(where: { $0 == "pubsub" })
             {
-                throw ParameterError("must include the class pubsub")
+                throw ParameterError(
+                    "must include limits for the client class pubsub, as in 'pubsub 32mb 8mb 60'")
             }
             return (canonical, parsed)
         } catch {

@@ -200,7 +200,10 @@ final class IOThread: @unchecked Sendable {
             if standalone?.isPrimary == true { watchLease() }
             guard !dismissed.isEmpty else { return }
             server.logger.notice(
-                "connections closed: the role of this node has changed, or its lease has ended",
+                """
+                client connections closed so that clients look up the primary again: this node \
+                changed its role, or lost its lease as primary
+                """,
                 metadata: ["connections": "\(dismissed.count)"])
             for connection in dismissed { connection.closeDismissed() }
         }

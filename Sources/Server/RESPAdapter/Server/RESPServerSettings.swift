@@ -109,8 +109,8 @@ package struct RESPServerSettings: Sendable {
     /// One sentence for each invalid setting; empty if all are valid.
     package var problems: [String] {
         let checks: [(Bool, String)] = [
-            ((1...64).contains(threads), "RESP threads must be from 1 to 64"),
-            (connectionLimit > 0, "the connection limit must be positive"),
+            ((1...64).contains(threads), "--io-threads must be from 1 to 64"),
+            (connectionLimit > 0, "--max-clients must be positive"),
             (
                 outputPauseBytes >= 1_024,
                 "the backpressure threshold for replies must be at least 1 KiB"
@@ -123,7 +123,7 @@ package struct RESPServerSettings: Sendable {
                 heldInputLimit >= 0 && totalHeldInputLimit >= heldInputLimit,
                 "--max-memory-clients must be at least --client-buffer-limit"
             ),
-            ((1...65_535).contains(backlog), "the backlog must be from 1 to 65535"),
+            ((1...65_535).contains(backlog), "the TCP listen backlog must be from 1 to 65535"),
         ]
         return checks.filter { !$0.0 }.map(\.1)
     }

@@ -63,7 +63,10 @@ final class StoreUpkeep: @unchecked Sendable {
         guard found.keys > 0 else { return }
         let delay = server.settings.outdatedKeyLifetime
         server.logger.notice(
-            "found orphaned keys in slots that another shard now serves; the keys will be dropped",
+            """
+            this node still holds keys in slots that another shard now serves; they will be \
+            dropped from memory after --outdated-keys-ms
+            """,
             metadata: [
                 "keys": "\(found.keys)", "slots": "\(found.slots)",
                 "after_ms": "\(delay.wholeMilliseconds)",
@@ -90,12 +93,15 @@ final class StoreUpkeep: @unchecked Sendable {
                 isFull
                     ? """
                     keys use almost all of the \(limit) bytes that --max-memory allows; writes \
-                    that do not fit are refused
+                    that do not fit are refused; delete keys or raise the limit
                     """
                     : "keys use less memory than --max-memory allows, or can be evicted"))
         if isFull {
             server.logger.warning(
-                "memory for keys is almost used up; writes that do not fit are refused",
+                """
+                memory for keys is almost used up; writes that do not fit are refused; delete keys \
+                or raise --max-memory
+                """,
                 metadata: ["used_bytes": "\(used)", "max_memory": "\(limit)"])
         } else if !isFirst {
             server.logger.notice(

@@ -24,7 +24,8 @@ enum Help {
         }
         lines += [
             "  --export-set-aside ID",
-            "      print a set-aside entry (keys saved to files in --data-dir) as commands",
+            "      print keys that the node saved to files instead of discarding them, for",
+            "      example after a failover (see 'emberctl set-aside list'), as commands",
             "      for redis-cli --pipe, then exit; works while the node is running",
             "  --force-new-configuration",
             "      disaster recovery: make the stopped node in --data-dir the only Raft voter,",

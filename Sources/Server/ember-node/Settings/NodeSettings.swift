@@ -108,7 +108,7 @@ struct SettingsReader {
             problems.append("no data directory is set; use --data-dir DIRECTORY")
         }
         if settings.resp.totalHeldInputLimit < settings.resp.heldInputLimit {
-            problems.append("max-memory-clients must not be below client-buffer-limit")
+            problems.append("--max-memory-clients must be at least --client-buffer-limit")
         }
         readCertificates()
         completePorts()
@@ -138,8 +138,8 @@ struct SettingsReader {
         if ["0.0.0.0", "::"].contains(settings.announceHost) {
             problems.append(
                 """
-                other nodes and clients cannot connect to \(settings.announceHost); set \
-                --announce-host HOST
+                this node would announce the wildcard address \(settings.announceHost), which \
+                other nodes and clients cannot connect to; set --announce-host HOST
                 """)
         }
         if NodeSettings.isLoopback(settings.announceHost), !isLocal {
@@ -190,19 +190,22 @@ struct SettingsReader {
             if count < size {
                 found.append(
                     """
-                    \(count) nodes are too few for a shard of \(size); list more founders, or \
-                    lower --replicas-per-shard
+                    \(count) nodes are too few for a shard of \(size) nodes; add nodes to \
+                    --founders, or lower --replicas-per-shard
                     """)
             }
             if count < 3 {
                 warnings.append(
-                    "a cluster of fewer than three founders cannot tolerate a node failure")
+                    """
+                    a cluster of fewer than three founders cannot tolerate a node failure; list at \
+                    least three nodes in --founders
+                    """)
             }
         } else if !count.isMultiple(of: size) {
             found.append(
                 """
-                \(count) nodes cannot be divided into shards of \(size); list a multiple of \
-                \(size), or change --replicas-per-shard
+                \(count) nodes cannot be divided into shards of \(size) nodes each; list a \
+                multiple of \(size) nodes in --founders, or change --replicas-per-shard
                 """)
         }
         let origin = origin("founders")

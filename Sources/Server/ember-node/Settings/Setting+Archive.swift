@@ -44,28 +44,29 @@ extension Setting {
             Setting(
                 "archive-url", \.archive.url, .path("URL"), default: "none: no archive",
                 help: """
-                    archive location for backups and writes: s3://BUCKET/PREFIX, or \
-                    file:///DIRECTORY for an existing shared directory; must be the same on \
-                    all nodes
+                    where to store backups and the writes for point-in-time restores: \
+                    s3://BUCKET/PREFIX, or file:///DIRECTORY for an existing shared directory; \
+                    must be the same on all nodes
                     """),
             Setting(
                 "archive-endpoint", \.archive.options.endpoint, .optional(.path("URL")),
-                default: "AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or AWS",
+                default: "AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL if set, otherwise Amazon S3",
                 help: "S3 endpoint, as https://HOST:PORT; proxies are not used"),
             Setting(
                 "archive-region", \.archive.options.region, .optional(.path("REGION")),
-                default: "AWS_REGION, the AWS profile's region, or us-east-1",
+                default:
+                    "AWS_REGION if set, otherwise the AWS profile's region, otherwise us-east-1",
                 help: "region of the S3 bucket"),
             Setting(
                 "archive-addressing", \.archive.options.addressing,
-                .optional(.cases(refusal: "is not auto, path or host")), default: "auto",
+                .optional(.cases(refusal: "is not 'auto', 'path' or 'host'")), default: "auto",
                 help: """
                     S3 addressing style; auto uses virtual-hosted style for AWS and path style \
                     for other servers
                     """),
             Setting(
                 "archive-ca-file", \.archive.options.caFile, .optional(.path("FILE")),
-                default: "AWS_CA_BUNDLE, or the system CAs",
+                default: "AWS_CA_BUNDLE if set, otherwise the system CAs",
                 help: "CA certificates (PEM) for verifying the S3 endpoint"),
             Setting(
                 "archive-sse", \.archive.options.serverSideEncryption,
@@ -75,21 +76,21 @@ extension Setting {
             Setting(
                 "archive-sse-kms-key-id", \.archive.options.kmsKeyID, .optional(.path("KEY")),
                 default: "the S3 server's default key",
-                help: "ID or ARN of the KMS key; requires archive-sse aws:kms"),
+                help: "ID or ARN of the KMS key; requires --archive-sse aws:kms"),
             Setting(
                 "archive-key-file", \.archive.options.keyFile, .optional(.path("FILE")),
                 default: "none: objects are not encrypted",
                 help: """
                     file of archive encryption keys (64 hexadecimal digits), one per line; the \
-                    first encrypts, and all can decrypt; a line 'none' allows unencrypted \
-                    objects; reloaded without a restart
+                    first key is used to encrypt, and any key can decrypt; a line 'none' allows \
+                    unencrypted objects; reloaded without a restart
                     """),
             Setting(
                 "restore-memory", \.archive.settings.reader.scratchByteLimit,
                 .bytes(1 << 20...1 << 40),
                 help: """
-                    working memory for a restore, in addition to max-memory; a slot or \
-                    database that is larger also uses free memory
+                    memory that a restore may use in addition to --max-memory; if a single slot or \
+                    database needs more, the restore also uses the machine's free memory
                     """),
         ]
     }

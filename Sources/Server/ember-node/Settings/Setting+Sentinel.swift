@@ -8,8 +8,10 @@ extension Setting {
         [
             Setting(
                 "sentinel-port", \.sentinel.port, .optional(.port(from: 0)), default: "none",
-                help:
-                    "port for Sentinel clients with --keyspace databases; uses TLS if --port does"),
+                help: """
+                    port for Sentinel clients; requires --keyspace databases, and uses TLS if \
+                    --port uses TLS
+                    """),
             Setting(
                 "sentinel-tls-port", \.sentinel.tlsPort, .optional(.port(from: 0)), default: "none",
                 help: "TLS port for Sentinel clients, on a node with both --port and --tls-port"),

@@ -23,22 +23,23 @@ extension Setting {
                     """),
             Setting(
                 "tls-auth-clients", \.tls.clientAuthentication,
-                .cases(refusal: "is not yes, optional or no"),
-                default: "yes with tls-ca-cert-file, else no",
-                help: "require client certificates; health probes are exempt"),
+                .cases(refusal: "is not 'yes', 'optional' or 'no'"),
+                default: "'yes' if --tls-ca-cert-file is set, otherwise 'no'",
+                help: "whether clients must present a TLS certificate; health probes are exempt"),
             Setting(
-                "tls-auth-clients-user", \.tls.userField, .cases(refusal: "is not off, CN or URI"),
-                help: "client certificate field that contains the user name"),
+                "tls-auth-clients-user", \.tls.userField,
+                .cases(refusal: "is not 'off', 'CN' or 'URI'"),
+                help: "field of the client certificate that names the ACL user to log in as"),
             Setting(
                 "tls-client-cert-file", \.tls.clientCertificateFile, .optional(.path("FILE")),
                 default: "tls-cert-file",
-                help: "client certificate for imports and MIGRATE"),
+                help: "client certificate that this node presents in imports and MIGRATE"),
             Setting(
                 "tls-client-key-file", \.tls.clientKeyFile, .optional(.path("FILE")),
                 default: "tls-client-cert-file", help: "private key of the client certificate"),
             Setting(
                 "tls-outgoing-ca-cert-file", \.tls.outgoingCAFile, .optional(.path("FILE")),
-                default: "none; the system CAs if tls-ca-cert-file is not set",
+                default: "the CAs in --tls-ca-cert-file if set, otherwise the system CAs",
                 help: """
                     additional CA certificates for verifying servers in imports and MIGRATE; \
                     not used to verify clients
@@ -54,10 +55,16 @@ extension Setting {
         [
             Setting(
                 "tls-port", \.tlsPort, .optional(.port(from: 0)), default: "port",
-                help: "TLS port for Redis clients; if --port is also set, it stays plaintext"),
+                help: """
+                    TLS port for Redis clients; if --port is also set, that port accepts \
+                    unencrypted connections
+                    """),
             Setting(
                 "http-tls-port", \.httpTLSPort, .optional(.port(from: 0)), default: "http-port",
-                help: "TLS port for the REST API; if --http-port is also set, it stays plaintext"),
+                help: """
+                    TLS port for the REST API; if --http-port is also set, that port accepts plain \
+                    HTTP
+                    """),
             Setting(
                 "announce-tls-port", \.announceTLSPort, .optional(.port(from: 1)),
                 default: "the port in use", help: "Redis TLS port to advertise"),

@@ -37,10 +37,10 @@ extension Setting {
                 "persistence", \.persistence,
                 .choice(
                     [("none", nil), ("everysec", .everysec), ("always", .always)],
-                    refusal: "is not none, everysec or always"),
+                    refusal: "is not 'none', 'everysec' or 'always'"),
                 help: """
-                    persistence of keys: none keeps them in memory only, everysec calls fsync \
-                    every second, always calls fsync before acknowledging a write
+                    how keys are saved to disk: 'none' keeps them in memory only, 'everysec' calls \
+                    fsync every second, 'always' calls fsync before acknowledging a write
                     """),
             // The tables of an empty store take a little more than 1 MiB.
             Setting(
@@ -53,10 +53,7 @@ extension Setting {
             Setting(
                 "max-memory-policy", \.resp.evictionPolicy,
                 .cases(unit: "POLICY", refusal: "is not a valid eviction policy"),
-                help: """
-                    eviction policy at max-memory: noeviction, allkeys-lru, allkeys-lfu, \
-                    allkeys-random, volatile-lru, volatile-lfu, volatile-random or volatile-ttl
-                    """),
+                help: "eviction policy when --max-memory is reached"),
             Setting(
                 "replication-backlog-size", \.backlogByteLimit, .bytes(1 << 20...64 << 30),
                 help: """
@@ -94,21 +91,21 @@ extension Setting {
                 "cluster-secret-file", \.secretFile, .optional(.path("FILE")),
                 default: "none: the cluster bus is not encrypted",
                 help: """
-                    file of cluster bus secrets, one per line; the first encrypts, and all can \
-                    decrypt; reloaded on SIGHUP
+                    file of cluster bus secrets, one per line; the first secret is used to \
+                    encrypt, and any secret can decrypt; reloaded on SIGHUP
                     """),
             Setting(
                 "cluster-secret-phase", \.secretPhase,
-                .cases(refusal: "is not accepting, sending or required"),
+                .cases(refusal: "is not 'accepting', 'sending' or 'required'"),
                 onlyIf: { $0.secretFile != nil },
                 help: """
-                    rollout phase for encrypting a running cluster: 'accepting' sends \
-                    plaintext and 'sending' encrypts, while both accept either; 'required' \
-                    rejects plaintext
+                    step in enabling cluster bus encryption without downtime: 'accepting' accepts \
+                    encrypted messages but sends plaintext, 'sending' encrypts but still accepts \
+                    plaintext, 'required' rejects plaintext
                     """),
             Setting(
                 "bootstrap-token-file", \.bootstrapTokenFile, .optional(.path("FILE")),
-                default: "none: no authentication until the user 'default' is disabled",
+                default: "none: no authentication until the ACL user 'default' is disabled",
                 help: """
                     file of admin tokens for this node, one per line; remove a line to revoke \
                     its token; even an empty file disables the user 'default'
@@ -137,23 +134,24 @@ extension Setting {
             Setting(
                 "founders", \.founders, .founders, default: "none: form the cluster manually",
                 help: """
-                    nodes that form the cluster automatically, and that other nodes join; must \
-                    be the same on all nodes. Ports default to this node's ports; append @PORT \
-                    to set a bus port
+                    addresses of the initial nodes, which form the cluster automatically; a node \
+                    that is not listed joins their cluster. Use the same list on all nodes. Ports \
+                    default to this node's ports; append @PORT to set a bus port
                     """),
             Setting(
                 "replicas-per-shard", \.engine.forming.replicasPerShard,
                 .number(0...FormationStep.founderLimit - 1),
                 help: """
-                    replicas per shard in the new cluster and its spec; without a spec, nodes \
-                    that join later become replicas up to this number. With --keyspace \
-                    databases, the default is all other founders
+                    number of replicas per shard when --founders forms the cluster. With \
+                    --write-spec no, nodes that join later become replicas until each shard has \
+                    this many. With --keyspace databases, all founders except the primary become \
+                    replicas by default
                     """),
             Setting(
                 "keyspace", \.engine.forming.keyspace,
                 .choice(
                     KeyspaceKind.allCases.map { ("\($0)", $0) },
-                    refusal: "is not slots or databases"),
+                    refusal: "is not 'slots' or 'databases'"),
                 help: """
                     kind of cluster that the founders create: 'slots' is sharded, for Redis \
                     Cluster clients; 'databases' is one shard with numbered databases, for \
@@ -162,8 +160,9 @@ extension Setting {
             Setting(
                 "write-spec", \.engine.forming.writesSpec, .flag,
                 help: """
-                    create the cluster with a spec, so that the autopilot replaces failed \
-                    nodes with spares; must be the same on all founders
+                    create the cluster with a spec (a declared desired state), so that failed \
+                    nodes are automatically replaced with spare nodes; must be the same on all \
+                    founders
                     """),
         ]
     }
@@ -205,17 +204,17 @@ extension Setting {
                     low
                     """),
             Setting(
-                "client-buffer-limit", \.resp.heldInputLimit, .bytes(0...1 << 30),
+                "client-buffer-limit", \.resp.heldInputLimit, .bytes(1 << 20...1 << 30),
                 help: """
-                    maximum size of buffered commands for a client that sends a whole pipeline \
-                    before reading; also limits the size of a multi-value reply, unless \
-                    max-memory is lower
+                    maximum size of the commands buffered for one client, in a transaction or a \
+                    long pipeline. A reply with several values is limited to this size or \
+                    --max-memory, whichever is lower
                     """),
             Setting(
-                "max-memory-clients", \.resp.totalHeldInputLimit, .bytes(0...1 << 40),
+                "max-memory-clients", \.resp.totalHeldInputLimit, .bytes(1 << 20...1 << 40),
                 help: """
-                    maximum size of buffered commands for all clients together; at least \
-                    client-buffer-limit
+                    maximum size of buffered commands for all clients together; must be at least \
+                    --client-buffer-limit
                     """),
             Setting(
                 "max-http-connections", \.http.connectionLimit, .number(8...100_000),
@@ -224,7 +223,8 @@ extension Setting {
                 "http-hosts", \.httpHosts, .hosts, default: "none",
                 help: """
                     host names that the API accepts in addition to IP addresses, localhost and \
-                    announced names; web pages from these hosts may make changes
+                    announced names; web pages served from these hosts may also send API requests \
+                    that change the cluster
                     """),
             Setting(
                 "require-full-coverage", \.requiresFullCoverage, .flag,
@@ -259,23 +259,27 @@ extension Setting {
                 default: byLease(\.electionTimeout),
                 help: """
                     time without contact with the Raft leader before an election starts \
-                    (randomized up to twice this value); at least three heartbeat intervals
+                    (randomized up to twice this value); must be at least three times \
+                    --heartbeat-interval-ms
                     """),
             Setting(
                 "lease-ms", \.engine.leaseLength, .milliseconds(200...120_000),
                 help: """
-                    initial lease_ms of a cluster that this node creates; at least three \
-                    election timeouts, which is 450 ms with the default timeout
+                    how long a primary may keep serving without contact with the Raft leader; sets \
+                    lease_ms only when this node creates a cluster; must be at least three times \
+                    the election timeout (450 ms or more by default)
                     """),
             Setting(
                 "thread-timeout-ms", \.engine.threadTimeout, .milliseconds(500...3_600_000),
                 help: """
-                    how long a data thread can be stuck before health probes fail and a \
-                    replica is promoted
+                    how long a thread that serves or stores keys can be stuck before health probes \
+                    fail and a replica is promoted
                     """),
             // The profile stands before the probes, because it replaces their values.
             Setting(
-                "gossip-profile", \.gossipProfile, .cases(refusal: "is not lan, wan or local"),
+                "gossip-profile", \.gossipProfile,
+                .cases(
+                    refusal: "is not 'lan', 'wan' or 'local'"),
                 help: """
                     failure detection timing: lan for one data center, wan for several \
                     regions, local for one machine
@@ -284,14 +288,18 @@ extension Setting {
                 "probe-interval-ms", \.engine.gossip.probeInterval, .milliseconds(20...60_000),
                 default: byProfile(\.probeInterval),
                 help: """
-                    interval between gossip probes; grows with a lease_ms above 1500, unless \
-                    this option or probe-timeout-ms is set
+                    interval between gossip probes, which detect failed nodes; raised \
+                    automatically if the cluster's lease_ms is above 1500, unless this option or \
+                    --probe-timeout-ms is set
                     """),
             Setting(
                 "probe-timeout-ms", \.engine.gossip.probeTimeout, .milliseconds(5...30_000),
                 default: byProfile(\.probeTimeout),
-                help:
-                    "timeout of a direct gossip probe; grows with lease_ms like the interval"),
+                help: """
+                    how long to wait for the response to a gossip probe; raised automatically if \
+                    the cluster's lease_ms is above 1500, unless this option or \
+                    --probe-interval-ms is set
+                    """),
         ]
     }
 
@@ -311,7 +319,8 @@ extension Setting {
             Setting(
                 "stabilization-ms", \.engine.voterControl.stabilizationTime,
                 .milliseconds(0...3_600_000),
-                help: "how long a node must be alive before it replaces a Raft voter"),
+                help:
+                    "how long a node must be up before it can replace a Raft voter"),
             Setting(
                 "dead-voter-ms", \.engine.voterControl.deadVoterTimeout,
                 .milliseconds(0...3_600_000),
@@ -319,9 +328,9 @@ extension Setting {
             Setting(
                 "restart-wait-ms", \.engine.restartWait, .milliseconds(0...86_400_000),
                 help: """
-                    how long a shard waits, after all its nodes have stopped, for nodes that \
-                    may have newer data; the highest value among the shard's nodes and the \
-                    leader applies
+                    after all nodes of a shard have stopped, how long to wait for nodes that may \
+                    have newer data before a primary is chosen; the highest value set on the \
+                    shard's nodes or the Raft leader is used
                     """),
         ]
     }
@@ -346,15 +355,15 @@ extension Setting {
                 "latency-monitor-threshold-ms", \.resp.latencyThreshold,
                 .milliseconds(0...3_600_000),
                 help: """
-                    record events that block an I/O thread for this long in LATENCY; 0 \
-                    disables this; CONFIG SET latency-monitor-threshold changes it until the \
-                    next start
+                    minimum time that an event must block an I/O thread to be recorded by the \
+                    LATENCY monitor; 0 disables the monitor; CONFIG SET latency-monitor-threshold \
+                    changes it until the next start
                     """),
             Setting(
                 "measure-partition-holds", \.resp.measuresPartitionHolds, .flag,
                 help: """
-                    report the longest CPU time spent holding a keyspace lock as \
-                    partition_hold_max_usec in INFO stats; slows down commands
+                    measure how much CPU time is spent while a keyspace lock is held, and show the \
+                    maximum in INFO stats as partition_hold_max_usec; slows down commands
                     """),
         ]
     }
@@ -382,6 +391,8 @@ extension Setting {
     private static func byLease(_ time: (LeaseTiming) -> Duration) -> String {
         let lease = ClusterSettings.defaultLeaseLength
         let usual = time(LeaseTiming(lease: lease)).wholeMilliseconds
-        return "follows lease_ms: \(usual) at \(lease.wholeMilliseconds)"
+        return """
+            \(usual) if the cluster's lease_ms is \(lease.wholeMilliseconds); scales with lease_ms
+            """
     }
 }

@@ -128,7 +128,7 @@ extension SettingType<Int> {
         return simple("BYTES", limits: limits, refusal: "is not a size from \(limits)") {
             $0.isMultiple(of: 1 << 20) ? "\($0 >> 20)mb" : "\($0)"
         } parse: { text in
-            Int(byteCount: text).flatMap { range.contains($0) ? $0 : nil }
+            Int(sizeOption: text).flatMap { range.contains($0) ? $0 : nil }
         }
     }
 }
@@ -139,7 +139,12 @@ extension SettingType<Int?> {
         let limits =
             "0, or \(range.lowerBound) to \(range.upperBound); accepts units, such as 512mb or 4gb"
         return Self(unit: "BYTES", limits: limits, show: { $0.map { "\($0)" } }) { text, problems in
-            let digits = Int(byteCount: text).map { "\($0)" } ?? text
+            guard let bytes = Int(sizeOption: text) else {
+                problems.append(
+                    "'\(text)' is not a size; use a whole number with kb, mb or gb, such as 1536mb")
+                return .none
+            }
+            let digits = String(bytes)
             let limit = SettingType<Int>.number(0...range.upperBound).parse(digits, &problems) ?? 0
             if limit > 0, limit < range.lowerBound {
                 problems.append(

@@ -126,8 +126,9 @@ struct SettingSources {
             let others = serviceLinks.count > 1 ? " and \(serviceLinks.count - 1) more" : ""
             warnings.append(
                 """
-                ignored \(first)\(others): Kubernetes sets such variables for a Service of \
-                that name; to disable them, set 'enableServiceLinks: false' in the pod spec
+                ignored the environment variable \(first)\(others): Kubernetes sets such variables \
+                for a Service of that name; to disable them, set 'enableServiceLinks: false' in \
+                the pod spec
                 """)
         }
         return found
@@ -167,7 +168,11 @@ struct SettingSources {
         var bytes = [UInt8](repeating: 0, count: Self.fileByteLimit + 1)
         let count = fread(&bytes, 1, bytes.count, file)
         guard count <= Self.fileByteLimit else {
-            problems.append("\(path) is too large for a configuration file")
+            problems.append(
+                """
+                \(path) is too large for a configuration file; the limit is \(Self.fileByteLimit) \
+                bytes
+                """)
             return
         }
         let text = String(decoding: bytes[..<count], as: UTF8.self)

@@ -12,8 +12,8 @@ struct FileOptions: ParsableArguments {
 
     @Flag(
         help: """
-            Deletes or resets everything that the file omits. Passwords and your own access are \
-            kept.
+            Deletes or resets all configuration that is not in the file. Existing passwords and \
+            the user that you are authenticated as are kept.
             """)
     var prune = false
 
@@ -65,7 +65,10 @@ struct ApplyCommand: ParsableCommand {
         try options.output.print(document) { ["Applied. \(FileOptions.noDrift)"] }
         warnOfPendingNodes(
             progress.pendingNodeIDs.sorted(),
-            "These nodes use the old users and libraries until they receive the change.")
+            """
+            The listed nodes use the old users and function libraries until they receive the \
+            change.
+            """)
     }
 
     /// Like ``Change/apply(with:_:output:)``, but with one question for several requests.
@@ -160,7 +163,10 @@ struct ExportCommand: ParsableCommand {
         for (name, library) in contents.libraries.sorted(by: { $0.key < $1.key })
         where library.code?.utf8.count != library.byte_count {
             Terminal.note(
-                "\("warning:", .yellow) the library \(name) is not UTF-8; some bytes are replaced")
+                """
+                \("warning:", .yellow) the code of library \(name) is not UTF-8, so its invalid \
+                bytes are replaced in the output
+                """)
         }
     }
 }

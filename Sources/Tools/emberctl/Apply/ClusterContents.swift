@@ -39,9 +39,10 @@ struct ClusterContents {
     var yaml: String {
         var comments: [FileValue.Path: String] = [:]
         for user in users.values where user.password_count > 0 {
-            comments[["users", user.name]] =
-                "Has \(Format.count(user.password_count, "password")), not exported. "
-                + "To declare one: passwords: [{env: VARIABLE}]"
+            comments[["users", user.name]] = """
+                This user has \(Format.count(user.password_count, "password")). Passwords are \
+                not exported; to set one, add passwords: [{env: VARIABLE}]
+                """
         }
         return YAMLWriter.lines(of: root, as: .root, comments: comments).map { $0 + "\n" }.joined()
     }

@@ -72,7 +72,10 @@ struct ClusterFile {
         if user.last == User.defaultName, root[user + ["role"]] == nil {
             throw error(
                 at: user, "needs a role, because unauthenticated clients act as this user",
-                hint: "add 'role: none', or the role for unauthenticated clients")
+                hint: """
+                    add 'role: none', or specify the role that unauthenticated clients should \
+                    have
+                    """)
         }
         guard let sources = root[user + ["passwords"]]?.items else { return }
         let passwords = try sources.enumerated().map { index, source -> FileValue in

@@ -143,7 +143,10 @@ extension FileSchema {
         case .text: ("must be a string", "put the text in quotes")
         case .secret:
             (
-                "must refer to a secret instead of containing it",
+                """
+                must not contain the password itself, only the name of an environment variable \
+                or file that holds it
+                """,
                 "write 'env: VARIABLE' or 'file: PATH'"
             )
         case .nullable(let inner): inner.expectation

@@ -157,7 +157,7 @@ private final class YAMLParser {
                 throw FileError(
                     line: event.line,
                     message: "duplicate key '\(key)', first defined on line \(first)",
-                    hint: "remove one of the two")
+                    hint: "remove one of the duplicate keys")
             }
             entries.append((key, event.line, try node(try next(), depth: depth + 1)))
         }

@@ -10,7 +10,8 @@ struct ArchiveCommand: ParsableCommand {
     struct Status: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Shows the archive's location and state, and the times that can be restored.",
-            discussion: "Exits with 3 if the archive is unavailable or has diverged.")
+            discussion:
+                "Exits with 3 if the archive is unavailable, or was changed externally (diverged).")
 
         @OptionGroup var source: SourceCluster
         @OptionGroup var options: GlobalOptions
@@ -35,7 +36,10 @@ struct ArchiveCommand: ParsableCommand {
 
     struct Reset: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Resumes archiving from the stored data after the archive has diverged.",
+            abstract: """
+                Resumes archiving after it has stopped because the archive was changed \
+                externally.
+                """,
             discussion:
                 "If the nodes no longer have --archive-url set, this turns the archive off.")
 
@@ -48,7 +52,7 @@ struct ArchiveCommand: ParsableCommand {
                 inArchive: APIRequest("POST", "/v1/archive/reset"),
                 try client.archive().location == nil
                     ? "turn the archive off"
-                    : "resume archiving from the data at the archive location")
+                    : "accept the current contents of the archive location, and resume archiving")
             reset.whenEmpty = "Nothing to do: the archive is off."
             guard try reset.apply(with: client, change, output: options.output) != nil else {
                 return

@@ -149,7 +149,11 @@ extension RestoreRequestDocument {
         guard let preview else { return lines }
         lines += (preview.shardLines + preview.lines).map { "  \($0)" }
         if let parts = preview.with {
-            lines.append("restore the \(parts.joined(separator: ", ")) as of that time")
+            lines.append(
+                """
+                restore the \(parts.joined(separator: ", ")) from the same point in time as the \
+                keys
+                """)
         }
         return lines + RestorePlan.keptLines(beside: preview.with ?? [])
     }
@@ -171,11 +175,14 @@ extension RestorePreviewDocument {
             "keep \(Format.count(keys_kept, "key")) already in the cluster",
         ]
         if keys_expired > 0 {
-            lines.append("skip \(Format.count(keys_expired, "key")) that expired since then")
+            lines.append("skip \(Format.count(keys_expired, "key")) whose TTL has already expired")
         }
         if !is_complete {
             lines.append(
-                "these counts are partial: they cover only \(Format.count(slots_counted, "slot"))")
+                """
+                these counts are partial: the preview scanned only \
+                \(Format.count(slots_counted, "slot"))
+                """)
         }
         return lines
     }

@@ -55,7 +55,7 @@ extension Backup {
                         "Verified",
                         "\(backup.is_damaged ? "no, it is damaged" : backup.verified_at ?? "never")"
                     ),
-                    ("Base", backup.is_base ? "yes, later writes can be replayed over it" : "no"),
+                    ("Base", backup.is_base ? "yes, used for point-in-time restores" : "no"),
                     ("Folder", "\(backup.path)"),
                 ])
             }
@@ -65,7 +65,8 @@ extension Backup {
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Deletes a backup from the archive.",
-            discussion: "The plan is blocked if point-in-time restore still depends on the backup.")
+            discussion:
+                "The deletion is refused if point-in-time restore still depends on the backup.")
 
         @Argument(help: "The backup ID, or a unique prefix or suffix of it.") var id: String
         @OptionGroup var change: ChangeOptions
@@ -146,10 +147,15 @@ struct ScheduleCommand: ParsableCommand {
             let body = BackupScheduleRequestDocument(
                 cron: cron, keep_count: keep,
                 keep_ms: keepFor.map { Int64($0.duration.milliseconds) })
-            let older = keepFor.map { ", and all from the last \(Format.duration($0.duration))" }
+            let older = keepFor.map {
+                ", and all backups from the last \(Format.duration($0.duration))"
+            }
             var put = Change(
                 inArchive: try APIRequest("PUT", ScheduleCommand.path(of: name), json: body),
-                "back up at '\(cron)' (UTC); keep the newest \(keep)\(older ?? "")")
+                """
+                create backups on the schedule '\(cron)' (UTC); keep the newest \
+                \(keep)\(older ?? "")
+                """)
             put.whenEmpty = "Nothing to do: the schedule \(name) is unchanged."
             let reply = try put.apply(with: options.client(), change, output: options.output)
             guard let schedule = try reply?.decode(BackupScheduleDocument.self) else { return }

@@ -48,7 +48,9 @@ struct RestorePointCommand: ParsableCommand {
             )
             .apply(with: options.client(), change, output: options.output)
             guard let point = try reply?.decode(RestorePointDocument.self) else { return }
-            try options.output.print(point) { ["The restore point \(name) is at \(point.at)."] }
+            try options.output.print(point) {
+                ["The restore point \(name) was created at \(point.at)."]
+            }
         }
     }
 

@@ -8,7 +8,10 @@ struct SourceCluster: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Reads the archive that another cluster has written to the same location.",
+            """
+            The ID of another cluster whose backups to use. It must share this cluster's archive \
+            location.
+            """,
             valueName: "id"))
     var fromCluster: String?
 
@@ -68,10 +71,10 @@ struct SourceCluster: ParsableArguments {
     static func summaries(of ids: [String], _ client: APIClient) -> [String] {
         let lines = ids.prefix(listLimit).map { id in
             let name = "cluster \(Format.id(id))"
-            do { return "\(name) \(try summary(of: id, client))" } catch {
+            do { return try summary(of: id, client) } catch {
                 let causes = (error as? CommandError)?.details ?? []
                 let cause = causes.isEmpty ? "\(error)" : causes.joined(separator: "; ")
-                return "\(name) cannot be read: \(cause)"
+                return "the archive of \(name) cannot be read: \(cause)"
             }
         }
         return lines + (ids.count > listLimit ? ["and \(ids.count - listLimit) more"] : [])
@@ -81,14 +84,22 @@ struct SourceCluster: ParsableArguments {
         let query = ["cluster_id": id]
         let archive = try client.archive(query)
         let list: BackupListDocument = try client.get("/v1/backups", query: query)
-        guard let backup = list.backups.first else { return "has no backup" }
-        let contents =
-            "keyspace \(backup.keyspace ?? "slots"), \(Format.count(backup.key_count, "key")) in "
-            + "its last backup, \(Format.bytes(archive.byte_count)) with all archived writes"
+        let name = "cluster \(Format.id(id))"
+        guard let backup = list.backups.first else { return "\(name) has no backup" }
+        let contents = """
+            last backup: \(Format.count(backup.key_count, "key")); total archive size: \
+            \(Format.bytes(archive.byte_count)); keyspace type: \(backup.keyspace ?? "slots")
+            """
         guard let first = archive.windows.first, let last = archive.windows.last else {
-            return "has no restorable window, only a backup from \(backup.started_at) (\(contents))"
+            return """
+                \(name) can be restored only from backups, not to a point in time; the latest is \
+                from \(backup.started_at) (\(contents))
+                """
         }
-        return "can be restored from \(first.start_at) to \(last.end_at) (\(contents))"
+        return """
+            \(name) can be restored to times from \(first.start_at) to \(last.end_at) \
+            (\(contents))
+            """
     }
 }
 

@@ -45,7 +45,7 @@ struct Backup: ParsableCommand {
 
         @Option(
             help: ArgumentHelp(
-                "Fails if no node sends the remaining slots within this duration.",
+                "Fails the backup if it makes no progress for this duration.",
                 valueName: "duration"))
         var stallTimeout = TimeSpan(.seconds(60))
 
@@ -149,13 +149,16 @@ struct Backup: ParsableCommand {
         private func requireOwners(in topology: TopologyDocument) throws {
             guard topology.slots_assigned > 0 else {
                 throw CommandError(
-                    "the cluster serves no slots",
+                    "there is nothing to back up, because the cluster serves no slots",
                     hint: "check that --endpoints points to the right cluster")
             }
             guard topology.unassigned_slots.isEmpty || allowUnassigned else {
                 throw CommandError(
                     "the slots \(Format.slots(topology.unassigned_slots)) have no owner",
-                    hint: "assign them, or add --allow-unassigned to back up the others")
+                    hint: """
+                        assign the slots to a shard, or add --allow-unassigned to back up only \
+                        the assigned slots
+                        """)
             }
         }
     }
@@ -285,7 +288,10 @@ struct BackupSummary: Encodable {
         if let keyspace { lines.append("Its keyspace is \(keyspace).") }
         if !unassigned_slots.isEmpty {
             lines.append(
-                "\("warning:", .yellow) the slots \(Format.slots(unassigned_slots)) had no owner")
+                """
+                \("warning:", .yellow) the backup does not contain the slots \
+                \(Format.slots(unassigned_slots)), which had no owner when it was created
+                """)
         }
         try output.print(self) { lines }
     }

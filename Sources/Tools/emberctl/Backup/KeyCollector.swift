@@ -133,8 +133,8 @@ struct KeyCollector {
         }
         return CommandError(
             """
-            the backup failed: no node sent the slots \(Format.slots(plan.missing.documents)) \
-            within \(Format.duration(timeout))
+            the backup failed: no node sent the keys of slots \
+            \(Format.slots(plan.missing.documents)) within \(Format.duration(timeout))
             """,
             details: causes,
             hint: """

@@ -43,8 +43,8 @@ struct LocationArguments: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            The archive to read a backup ID from: s3://BUCKET/PREFIX or file:///DIRECTORY. \
-            [EMBER_ARCHIVE_URL]
+            The location of the archive that contains the backup: s3://BUCKET/PREFIX or \
+            file:///DIRECTORY. [EMBER_ARCHIVE_URL]
             """,
             valueName: "url"))
     var archiveUrl: String?

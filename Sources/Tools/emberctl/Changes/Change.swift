@@ -17,8 +17,11 @@ struct ChangeOptions: ParsableArguments {
     @Option(
         name: .customLong("override"),
         help: ArgumentHelp(
-            "Accepts the risk that blocks the plan: stops_writes, stops_serving, loses_keys or "
-                + "no_memory. May be repeated.", valueName: "risk"),
+            """
+            Proceeds despite the named risk: stops_writes, stops_serving, loses_keys or \
+            no_memory. May be repeated.
+            """,
+            valueName: "risk"),
         completion: .list(["stops_writes", "stops_serving", "loses_keys", "no_memory"]))
     var overrides: [String] = []
 
@@ -75,7 +78,10 @@ struct Change {
             guard clusterID == nil || clusterID == topology.cluster_id else {
                 throw CommandError(
                     "\(client.endpoint) left the cluster while the command was running",
-                    hint: "check the outcome at another node, with 'emberctl status -e HOST:PORT'")
+                    hint: """
+                        run 'emberctl status -e HOST:PORT' against another node to see whether \
+                        the change was made
+                        """)
             }
             clusterID = topology.cluster_id
             var plan: PlanDocument

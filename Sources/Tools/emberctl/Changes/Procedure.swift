@@ -116,7 +116,7 @@ struct Procedure {
         let pauses = try client.list("/v1/cluster/pauses", \PauseListDocument.pauses)
         guard !pauses.contains(where: { $0.scope == scope.rawValue }) else { return try body() }
         let pause = PauseRequestDocument(
-            reason: "emberctl is applying a change with several steps",
+            reason: "paused by emberctl while it applies a change that takes several steps",
             expires_at: Self.pauseLength.timeFromNow)
         try send(APIRequest("PUT", scope.path, json: pause))
         let result = Result(catching: body)
@@ -139,7 +139,7 @@ struct Procedure {
             guard let busy else { return }
             let reasons =
                 try client.specPlan().reasons + [
-                    "\(busy.address) is still a primary or replica"
+                    "\(busy.address) is still in use as a primary or replica"
                 ]
             if let timeout = options.timeout?.duration, ContinuousClock.now - start >= timeout {
                 throw CommandError(

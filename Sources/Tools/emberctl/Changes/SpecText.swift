@@ -84,7 +84,7 @@ extension SpecPlanDocument {
             })
         add("Blockers:", blockers.map { ($0.code, StyledText($0.message.inOurTerms)) })
         add(
-            "Placed manually, so the autopilot does not move them:",
+            "Manually placed primaries and slots, which the autopilot will not move for now:",
             operator_holds.map { hold in
                 let slots = "\(hold.slot_count ?? 0) slots"
                 let subject = hold.shard_id.map { "the primary of \(shard($0))" } ?? slots

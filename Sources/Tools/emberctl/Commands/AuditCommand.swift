@@ -20,7 +20,8 @@ struct AuditCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Filters by subject prefix, such as node: or user:app.", valueName: "text"))
+            "Filters by the affected resource, given as a prefix such as node: or user:app.",
+            valueName: "text"))
     var subject: String?
 
     @Option(help: ArgumentHelp("Shows the records after this record ID.", valueName: "id"))

@@ -13,7 +13,7 @@ struct ConfigCommand: ParsableCommand {
 
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows all settings, or the value of one.")
+            abstract: "Shows all cluster settings, or the value of a single setting.")
 
         @Argument(help: "The name of a setting.") var name: String?
         @OptionGroup var options: GlobalOptions
@@ -148,10 +148,7 @@ extension [String: SettingValue] {
         let remark =
             name.contains("_")
             ? "Redis parameters use dashes, as in maxmemory-policy."
-            : """
-            If a parameter is not set cluster-wide, each node uses its own value; see CONFIG \
-            GET.
-            """
+            : "Without a cluster-wide value, each node uses its own value; see CONFIG GET."
         throw CommandError(
             "the cluster has no setting '\(name)'", details: [remark],
             hint: keys.sorted().closest(to: name).map { "did you mean '\($0)'?" }

@@ -13,7 +13,7 @@ struct FunctionCommand: ParsableCommand {
     }
 
     private static let pendingNote =
-        "These nodes use the old libraries until they receive the change."
+        "The listed nodes use the old function libraries until they receive the change."
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(

@@ -13,15 +13,18 @@ struct ImportCommand: ParsableCommand {
 
     @Argument(
         help: """
-            The address of the source primary or of any source cluster node; with --sentinel, the \
-            master name.
+            The Redis server to import from: the address of its primary, or of any node of a \
+            Redis Cluster. With --sentinel, the master name.
             """)
     var source: String?
 
-    @Option(help: ArgumentHelp("An RDB file in the data directory of the node.", valueName: "name"))
+    @Option(
+        help: ArgumentHelp(
+            "The name of an RDB file to import from the node's data directory.", valueName: "name"))
     var file: String?
 
-    @Option(help: "An ACL user of the source.") var username: String?
+    @Option(help: "The ACL user name for authenticating to the source server.")
+    var username: String?
 
     @Option(
         help: ArgumentHelp(
@@ -37,7 +40,9 @@ struct ImportCommand: ParsableCommand {
             valueName: "address"))
     var sentinel: [String] = []
 
-    @Option(help: ArgumentHelp("An ACL user of the sentinels.", valueName: "username"))
+    @Option(
+        help: ArgumentHelp(
+            "The ACL user name for authenticating to the sentinels.", valueName: "username"))
     var sentinelUsername: String?
 
     @Option(
@@ -52,7 +57,8 @@ struct ImportCommand: ParsableCommand {
     @Flag(help: "Allows an empty cluster with an eviction policy to evict keys that do not fit.")
     var allowEviction = false
     @Flag(help: "Skips data that this cluster does not support.") var partial = false
-    @Flag(help: "Cuts over as soon as the keys are copied.") var cutover = false
+    @Flag(help: "Finishes the import (cuts over) as soon as the keys are copied.")
+    var cutover = false
 
     @OptionGroup var change: ChangeOptions
     @OptionGroup var follow: FollowOptions

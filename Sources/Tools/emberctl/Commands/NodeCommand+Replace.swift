@@ -86,7 +86,7 @@ extension NodeCommand {
             else { return }
             throw CommandError(
                 "\(address.text) already belongs to shard \(Format.id(successor.shard_id))",
-                hint: "specify a new node or a spare")
+                hint: "specify a new node or a spare as the replacement")
         }
 
         private func attach(to shard: ShardDocument, by procedure: Procedure) throws {
@@ -111,7 +111,7 @@ extension NodeCommand {
                     successor($0.client), in: shard.id, $0.client, timeout: steps.timeout?.duration)
             }
             guard !isLeaving else {
-                return procedure.add(["wait until the autopilot has made \(old.address) a spare"]) {
+                return procedure.add(["wait for the autopilot to drain \(old.address)"]) {
                     try $0.waitForRelease(of: [old])
                 }
             }

@@ -86,8 +86,10 @@ struct NodeCommand: ParsableCommand {
                 let id = Format.id(member.id)
                 throw CommandError(
                     "\(address.text) is the address of member \(id), which is down",
-                    hint: "if a new node runs there, add --take-over-address, and then remove "
-                        + "the old member")
+                    hint: """
+                        if a new node now uses that address, add --take-over-address, and then \
+                        remove the old member
+                        """)
             }
             if takeOverAddress {
                 // The plan is empty, because a member is listed at that address.
@@ -168,7 +170,7 @@ struct NodeCommand: ParsableCommand {
             static func help(for mark: Mark) -> ArgumentHelp? {
                 mark == .leaving
                     ? "Tells the autopilot to move all data off the node."
-                    : "Clears the leaving mark, so the node can be used again."
+                    : "Undoes --leaving, so that the autopilot can use the node again."
             }
         }
 
@@ -230,7 +232,10 @@ struct NodeCommand: ParsableCommand {
     struct Drain: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Moves a node's workload to other nodes, before you stop or remove it.",
-            discussion: "A replica takes over. If there is none, the slots move to other shards.")
+            discussion: """
+                If the node is a primary, a replica takes over. Without a replica, the node's \
+                slots move to other shards.
+                """)
 
         @Argument(help: "The node's ID or address.") var node: String
 

@@ -152,7 +152,10 @@ struct OperationCommand: ParsableCommand {
 
         @Option(
             help: ArgumentHelp(
-                "For a key operation: the keys scanned per second on each primary.",
+                """
+                The number of keys that each primary scans per second, for operations started \
+                with 'emberctl keys'.
+                """,
                 valueName: "count"))
         var keysPerSecond: KeyRate?
 
@@ -222,8 +225,8 @@ struct OperationCommand: ParsableCommand {
 
         @Flag(
             help: """
-                Ends the migration of a slot whose source or target is gone. The keys on that side \
-                are lost.
+                Cancels a manual slot migration even though its source or target primary is \
+                down. The slot's keys on the failed node are lost.
                 """)
         var unsafe = false
 
@@ -257,7 +260,8 @@ struct OperationCommand: ParsableCommand {
 
     struct Acknowledge: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Acknowledges a failover, so that it no longer blocks automatic failovers.")
+            abstract:
+                "Acknowledges a failover, so that its shard can fail over automatically again.")
 
         @OptionGroup var steering: Steering
         @OptionGroup var options: GlobalOptions

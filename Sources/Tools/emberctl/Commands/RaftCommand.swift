@@ -8,7 +8,10 @@ struct RaftCommand: ParsableCommand {
 
     struct Status: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows the Raft group, as the leader sees it if there is one.")
+            abstract: """
+                Shows the Raft members and their state, as reported by the leader if there is \
+                one.
+                """)
 
         @OptionGroup var options: GlobalOptions
 
@@ -18,9 +21,10 @@ struct RaftCommand: ParsableCommand {
             var request = APIRequest("GET", "/v1/raft")
             request.isRetried = false
             request.query["node_id"] = topology.leader_id
+            let hasty = client.pinned(to: client.endpoint, retryTimeout: .zero)
             let reads = OptionalReads()
             let fetched = reads.fetch("the leader's Raft status") {
-                try client.send(request).decode(RaftDocument.self)
+                try hasty.send(request).decode(RaftDocument.self)
             }
             let raft = try fetched ?? client.get("/v1/raft", as: RaftDocument.self)
             reads.report()
@@ -50,7 +54,9 @@ struct RaftCommand: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Makes another voter the leader.")
 
         @Option(
-            help: ArgumentHelp("The next leader; by default the best voter.", valueName: "node"))
+            help: ArgumentHelp(
+                "The voter to make the leader; by default the current leader chooses one.",
+                valueName: "node"))
         var to: String?
 
         @OptionGroup var change: ChangeOptions
@@ -83,12 +89,13 @@ struct RaftCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Sets whether a node should be a Raft voter.",
             discussion: """
-                The leader applies the preference shortly, but keeps any voters that the cluster \
-                needs.
+                The Raft leader applies the preference in the background. A node remains a voter \
+                for as long as the cluster needs its vote.
                 """)
 
         @Argument(help: "The node's ID or address.") var node: String
-        @Argument(help: "The voting preference. With auto, the leader decides.")
+        @Argument(
+            help: "Whether the node should be a Raft voter. With auto, the Raft leader decides.")
         var preference: Preference
 
         @OptionGroup var change: ChangeOptions

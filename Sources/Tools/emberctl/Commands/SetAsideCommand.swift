@@ -14,7 +14,8 @@ struct SetAsideCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lists a node's entries, with their files in its data directory.")
+            abstract:
+                "Lists the data that a node has saved to files (set aside), with the file names.")
 
         @Argument(help: "The node's ID or address.") var node: String
         @OptionGroup var options: GlobalOptions
@@ -39,7 +40,7 @@ struct SetAsideCommand: ParsableCommand {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Permanently deletes the files of an entry.")
+            abstract: "Permanently deletes the saved key files of a set-aside entry.")
 
         @Argument(help: "The node's ID or address.") var node: String
         @Argument(help: "The entry ID, from 'emberctl set-aside list'.") var id: String
@@ -52,8 +53,11 @@ struct SetAsideCommand: ParsableCommand {
             let member = try client.node(named: node)
             let path = "/v1/set_aside/\(APIRequest.escape(id))"
             var removal = Change(APIRequest("DELETE", path, query: ["node_id": member.id]))
-            removal.describe = { _, _ in ["delete the files of \(id) at \(member.address)"] }
-            removal.whenEmpty = "Nothing to do: \(member.address) has no such entry."
+            removal.describe = { _, _ in
+                ["delete the files of set-aside entry \(id) on node \(member.address)"]
+            }
+            removal.whenEmpty =
+                "Nothing to do: \(member.address) has no set-aside entry with this ID."
             // The files are no part of the topology, which If-Match compares.
             removal.bind = { _, _ in }
             guard try removal.apply(with: client, change, output: options.output) != nil

@@ -101,7 +101,7 @@ extension SlotsCommand {
             let slots = try ranges ?? SlotSet(documents: client.topology().unassigned_slots)
             guard !slots.isEmpty else {
                 throw CommandError(
-                    "all slots have an owner",
+                    "there are no slots to assign, because all slots have an owner",
                     hint: "use 'emberctl slots move' to move assigned slots with their keys")
             }
             try waitForFormerOwner(of: slots, client)

@@ -10,7 +10,7 @@ struct SlotsCommand: ParsableCommand {
     struct Move: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Moves slots and their keys to another shard, without downtime.",
-            discussion: "  emberctl slots move 0-999,5000 --to 10.0.0.2:6379 --rate 20MB")
+            discussion: "  emberctl slots move 0-999,5000 --to 10.0.0.2:6379 --rate 20mb")
 
         @Argument(help: "Slots and slot ranges, separated by commas.", transform: SlotSet.parse)
         var ranges: SlotSet
@@ -39,7 +39,8 @@ struct SlotsCommand: ParsableCommand {
 struct RebalanceCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rebalance", abstract: "Spreads the slots evenly over the shards.",
-        discussion: "Only the moves shown in the plan are made.")
+        discussion:
+            "The command shows the planned slot moves first, and then makes exactly those moves.")
 
     @Option(
         help: ArgumentHelp(
@@ -102,7 +103,10 @@ struct RebalanceCommand: ParsableCommand {
 struct MoveOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "The maximum bytes per second that each shard sends, such as 20MB; 0 means unlimited.",
+            """
+            The maximum bytes per second that each shard sends, such as 20mb; 0 means unlimited. \
+            As in Redis, 1k is 1,000 bytes and 1kb is 1,024.
+            """,
             valueName: "bytes"))
     var rate: ByteCount?
 

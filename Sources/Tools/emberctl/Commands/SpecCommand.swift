@@ -97,7 +97,7 @@ struct SpecCommand: ParsableCommand {
     struct Apply: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract:
-                "Runs the steps that are proposed in advise mode, until the cluster is converged.")
+                "Runs the steps that the autopilot proposes, until the cluster matches its spec.")
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var follow: FollowOptions
@@ -110,7 +110,7 @@ struct SpecCommand: ParsableCommand {
             order.whenEmpty = "Nothing to do: the cluster is converged."
             // The operation waits for what passes by itself, and fails with any other blocker.
             if !plan.differences.isEmpty {
-                order.unplannedSteps = ["run the remaining steps as they become possible"]
+                order.unplannedSteps = ["run the autopilot's steps until the spec is met"]
             }
             try order.start(with: client, change, follow, output: options.output)
         }

@@ -35,7 +35,7 @@ struct TokenCommand: ParsableCommand {
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Creates a token for a user.",
-            discussion: "Its secret is shown once. The cluster keeps only a hash.")
+            discussion: "The token's secret is shown only once. The cluster stores only its hash.")
 
         @Argument(help: "The token's name.") var name: String
 

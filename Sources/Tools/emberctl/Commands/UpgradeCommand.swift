@@ -61,7 +61,7 @@ extension FeatureLevelDocument {
     func lines(naming name: (String) -> String) -> [StyledText] {
         let present: StyledText = "The feature level is \(level) (release \(release))."
         guard let next_level, let next_release else {
-            return [present, "This is the highest level that the connected node supports."]
+            return [present, "This is the highest feature level that the connected node supports."]
         }
         let next = "level \(next_level) (release \(next_release))"
         guard !held_back_by.isEmpty else {

@@ -175,10 +175,10 @@ struct UserOptions: ParsableArguments {
     @Flag(help: "Accepts any password, like nopass in Redis.")
     var anyPassword = false
 
-    @Flag(help: "Accepts the user's passwords and tokens.")
+    @Flag(help: "Enables the user, so that it can authenticate with its passwords and tokens.")
     var enable = false
 
-    @Flag(help: "Refuses the user's passwords and tokens.")
+    @Flag(help: "Disables the user, so that its passwords and tokens are rejected.")
     var disable = false
 
     func validate() throws {

@@ -35,7 +35,10 @@ struct DebugCommand: ParsableCommand {
             }
             if report.missing.count > Self.shownGapLimit {
                 Terminal.note(
-                    "missing.txt in the bundle lists all \(report.missing.count) missing items.")
+                    """
+                    Some data could not be collected; missing.txt in the bundle lists all \
+                    \(report.missing.count) missing items.
+                    """)
             }
             try options.output.print(report) {
                 let nodes = Format.count(report.node_count, "node")

@@ -39,7 +39,7 @@ struct DevShape: Equatable {
         }
         guard nodeCount.isMultiple(of: replicas + 1) else {
             throw CommandError(
-                "\(nodeCount) nodes cannot be divided into shards of \(replicas + 1)",
+                "\(nodeCount) nodes cannot be divided into shards of \(replicas + 1) nodes each",
                 hint: "make --nodes a multiple of \(replicas + 1)", status: .usage)
         }
     }

@@ -337,7 +337,7 @@ struct DevOptions: ParsableArguments {
         return CommandError(
             "there is no local cluster in \(try path())",
             details: Set(parents).filter(DevCluster.exists).sorted().map {
-                "a local cluster is running in --dir \($0)"
+                "a local cluster is running in another directory; select it with --dir \($0)"
             },
             hint: "start one with '\(command("up"))'")
     }

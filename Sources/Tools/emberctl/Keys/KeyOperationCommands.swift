@@ -31,7 +31,8 @@ struct KeyChangeOptions: ParsableArguments {
     @Argument(help: "A glob as in SCAN MATCH, such as 'session:*'. Quote it for the shell.")
     var pattern: String
 
-    @Flag(help: "Allows a pattern that contains only wildcards.") var allKeys = false
+    @Flag(help: "Allows a pattern of only wildcards, such as '*', which can match every key.")
+    var allKeys = false
 
     @OptionGroup var selection: KeySelection
     @OptionGroup var change: ChangeOptions
@@ -65,7 +66,10 @@ struct KeyChangeOptions: ParsableArguments {
 struct KeysDelete: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "delete", abstract: "Deletes the keys that match a pattern, in all shards.",
-        discussion: "The plan counts the keys, and shows some of them.")
+        discussion: """
+            Before asking for confirmation, the command counts the matching keys and shows \
+            examples.
+            """)
 
     @OptionGroup var keys: KeyChangeOptions
     @OptionGroup var options: GlobalOptions
@@ -107,7 +111,7 @@ struct KeysExpire: ParsableCommand {
 
 struct KeysCount: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "count", abstract: "Counts the keys that match a pattern, and shows some.")
+        commandName: "count", abstract: "Counts the keys that match a pattern, and shows examples.")
 
     @Argument(help: "A glob pattern as in SCAN MATCH; by default all keys.") var pattern: String?
     @OptionGroup var selection: KeySelection
@@ -123,11 +127,17 @@ struct KeysCount: ParsableCommand {
 struct KeysResult: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "result",
-        abstract: "Shows the results of a key operation, even while it is running.",
-        discussion: "The cluster keeps the results of the last 16 such operations.")
+        abstract: """
+            Shows the results of a 'keys' count, analysis, deletion or expiry, even while it \
+            runs.
+            """,
+        discussion:
+            "The cluster keeps the results of the last 16 operations started with 'emberctl keys'.")
 
     @Argument(help: "The operation ID.") var id: String
-    @Option(help: "The metric that ranks the largest keys of an analysis.")
+    @Option(
+        help:
+            "The metric by which to sort the largest keys in a result of 'emberctl keys analyze'.")
     var by = KeysAnalyze.Ranking.memory
     @OptionGroup var options: GlobalOptions
 

@@ -3,7 +3,8 @@ import ArgumentParser
 
 struct KeysAnalyze: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "analyze", abstract: "Finds the largest keys, and memory by type and prefix.",
+        commandName: "analyze",
+        abstract: "Finds the largest keys, and shows memory usage by key type and prefix.",
         discussion: "Scans all keys at a limited rate, without changing them.")
 
     enum Ranking: String, ExpressibleByArgument, CaseIterable {
@@ -15,14 +16,19 @@ struct KeysAnalyze: ParsableCommand {
         help: ArgumentHelp(
             "The number of largest keys to show per type, up to 20.", valueName: "number"))
     var top = 5
-    @Option(help: "The metric that ranks the largest keys.") var by = Ranking.memory
+    @Option(help: "The metric by which to sort the largest keys.") var by = Ranking.memory
     @Option(
         help: ArgumentHelp(
             "The separator between the segments of a key name.", valueName: "text"))
     var delimiter = ":"
     @Option(
         help: ArgumentHelp(
-            "The number of segments that form a prefix.", valueName: "number")) var depth = 1
+            """
+            The number of leading key name segments by which to group keys; with 2, a:b:c is \
+            grouped under a:b.
+            """,
+            valueName: "number"))
+    var depth = 1
     @OptionGroup var selection: KeySelection
     @OptionGroup var options: GlobalOptions
 

@@ -16,7 +16,8 @@ struct KeysCommand: ParsableCommand {
 struct DatabaseOption: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "The database, in a cluster that has several. (default: 0)", valueName: "number"))
+            "The database number, in a cluster with numbered databases. (default: 0)",
+            valueName: "number"))
     var database: Int?
 
     var query: [String: String] { database.map { ["database": "\($0)"] } ?? [:] }

@@ -14,7 +14,7 @@ struct KeysDatabases: ParsableCommand {
         guard !databases.isEmpty else {
             throw CommandError(
                 "this cluster is sharded (keyspace slots), so it has no databases",
-                hint: "'emberctl slots top' lists its largest slots")
+                hint: "to see the slots with the most data, run 'emberctl slots top'")
         }
         let shown = databases.filter { all || $0.key_count > 0 }
         let titles = ["DATABASE", "KEYS", "EXPIRING", "MEMORY", "TRAFFIC"]

@@ -49,7 +49,9 @@ struct KeysHot: ParsableCommand {
             ])
         }
         let total = rate(hot.commands_per_second)
-        return table.lines + ["", "\(total) commands on keys\(scope) per second, over \(window)."]
+        let summary: StyledText =
+            "Total: \(total) key commands per second\(scope), measured over \(window)."
+        return table.lines + ["", summary]
     }
 
     private static func rate(_ perSecond: Double) -> String {

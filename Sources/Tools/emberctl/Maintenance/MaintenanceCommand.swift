@@ -20,8 +20,8 @@ struct MaintenanceCommand: ParsableCommand {
                 "Node IDs or addresses, separated by commas.", valueName: "nodes"))
         var nodes: String?
 
-        @Option(help: "All nodes with this host label.") var host: String?
-        @Option(help: "All nodes of this zone.") var zone: String?
+        @Option(help: "Selects all nodes with this host label.") var host: String?
+        @Option(help: "Selects all nodes in this zone.") var zone: String?
 
         func validate() throws {
             guard [nodes != nil, host != nil, zone != nil].count(where: { $0 }) == 1 else {
@@ -65,8 +65,10 @@ struct MaintenanceCommand: ParsableCommand {
     struct Check: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Checks whether it is safe to stop nodes now, and exits with 1 if not.",
-            discussion:
-                "The check reserves nothing. Use 'emberctl maintenance start' to reserve a window.")
+            discussion: """
+                The result can change at any time. To make sure that the nodes stay safe to \
+                stop, request a window with 'emberctl maintenance start'.
+                """)
 
         @OptionGroup var scope: Scope
         @OptionGroup var options: GlobalOptions
@@ -104,7 +106,8 @@ struct MaintenanceCommand: ParsableCommand {
 
         @Option(
             help: """
-                The window's owner. Repeating a request with the same owner returns the same window.
+                A name that identifies who requests the maintenance window. Repeating a request \
+                with the same owner returns the same window.
                 """)
         var owner: String?
 
@@ -163,7 +166,8 @@ struct MaintenanceCommand: ParsableCommand {
 
         @Flag(
             help: """
-                Also waits for the nodes to restart. Use it if the command returns before they stop.
+                Waits until the nodes have actually restarted. Use this option if your command \
+                returns before the nodes stop, as a reboot does.
                 """)
         var expectRestart = false
 
@@ -257,7 +261,7 @@ struct MaintenanceCommand: ParsableCommand {
             let maintenance = try client.maintenance(named: id)
             guard maintenance.isOpen else {
                 throw CommandError(
-                    "maintenance window \(maintenance.shortID) has ended (\(maintenance.state))",
+                    "maintenance window \(maintenance.shortID) is not open (\(maintenance.state))",
                     hint: "request a new window with 'emberctl maintenance start'")
             }
             let renewed: MaintenanceWindowDocument = try client.send(maintenance.renewal).decode()

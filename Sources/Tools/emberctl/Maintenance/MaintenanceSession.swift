@@ -103,7 +103,7 @@ final class MaintenanceSession {
     func waitForNodes(
         of maintenance: MaintenanceWindowDocument, after boots: [String: UInt64]
     ) throws {
-        try wait(failure: "the nodes are not back") {
+        try wait(failure: "the nodes under maintenance are not back in service") {
             try checkHeld(maintenance)
             let nodes = try client.nodesThroughLeader().filter { maintenance.nodes.contains($0.id) }
             let topology = try client.topology()
@@ -152,7 +152,7 @@ final class MaintenanceSession {
         Interrupt.reset()
         cancel(except: used)
         guard let used, isHeld(used) else { return }
-        Terminal.note("Maintenance window \(used.shortID) stays granted until it expires.")
+        Terminal.note("Maintenance window \(used.shortID) remains open until it expires.")
     }
 
     // MARK: Waiting and renewing

@@ -66,15 +66,20 @@ final class RollingRestart {
             throw CommandError(
                 "an earlier rolling restart (\(open.owner)) is not finished",
                 hint: """
-                    if it was interrupted, add --resume, or find its windows with 'emberctl \
-                    maintenance list' and cancel them with 'emberctl operation cancel'
+                    to continue an interrupted rolling restart, add --resume; to abandon it, \
+                    find its maintenance windows with 'emberctl maintenance list' and cancel \
+                    them with 'emberctl operation cancel'
                     """)
         }
         let down = nodes.filter { $0.health != "alive" }
         guard down.isEmpty else {
             throw CommandError(
-                "not all nodes are alive", details: down.map { "\($0.shownAddress) is down" },
-                hint: "start or remove them first; if a rolling restart has failed, add --resume",
+                "cannot start a rolling restart, because not all nodes are alive",
+                details: down.map { "\($0.shownAddress) is down" },
+                hint: """
+                    start or remove the nodes that are down; to continue a failed rolling \
+                    restart, add --resume
+                    """,
                 status: .unhealthy)
         }
     }
@@ -232,7 +237,11 @@ final class RollingRestart {
         let planner = try planner()
         let later = session.held.filter { $0.id != wave.id }
         guard !later.allSatisfy({ $0.isOpen && planner.allows($0.nodes) }) else { return }
-        output.say("The cluster state changed, so the remaining waves were planned again.")
+        output.say(
+            """
+            The cluster state changed, so the restart order of the remaining nodes was planned \
+            again.
+            """)
         session.cancel(except: wave)
         try enqueue(plan(after: []))
     }

@@ -21,11 +21,18 @@ struct RollingRestartCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The maximum number of commands to run in parallel; by default a whole wave.",
+            """
+            The maximum number of nodes to restart in parallel; by default all nodes of a batch \
+            (wave).
+            """,
             valueName: "count"))
     var parallel: Int?
 
-    @Flag(help: "Resumes the last rolling restart, skipping completed waves.")
+    @Flag(
+        help: """
+            Resumes the last rolling restart, skipping the batches of nodes that it has \
+            completed.
+            """)
     var resume = false
 
     @OptionGroup var holding: SessionOptions

@@ -1,4 +1,5 @@
 import ArgumentParser
+import EmberCluster
 
 /// A duration on the command line: `500ms`, `30s`, `5m`, `2h` or `7d`.
 struct TimeSpan: ExpressibleByArgument, Hashable, Sendable {
@@ -17,16 +18,12 @@ struct TimeSpan: ExpressibleByArgument, Hashable, Sendable {
     var defaultValueDescription: String { Format.duration(duration) }
 }
 
-/// A number of bytes on the command line: `4096`, `500kB`, `20MB` or `1GiB`.
+/// A number of bytes on the command line: `4096`, `500k`, `20mb` or `1GiB`. At most 2^50.
 struct ByteCount: ExpressibleByArgument, Hashable, Sendable {
     var bytes: Int
 
     init?(argument: String) {
-        let units = [
-            "": 1, "b": 1, "kb": 1_000, "mb": 1_000_000, "gb": 1_000_000_000, "kib": 1 << 10,
-            "mib": 1 << 20, "gib": 1 << 30,
-        ]
-        guard let bytes = scaled(argument, by: units) else { return nil }
+        guard let bytes = Int(sizeOption: argument), bytes <= 1 << 50 else { return nil }
         self.bytes = bytes
     }
 }

@@ -60,27 +60,36 @@ struct SpecOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "How long the load is measured before a slot moves.", valueName: "duration"))
+            "How long the autopilot measures the load before it moves slots to balance it.",
+            valueName: "duration"))
     var balanceWindow: TimeSpan?
 
     @Option(
         help: ArgumentHelp(
             """
-            The autopilot mode for replicas, failure domains and the number of shards: off, advise \
-            or auto.
+            Whether the autopilot maintains the number of shards and replicas, and their spread \
+            across zones or hosts: off, advise (only propose steps) or auto.
             """,
             valueName: "mode"), completion: .list(modes))
     var shape: String?
 
     @Option(
         help: ArgumentHelp(
-            "The autopilot mode for primary placement: off, advise or auto.", valueName: "mode"),
+            """
+            Whether the autopilot chooses which nodes are primaries: off, advise (only propose \
+            steps) or auto.
+            """,
+            valueName: "mode"),
         completion: .list(modes))
     var primaries: String?
 
     @Option(
         help: ArgumentHelp(
-            "The autopilot mode for load balancing: off, advise or auto.", valueName: "mode"),
+            """
+            Whether the autopilot moves slots to balance the load: off, advise (only propose \
+            steps) or auto.
+            """,
+            valueName: "mode"),
         completion: .list(modes))
     var load: String?
 

@@ -76,8 +76,7 @@ final class BackupUpload {
         files = chosen.map { ($0, sizes[$0.name] ?? 0) }
         let byteCount = files.reduce(0) { $0 + $1.byteCount }
         let chosenCount = slots == .all ? keyCount : counts.createdCount + counts.expiredCount
-        summary =
-            """
+        summary = """
             \(Format.count(chosen.count, "file")) from \(manifest.started_at), with \
             \(Format.count(chosenCount, "key")) (\(Format.bytes(byteCount)))
             """
@@ -181,7 +180,11 @@ extension BackupManifest {
     fileprivate func files(with slots: SlotSet) throws -> [File] {
         let chosen = files.filter { !SlotSet(documents: $0.slots).intersection(slots).isEmpty }
         guard !chosen.isEmpty else {
-            throw CommandError("no shard had these slots when the backup was made")
+            throw CommandError(
+                """
+                the backup contains none of the requested slots, because they were unassigned \
+                when it was created
+                """)
         }
         return chosen
     }

@@ -37,10 +37,11 @@ struct Restore: ParsableCommand {
     @Option(
         help: ArgumentHelp(
             """
-            Restores only this database. If only the backup has numbered databases, this is \
-            the database to read; if only the cluster has them, it is the database to write to. \
-            In both cases the default is 0.
-            """, valueName: "number"),
+            Restores only this database. When restoring numbered databases into a sharded \
+            cluster, it selects the source database; when restoring a sharded backup into \
+            numbered databases, the target. In both cases the default is 0.
+            """,
+            valueName: "number"),
         transform: {
             guard let number = Int($0), number < 1_024, let database = Database(number) else {
                 throw ValidationError("the database must be a number from 0 to 1023")
@@ -66,11 +67,13 @@ struct Restore: ParsableCommand {
     @Option(
         name: .customLong("with"),
         help: ArgumentHelp(
-            "Also restores this part, even if it is skipped by default. May be repeated.",
+            "Also restores this part of the backup in addition to the keys. May be repeated.",
             valueName: "part"))
     var additions: [RestoredPart] = []
 
-    @Option(help: ArgumentHelp("Does not restore this part. May be repeated.", valueName: "part"))
+    @Option(
+        help: ArgumentHelp(
+            "Does not restore this part of the backup. May be repeated.", valueName: "part"))
     var skip: [RestoredPart] = []
 
     @Flag(help: "Allows an empty cluster with an eviction policy to evict keys that do not fit.")
@@ -99,7 +102,10 @@ struct Restore: ParsableCommand {
         // Settings that stop writes would also stop those of the restore.
         guard change.overrides.isEmpty else {
             throw ValidationError(
-                "--override is not available for a restore. Use the option suggested in the plan.")
+                """
+                --override is not available for a restore. If the restore is blocked, its error \
+                message names the option to use.
+                """)
         }
     }
 
@@ -182,7 +188,13 @@ struct Restore: ParsableCommand {
             "/v1/slots/weights", query: ["measure": "keys"])
         guard let counts, counts.weights.count == HashSlot.count,
             let topology = try? client.topology()
-        else { return Terminal.note("\("warning:", .yellow) the keys could not be counted") }
+        else {
+            return Terminal.note(
+                """
+                \("warning:", .yellow) could not count the cluster's keys to verify that the \
+                restore is complete
+                """)
+        }
         var checked = (slots ?? .all).subtracting(SlotSet(documents: counts.unreported_slots))
         for slot in (topology.open_slots ?? []).compactMap({ HashSlot($0.slot) }) {
             checked = checked.subtracting(SlotSet(slot))
@@ -190,16 +202,16 @@ struct Restore: ParsableCommand {
         let shortage = tally.shortage(
             of: checked, found: counts.weights, at: NodeClock.wallMilliseconds())
         guard shortage.keyCount > 0 else { return }
-        let message =
-            """
-            all keys were written, but the slots \(Format.slots(shortage.slots.documents)) are now \
-            missing \(Format.count(shortage.keyCount, "key"))
+        let message = """
+            the restore wrote all keys, but a final count shows that the slots \
+            \(Format.slots(shortage.slots.documents)) are now missing \
+            \(Format.count(shortage.keyCount, "key"))
             """
         let settings: ClusterConfigDocument? = try? client.get("/v1/cluster/config")
         let evicts = (settings?.parameters?["maxmemory-policy"] ?? "noeviction") != "noeviction"
         // A cluster that takes a merge has clients, which may delete keys. A cache evicts some.
         guard !merges, !evicts, !allowEviction else {
-            let cause = merges ? "" : "; they did not fit below maxmemory, and were evicted"
+            let cause = merges ? "" : "; the missing keys were evicted to stay below maxmemory"
             return Terminal.note("\("warning:", .yellow) \(message)\(cause)")
         }
         throw CommandError(

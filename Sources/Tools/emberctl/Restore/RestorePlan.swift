@@ -119,7 +119,8 @@ struct RestorePlan {
     static func keptLines(beside taken: [String]) -> [StyledText] {
         let kept = RestoredPart.allCases.map(\.rawValue).filter { !taken.contains($0) }
         guard !kept.isEmpty else { return [] }
-        return ["keep the cluster's own \(kept.joined(separator: ", ")); see --with"]
+        let parts = kept.joined(separator: ", ")
+        return ["keep the cluster's current \(parts); to restore them too, use --with"]
     }
 
     private func planKeys(under settings: ClusterConfigChangeDocument?) throws -> PlanDocument {

@@ -39,7 +39,8 @@ struct UploadSender {
             if error.status == .interrupted {
                 Terminal.note(
                     """
-                    The restore is unfinished. The cluster waits one minute for the remaining data.
+                    The restore is unfinished. The cluster waits one minute for the upload to \
+                    resume.
                     """)
                 Terminal.note("  Finish it:  run the same command again, now or later")
                 Terminal.note("  Cancel it:  emberctl operation cancel \(operation.id)")

@@ -136,8 +136,8 @@ extension ClusterStatus {
         if cluster.leader_id == nil, let own = nodes.first(where: \.is_self) {
             lines.append(
                 """
-                  This is the view of \(own.address). If that node is partitioned, query another \
-                node.
+                  This status was reported by \(own.address). If that node is cut off from the \
+                cluster, query another node.
                 """)
         }
         if cluster.health != "healthy" { lines.append("  Run 'emberctl findings' for advice.") }
@@ -174,7 +174,7 @@ extension ClusterStatus {
         let count = shards.count { $0.slot_count > 0 && usage[$0.primary_id] == nil }
         guard count > 0 else { return [] }
         let missing = Format.count(count, "shard")
-        return ["These totals leave out \(missing) whose primary did not answer."]
+        return ["These totals exclude \(missing) whose primary did not respond."]
     }
 
     private var autopilot: [StyledText] {
@@ -182,7 +182,8 @@ extension ClusterStatus {
         if plan.is_converged {
             let isCrowded = plan.blockers.contains { $0.code == "too_few_domains" }
             let limit =
-                isCrowded ? ", but there are too few zones or hosts to separate all copies" : ""
+                isCrowded
+                ? ", but there are too few zones or hosts to separate each shard's nodes" : ""
             return ["Spec: \("converged", .green)\(limit)."]
         }
         let steps = plan.steps.isEmpty ? "" : ", \(Format.count(plan.steps.count, "step")) to go"

@@ -36,7 +36,7 @@ struct ReadinessCheck {
         do {
             return try firstBlockers()
         } catch let error as CommandError where error.code == .notFound {
-            return ["the members have just changed: \(error.message)"]
+            return ["a node joined or left the cluster during the check: \(error.message)"]
         }
     }
 
@@ -88,7 +88,12 @@ struct ReadinessCheck {
         let ranges = try client.list(
             request("/v1/slots", query: ["state": "unassigned"]), \SlotListDocument.ranges)
         let shards: [String] = ranges.compactMap { $0.quarantine_shard_id }
-        return shards.first.map { "\(topology.name(ofShard: $0)) may still serve its former slots" }
+        return shards.first.map {
+            """
+            \(topology.name(ofShard: $0)) has not yet confirmed that it has stopped serving the \
+            unassigned slots
+            """
+        }
     }
 
     private func votingBlocker(
@@ -134,10 +139,11 @@ struct ReadinessCheck {
         var found = report.checks.filter { !$0.is_ok && !$0.is_advisory }.map { $0.message }
         let aliveCount = topology.nodes.count { $0.health == "alive" }
         if view.nodes.alive != aliveCount {
-            found.append("it sees \(view.nodes.alive) nodes alive instead of \(aliveCount)")
+            found.append("the node sees \(view.nodes.alive) nodes alive instead of \(aliveCount)")
         }
         if requiresHealth, view.health != "healthy" {
-            found.append(view.failedChecks.first ?? "it reports the cluster as \(view.health)")
+            found.append(
+                view.failedChecks.first ?? "the node reports the cluster as \(view.health)")
         }
         return found.map { "\(node.address): \($0)" }
     }

@@ -57,7 +57,11 @@ extension FailoverPlanTests {
         let job = order(.graceful, to: Self.node(2))
         let view = view(shard, leaseEnd: .zero, hasEnded: hasEnded, job: job, ready: [Self.node(2)])
         let steps = self.steps(in: view, answers: [answer(2, 5), answer(3, 9), answer(4, 1)])
-        let error = ClusterError.notReady("the primary did not complete the handover")
+        let error = ClusterError.notReady(
+            """
+            the planned failover was abandoned, because the primary did not complete the handover; \
+            check the primary, and try again
+            """)
         #expect(steps.contains(.end(job.id, .failed(error))))
         guard case .append(let failover)? = steps.last else {
             return #expect(Bool(false), "\(steps)")

@@ -252,7 +252,7 @@ import WireCodec
     @Test func `a restarted replica waits for the last primary, which may have more`() {
         let waiting = plan([recovered(2, 100)])
         #expect(waiting.successor == nil && waiting.awaited == [1, 3].map(Self.node))
-        #expect(waiting.blocker.contains("waiting for \(Self.node(1).short)"))
+        #expect(waiting.blocker.contains("waiting for a response from \(Self.node(1).short)"))
         #expect(verdicts(waiting) == [.restarted, .silent, .silent])
         let back = plan([recovered(1, 120), recovered(2, 100)], hasReturned: true)
         #expect(back.successor?.process.id == Self.node(1))

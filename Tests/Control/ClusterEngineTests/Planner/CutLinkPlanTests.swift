@@ -115,7 +115,7 @@ import Testing
         cluster.cut(0, from: 3)
         #expect(blockers(toStopping: 2, in: cluster) == [])
         cluster.cut(1, from: 3)
-        #expect(blockers(toStopping: 2, in: cluster).contains { $0.contains("the only node") })
+        #expect(blockers(toStopping: 2, in: cluster).contains { $0.contains("be cut off") })
     }
 
     @Test func `a maintenance does not count on a spare that is cut off`() {

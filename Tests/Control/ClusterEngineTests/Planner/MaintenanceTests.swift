@@ -334,6 +334,9 @@ import Testing
             return
         }
         #expect(cluster.grant(second, at: cluster.state.revision) == .refused(.conflictingJob(job)))
+        let reason = "shard \(cluster.shard(of: 0).id.short) is failing over (operation \(job))"
+        let errors = cluster.plan(of: second).blockers.map(\.error)
+        #expect(errors.contains(ClusterError.notReady(reason)))
     }
 
     // MARK: Its end

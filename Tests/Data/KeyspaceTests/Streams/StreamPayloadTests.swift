@@ -163,7 +163,7 @@ import Testing
         #expect(restore(payload(nameByteCount: 1), as: .stream, into: store) == ok)
         #expect(store.send(line: "XINFO STREAM s").contains("tree-keys\r\n:3\r\n"))
         let reply = restore(payload(nameByteCount: 40_000), as: .stream, into: store)
-        #expect(reply.hasPrefix("-ERR the stream has too many entries"))
+        #expect(reply.hasPrefix("-ERR the stream in the payload cannot be restored"))
     }
 
     @Test func `commands rebuild what the commands of Redis cannot`() throws {

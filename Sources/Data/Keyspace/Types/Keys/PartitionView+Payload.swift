@@ -98,7 +98,11 @@ extension PartitionView {
             guard overhead <= 256 * value.byteCount,
                 stream.value.entries.chunks.allSatisfy({ $0.count <= StreamChunk.entryLimit })
             else {
-                reply.error("ERR the stream has too many entries that share long field names")
+                reply.error(
+                    """
+                    ERR the stream in the payload cannot be restored, because too many of its \
+                    entries share long field names
+                    """)
                 return false
             }
         }

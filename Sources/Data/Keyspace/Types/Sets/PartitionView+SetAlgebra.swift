@@ -7,7 +7,7 @@ enum SetOperation {
     case union, intersection, difference
 
     static let refusal = ArgumentError(
-        "ERR the keys have too many members; combine fewer keys at a time")
+        "ERR the input sets have too many members for one command; combine fewer keys at a time")
 
     /// Throws if the operation would read too much. `COPY` makes a large input at almost no cost,
     /// so the memory of a node is no bound. The two largest inputs are free, so that any result can

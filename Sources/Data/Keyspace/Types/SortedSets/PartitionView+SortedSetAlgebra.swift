@@ -113,7 +113,9 @@ private struct Combination {
         // Each mention of a key has its own weight, so a short request could take minutes.
         guard !repeats.isExcessive else {
             throw ArgumentError(
-                "ERR the repeated keys have too many members; list each key once and use WEIGHTS")
+                """
+                ERR large input keys are listed more than once; list each key once and use WEIGHTS
+                """)
         }
         try operation.checkWork(on: operands.map { ($0.entry, $0.count) })
     }

@@ -128,7 +128,7 @@ extension PartitionView {
         var repeats = RepeatedKeys()
         for entry in streams { repeats.add(entry, elementCount: entry.stream.count) }
         if repeats.isExcessive {
-            reply.error("ERR the repeated streams are too large; list each stream only once")
+            reply.error("ERR large streams are listed more than once; list each stream only once")
         }
         return !repeats.isExcessive
     }

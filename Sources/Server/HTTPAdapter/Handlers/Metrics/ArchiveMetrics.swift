@@ -19,11 +19,12 @@ enum ArchiveMetrics {
             "ember_archive_bytes", "Total size of the backups and writes in the archive.",
             summary.byteCount)
         page.gauge(
-            "ember_archive_damaged", "1 while a missing or unreadable object is reported.",
+            "ember_archive_damaged",
+            "Whether an object in the backup archive is known to be missing or unreadable.",
             summary.damage == nil ? 0 : 1)
         page.gauge(
             "ember_archive_maintenance_failing",
-            "1 while objects of the archive cannot be checked, merged or deleted.",
+            "Whether archive maintenance (checking, merging and deleting objects) is failing.",
             summary.maintenanceError == nil ? 0 : 1)
         if let time = summary.lastBackupAt {
             page.gauge(
@@ -40,18 +41,26 @@ enum ArchiveMetrics {
         if let time = archive.lastUnresolvedFlushTime {
             page.gauge(
                 "ember_unresolved_flush_timestamp_seconds",
-                "Time of the latest FLUSHALL or FLUSHDB that was neither undone nor dismissed, "
-                    + "if any.",
+                """
+                Time of the latest FLUSHALL or FLUSHDB. Absent once the keys are restored or an \
+                operator dismisses the finding.
+                """,
                 Double(time) / 1e3)
         }
         guard let window = summary.window, view.state.archivesStreams else { return }
         page.gauge(
             "ember_archive_window_start_timestamp_seconds",
-            "Start of the current restorable window. Absent unless writes are being archived.",
+            """
+            Start of the current time range for point-in-time restores. Absent unless writes are \
+            being archived.
+            """,
             Double(window.lowerBound) / 1e3)
         page.gauge(
             "ember_archive_window_end_timestamp_seconds",
-            "Latest restorable time. Absent unless writes are being archived.",
+            """
+            Latest point in time to which keys can be restored. Absent unless writes are being \
+            archived.
+            """,
             Double(window.upperBound) / 1e3)
     }
 }

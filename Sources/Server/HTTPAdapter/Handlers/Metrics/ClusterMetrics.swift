@@ -17,7 +17,7 @@ enum ClusterMetrics {
         writeNode(view, holdsLease: service.holdsLease, checks: service.readiness, to: &page)
         let writing = view.condition.writingSince?.duration(to: now) ?? .zero
         page.gauge(
-            "ember_disk_write_age_seconds", "Age of the oldest unfinished write or fsync.",
+            "ember_disk_write_age_seconds", "Age of the oldest unfinished disk write or fsync.",
             Double(writing.wholeMilliseconds) / 1e3)
         page.gauge(
             "ember_node_lease_remaining_seconds",
@@ -32,7 +32,7 @@ enum ClusterMetrics {
         _ view: ClusterView, holdsLease: Bool, checks: [ReadinessCheck], to page: inout MetricsText
     ) {
         let role = view.selfNode.map { MemberRole(of: $0.id, in: view.state).rawValue } ?? "none"
-        page.family("ember_node_info", .gauge, "Identity of this node, in the labels; always 1.")
+        page.family("ember_node_info", .gauge, "Always 1; the labels identify this node.")
         page.sample(
             [
                 "cluster_id": view.state.id.description, "node_id": view.selfID.description,
@@ -57,7 +57,8 @@ enum ClusterMetrics {
             "ember_cluster_health", "The cluster's health as this node sees it.", label: "state",
             summary.health)
         page.family(
-            "ember_cluster_slots", .gauge, "Slots by the health of their primary.")
+            "ember_cluster_slots", .gauge,
+            "Number of slots, by the health of the primary that owns them.")
         page.sample(["state": "served"], summary.slotsServed)
         page.sample(["state": "suspect"], summary.slotsSuspect)
         page.sample(["state": "dead"], summary.slotsDead)
@@ -71,13 +72,15 @@ enum ClusterMetrics {
         for cause in Impairment.Cause.allCases {
             page.sample(["cause": cause.name], impairments.count { $0.cause == cause })
         }
-        page.family("ember_cluster_shards", .gauge, "Shards by whether they serve slots.")
+        page.family(
+            "ember_cluster_shards", .gauge, "Number of shards, by whether they are serving slots.")
         page.sample(["state": "serving"], summary.servingShards)
         page.sample(["state": "unserved"], summary.shardsWithSlots - summary.servingShards)
         page.sample(
             ["state": "empty"], view.state.shardsWithoutSpares.count - summary.shardsWithSlots)
         page.gauge(
-            "ember_cluster_desired_replicas", "Replicas that each shard with slots should have.",
+            "ember_cluster_desired_replicas",
+            "Desired number of replicas for each shard that owns slots.",
             summary.wantedReplicaCount)
         page.gauge(
             "ember_cluster_revision", "Raft log index of the last topology change.",
@@ -171,7 +174,7 @@ enum ClusterMetrics {
         let counters = view.gossip
         page.gauge(
             "ember_gossip_local_health_score",
-            "Gossip's estimate of this node's own slowness (Lifeguard score); 0 is healthy.",
+            "How slow this node is at handling gossip probes (Lifeguard score); 0 is healthy.",
             view.localHealthScore)
         page.family("ember_gossip_probes_total", .counter, "Completed gossip probes by result.")
         let helped = counters.probesAckedByHelper + counters.probesAckedByStream
@@ -201,7 +204,7 @@ enum ClusterMetrics {
         page.sample(["direction": "received"], counters.packetsReceived)
         page.family(
             "ember_gossip_syncs_total", .counter,
-            "Full exchanges of gossip state by direction.")
+            "Times the full member list was exchanged with another node, by direction.")
         page.sample(["direction": "sent"], counters.syncsSent)
         page.sample(["direction": "received"], counters.syncsReceived)
         page.counter(

@@ -16,11 +16,14 @@ enum MaintenanceMetrics {
         let start = all.filter { $0.status == .waiting }.map(\.job.createdAt).min() ?? now
         page.gauge(
             "ember_maintenance_longest_wait_seconds",
-            "Age of the oldest maintenance window that is not granted yet; 0 if there is none.",
+            """
+            Longest time that a requested maintenance window has been waiting to start; 0 if none \
+            is waiting.
+            """,
             max(0, Double(now) - Double(start)) / 1e3)
         page.family(
             "ember_maintenance_node_down", .gauge,
-            "1 for each node that is down and has a granted or expired maintenance window.")
+            "1 for each node that is down for maintenance, even if its window has expired.")
         for (maintenance, nodes) in view.downtimes(at: now) {
             for node in nodes where view.exports(node.shard) {
                 page.sample(

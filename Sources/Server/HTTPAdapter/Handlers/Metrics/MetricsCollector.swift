@@ -22,7 +22,7 @@ final class MetricsCollector: Sendable {
 
     func scrape(_ service: ClusterService, _ about: ControlAPI.Settings.About) -> ByteBlock {
         var page = MetricsText()
-        page.family("ember_build_info", .gauge, "Build information, in the labels; always 1.")
+        page.family("ember_build_info", .gauge, "Always 1; the labels describe the build.")
         page.sample(["version": about.version, "commit": about.commit ?? "", "api": "v1"], 1)
         ClusterMetrics.write(service, to: &page)
         counting.withLock { _ in

@@ -11,11 +11,13 @@ enum SpecMetrics {
     static func write(_ plan: ClusterPlan?, in view: ClusterView, to page: inout MetricsText) {
         let state = view.state
         let spec = view.state.automation.spec
-        page.family("ember_cluster_has_spec", .gauge, "Whether the cluster has a spec.")
+        page.family(
+            "ember_cluster_has_spec", .gauge,
+            "Whether the cluster has a spec (a declared desired state).")
         page.sample([:], spec != nil)
         page.gauge(
             "ember_cluster_spares",
-            "Spares: live nodes that have no slots or replicas and are not leaving.",
+            "Number of spare nodes: members that are up, hold no data and are not being removed.",
             state.nodes.count {
                 !$0.isLeaving && view.health(of: $0.id) == .alive && state.isSpare($0.id)
             })
@@ -27,7 +29,10 @@ enum SpecMetrics {
         }
         page.family(
             "ember_spec_blockers", .gauge,
-            "Autopilot blockers that need an operator. Only the leader reports all of them.")
+            """
+            Problems that block the autopilot until an operator fixes them. Only the Raft leader \
+            reports the full count.
+            """)
         for code in ClusterPlan.Blocker.Code.allCases where code != .waiting {
             page.sample(["code": code.rawValue], plan?.blockers.count { $0.code == code } ?? 0)
         }
