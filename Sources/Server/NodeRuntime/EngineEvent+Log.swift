@@ -33,13 +33,7 @@ struct EventLog {
                 "member announces an address that differs from its address in the cluster topology",
                 metadata: ["node_id": "\(node)", "listed": "\(listed)", "heard": "\(heard)"])
         case .datagramsLost: break  // The bus logs it, with the addresses.
-        case .topologyDiffers(let node, let hint):
-            log.error(
-                """
-                internal error: a member and this node disagree about the cluster topology at the \
-                same revision; please report this bug
-                """,
-                metadata: member(node, ["revision": .number(hint.revision)]))
+        case .topologyDiffers(let node, let hint): report(node, differingAt: hint.revision)
         case .topologyRepaired(let revision):
             log.error(
                 "this node's topology was inconsistent and was replaced with the leader's",
@@ -81,9 +75,17 @@ struct EventLog {
             writeCondition(event)
         case .memberImpaired(let impairment): report(impairment)
         case .impairmentEnded(let node):
-            log.notice(
-                "member is no longer impaired", metadata: member(node))
+            log.notice("member is no longer impaired", metadata: member(node))
         }
+    }
+
+    private func report(_ node: NodeID, differingAt revision: Revision) {
+        log.error(
+            """
+            internal error: a member and this node disagree about the cluster topology at the same \
+            revision; please report this bug
+            """,
+            metadata: member(node, ["revision": .number(revision)]))
     }
 
     /// Events about the members of this node's cluster.

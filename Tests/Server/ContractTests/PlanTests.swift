@@ -28,12 +28,12 @@ struct PlanTests {
     }
 
     @Test func `a join is refused at the bus address of a member`() async throws {
-        let twin = JoinTarget(host: "127.0.0.1", respPort: 7_099, busPort: 17_002)
-        let refusal = ClusterError.joinRefused(.addressTaken(by: nodes[1], address: twin.bus))
-        let plan = try ClusterService.planJoin(twin, idempotencyKey: nil, in: view)
+        let clone = JoinTarget(host: "127.0.0.1", respPort: 7_099, busPort: 17_002)
+        let refusal = ClusterError.joinRefused(.addressTaken(by: nodes[1], address: clone.bus))
+        let plan = try ClusterService.planJoin(clone, idempotencyKey: nil, in: view)
         #expect(plan.blockers == [refusal])
         let takeover = try ClusterService.planJoin(
-            twin.takingOverAddress, idempotencyKey: nil, in: view)
+            clone.takingOverAddress, idempotencyKey: nil, in: view)
         #expect(takeover.blockers.isEmpty)
         try await RunningAPI.run { api in
             let body = #"{"address":"127.0.0.1:7099@17002"}"#
