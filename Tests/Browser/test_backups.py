@@ -128,7 +128,7 @@ def test_a_schedule_is_added_edited_and_deleted(page, cluster):
     page.click("Add schedule")
     page.type("dialog [name=name]", "nightly")
     page.type("dialog [name=cron]", "0 25 * * *")
-    page.see("the hour takes", "dialog .plan")
+    page.see("the hour field accepts", "dialog .plan")
     page.dismiss()
     for name in ("nightly", "other"):
         page.act("Add schedule", f"schedule {name}", confirmation="Save schedule", name=name,
