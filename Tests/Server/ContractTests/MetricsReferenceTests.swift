@@ -22,6 +22,11 @@ struct MetricsReferenceTests {
         ).filter { $0.hasSuffix(".swift") }
             .map { try Repository.text(of: "Sources/Server/\($0)") }
             .filter { $0.contains("MetricsText") }
+            .map(withSingleLineLiterals)
+    }
+
+    private static func withSingleLineLiterals(_ source: String) -> String {
+        source.replacing(/\\\n\h*/, with: "").replacing(/"{3}\n\h*(.*)\n\h*"{3}/) { "\"\($0.1)\"" }
     }
 
     private static let families = Result {

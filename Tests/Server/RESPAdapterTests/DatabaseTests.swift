@@ -218,7 +218,7 @@ extension RESPClient {
                 try await expectRefusal(of: line, "is not an active primary")
             }
             for line in ["SAVE", "BGSAVE", "SYNC"] {
-                try await expectRefusal(of: line, "serves no databases")
+                try await expectRefusal(of: line, "is a spare and serves no databases")
             }
             let pipeline = try await node.client()
             try await pipeline.send("MULTI\r\nDBSIZE\r\nEXEC\r\n")
