@@ -23,7 +23,7 @@ import TestKit
 ///     <!-- not run: REASON -->    The block on the next line cannot be run.
 ///     <!-- run by: SCRIPT -->     The page needs more than CI has. This script runs its commands.
 struct ManualPage {
-    /// What the reader operates the cluster with.
+    /// The tool that the reader uses to operate the cluster.
     enum Tool: String, CaseIterable {
         case emberctl
         case curl
