@@ -180,7 +180,7 @@ def test_a_denied_listing_reaches_the_metrics_soon_after_a_request_has_met_it():
                                for _, target in proxy.requests), "a check", 60, cluster, 1)
         time.sleep(2)
         proxy.denied = "list-type"
-        assert "answers a listing with 403" in cluster.get("/v1/archive")["message"]
+        assert "responded to a listing with 403" in cluster.get("/v1/archive")["message"]
         await_metric(cluster, "ember_archive_maintenance_failing", 1, 90)
         proxy.denied = None
         await_metric(cluster, "ember_archive_maintenance_failing", 0, 90)

@@ -14,7 +14,8 @@ from Tests.Compatibility.fixtures import RELEASES
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.resp import slot_of
 from Tests.Harness.servers import credentials, with_tls, with_token
-from Tests.Harness.tools import REPOSITORY, attempt, product, report, require, run, run_visibly
+from Tests.Harness.tools import (
+    REPOSITORY, attempt, prebuilt, product, report, require, run, run_visibly)
 from Tests.Harness.zones import ZonedCluster
 
 HERE = pathlib.Path(__file__).parent
@@ -132,14 +133,22 @@ def test_schemathesis_finds_no_difference(phases, role, tmp_path, pytestconfig):
             "--tls-verify", credentials() / "ca.crt", *options, cwd=tmp_path)
 
 
+def swift_test_command():
+    """Uses the test runner beside EMBER_NODE. Without one, deploy/test builds all Swift tests."""
+    if runner := prebuilt("ember-clusterPackageTests.xctest"):
+        require("curl", "redis-cli")
+        return [runner, "--testing-library", "swift-testing", "--no-parallel"]
+    return [REPOSITORY / "deploy/test"]
+
+
 @pytest.mark.program("repeated_requests")
 def test_a_request_that_is_repeated_after_a_kill_makes_one_operation(size):
     """The test is in Swift, where it has three rounds. It can have 450 at most."""
     rounds = size(200, 1)
     # The `production` build has no test runner, so only the nodes come from the chosen variant.
-    result = attempt(REPOSITORY / "deploy/test", "--filter", "RepeatedRequests.*killed",
+    result = attempt(*swift_test_command(), "--filter", "RepeatedRequests.*killed",
                      EMBER_TEST_ROUNDS=str(rounds), EMBER_NODE=str(product("ember-node")),
-                     BUILD_VARIANT="shared")
+                     EMBER_REPOSITORY=str(REPOSITORY), BUILD_VARIANT="shared")
     report(text := result.stderr + result.stdout)
     assert result.returncode == 0
     assert f"{rounds} kills: " in text, "the filter has chosen no test"

@@ -134,15 +134,19 @@ def require_swift():
     os.environ["PATH"] = prepared('require_swift; echo "$PATH"')
 
 
+def prebuilt(name):
+    """The path of a program beside EMBER_NODE, or None if it is not there."""
+    if not BUILT_NODE:
+        return None
+    node = pathlib.Path(BUILT_NODE).resolve(strict=True)
+    path = node if name == "ember-node" else node.with_name(name)
+    return path if path.exists() else None
+
+
 @functools.cache
 def product(name):
     """The path of one of our programs: beside EMBER_NODE if it is there, or else built."""
-    if BUILT_NODE:
-        node = pathlib.Path(BUILT_NODE).resolve(strict=True)
-        path = node if name == "ember-node" else node.with_name(name)
-        if path.exists():
-            return path
-    return pathlib.Path(prepared('build_product "$1"; echo "$binaries/$1"', name))
+    return prebuilt(name) or pathlib.Path(prepared('build_product "$1"; echo "$binaries/$1"', name))
 
 
 def debian_package():
