@@ -223,11 +223,11 @@ private let reading = ArchiveReading(JobID(high: 9, low: 9), of: seal.target, at
 
     @Test mutating func `slots without an owner stop a backup, unless it leaves them out`() {
         cluster.journal.expectChange(.unassignSlots(slots(5, 9), from: nil))
-        var order = BackupRequest()
+        var request = BackupRequest()
         cluster.journal.expectRefusal(
-            .slotUnassigned(slot(5)), of: cluster.creation(of: .backup(order)))
-        order.allowsUnassigned = true
-        let id = cluster.start(.backup(order))
+            .slotUnassigned(slot(5)), of: cluster.creation(of: .backup(request)))
+        request.allowsUnassigned = true
+        let id = cluster.start(.backup(request))
         #expect(cluster.journal.state.archiveJob(id)?.remaining.count == HashSlot.count - 5)
     }
 

@@ -30,9 +30,9 @@ private struct Cluster {
     mutating func create(_ id: JobID, _ action: KeyJobRequest.Action, in database: Database? = nil)
         -> ApplyOutcome
     {
-        let order = KeyJobRequest(action, matching: Array("a*".utf8), in: database)
+        let request = KeyJobRequest(action, matching: Array("a*".utf8), in: database)
         return journal.apply(
-            .createJob(Job(id: id, kind: .keyJob(order), createdAt: 0, createdBy: "test")))
+            .createJob(Job(id: id, kind: .keyJob(request), createdAt: 0, createdBy: "test")))
     }
 
     /// The primary has found one key in the slots.

@@ -61,6 +61,23 @@ extension RealProcesses {
             }
         }
 
+        @Test func `a lone node without its keys directory stops until the loss is accepted`()
+            async throws
+        {
+            try await withNodes(1) { nodes in
+                let node = nodes[0]
+                try await Cluster.bootstrap([node.client])
+                try await fill(node.client, count: 10, size: 10)
+                #expect(try await node.terminate() == .exited(0))
+                try FileManager.default.removeItem(atPath: node.data + "/keys")
+                try node.launch()
+                #expect(try await eventually("the node ends") { node.ending } != .exited(0))
+                #expect(node.logText.contains("damaged or missing"))
+                try await node.start(with: ["--repair-keys"])
+                try await expectKeys(0, at: nodes)
+            }
+        }
+
         @Test func `a damaged primary waits for its replicas, and gets its keys from them`()
             async throws
         {

@@ -27,8 +27,8 @@ extension RealProcesses {
             }
         }
 
-        private func rebalance(_ client: NodeClient, _ order: String) async throws {
-            let reply = try await client.send("POST", "/v1/rebalances?wait=60s", order)
+        private func rebalance(_ client: NodeClient, _ request: String) async throws {
+            let reply = try await client.send("POST", "/v1/rebalances?wait=60s", request)
             try #require(try reply.json["state"].string == "succeeded", "\(reply.text)")
             let progress = try reply.json["migration"]
             #expect(progress["slots_moved"].int == progress["slots_total"].int)
@@ -135,11 +135,12 @@ extension RealProcesses {
                 let dry = try await clients[0].send(
                     "POST", "/v1/migrations?dry_run",
                     #"{"slots":["3300-3309"],"target_shard_id":"\#(target)"}"#)
-                let order = try await run(["jq", "{plan, based_on_revision}"], input: dry.text).text
+                let request = try await run(["jq", "{plan, based_on_revision}"], input: dry.text)
+                    .text
 
-                let job = try await clients[0].send("POST", "/v1/rebalances?wait=60s", order).json
+                let job = try await clients[0].send("POST", "/v1/rebalances?wait=60s", request).json
                 #expect(job["state"].string == "succeeded", "\(job)")
-                #expect(try await clients[0].send("POST", "/v1/rebalances", order).status == 412)
+                #expect(try await clients[0].send("POST", "/v1/rebalances", request).status == 412)
                 let path = "/v1/operations/\(job["id"].string ?? "")/slots"
                 let ranges = try await clients[0].get(path).json["ranges"].list
                 #expect(ranges.map { [$0["start"].int, $0["end"].int] } == [[3_300, 3_309]])

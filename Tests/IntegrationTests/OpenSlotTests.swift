@@ -108,8 +108,8 @@ extension RealProcesses {
                 slot = try await HalfMovedSlot(from: source, to: target)
                 func migrate(to client: NodeClient) async throws -> Loopback.Reply {
                     let shard = try await Cluster.shard(of: client.id, seenFrom: source)
-                    let order = #"{"slots":["5060-5062"],"target_shard_id":"\#(shard)"}"#
-                    return try await source.send("POST", "/v1/migrations?wait=60s", order)
+                    let request = #"{"slots":["5060-5062"],"target_shard_id":"\#(shard)"}"#
+                    return try await source.send("POST", "/v1/migrations?wait=60s", request)
                 }
                 #expect(try await migrate(to: nodes[2].client).status == 409)
                 let reply = try await migrate(to: target)

@@ -120,7 +120,7 @@ extension BusRequest: WireCodable {
         case .catchUp(let index): writer.kind(28, varint: index)
         case .forward(let request): writer.kind(22, request)
         case .query(.statistics): writer.uint8(23)
-        case .query(.preview(let order)): writer.kind(40, order)
+        case .query(.preview(let request)): writer.kind(40, request)
         case .report: writer.uint8(30)
         case .health(let report): writer.kind(31, report)
         case .pendingImpairments(let impairments): writer.kind(33, list: impairments)

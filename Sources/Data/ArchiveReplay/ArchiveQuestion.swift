@@ -65,7 +65,7 @@ extension ArchiveQuestion: WireCodable {
         case .mark(let token):
             writer.uint8(3)
             writer.uint64(token)
-        case .preview(let order): writer.kind(4, order)
+        case .preview(let request): writer.kind(4, request)
         case .suspect(let name):
             writer.uint8(5)
             writer.text(name)

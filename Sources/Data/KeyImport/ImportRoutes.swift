@@ -4,7 +4,7 @@ package import EmberCluster
 package struct ImportAddress: Hashable, Sendable {
     package let host: String
     package let port: UInt16
-    /// Set for targets. For sources, the import's order decides.
+    /// Set for targets. For sources, the import's request decides.
     package let usesTLS: Bool
     /// Set if the server is this process.
     fileprivate var local: LocalListener?

@@ -147,21 +147,23 @@ package struct ImportSurvey: Hashable, Sendable {
         persistentByteCounts = zip(persistentByteCounts, other.persistentByteCounts).map(+)
     }
 
-    /// Adds the blockers that follow from the order and from this cluster.
+    /// Adds the blockers that follow from the request and from this cluster.
     package mutating func check(
-        _ order: ImportRequest, _ routes: ImportRoutes, _ terms: ImportTerms
+        _ request: ImportRequest, _ routes: ImportRoutes, _ terms: ImportTerms
     ) {
-        if !order.isPartial { blockLeftOut(takesDatabases: routes.databaseCount != nil) }
+        if !request.isPartial { blockLeftOut(takesDatabases: routes.databaseCount != nil) }
         let keyCount = targets.reduce(0) { $0 + $1.keyCount }
         // An upload has a rule of its own, which knows its slots and its earlier runs.
-        if !order.merges, order.upload == nil, keyCount > 0 { blockers.append(.notEmpty(keyCount)) }
+        if !request.merges, request.upload == nil, keyCount > 0 {
+            blockers.append(.notEmpty(keyCount))
+        }
         var slots: [ImportAddress: [HashSlot]] = [:]
         for (owner, slot) in zip(routes.owners, SlotSet.all.slots) {
             if let owner { slots[routes.nodes[owner].address, default: []].append(slot) }
         }
         for target in targets {
             let shortage = target.shortage(
-                in: slots[target.address] ?? [], of: self, isUpload: order.upload != nil,
+                in: slots[target.address] ?? [], of: self, isUpload: request.upload != nil,
                 hasDatabases: routes.databaseCount != nil, terms)
             guard let shortage else { continue }
             switch shortage.outcome {

@@ -24,8 +24,8 @@ extension AppendOnlyLogError: CustomStringConvertible {
         case .contradictory:
             """
             \(fault). Move the 'keys' directory out of the data directory. The node then starts \
-            empty and syncs from another member of its shard. If there is no other member, restore \
-            a backup, or start the node once with --repair-keys to skip the writes that fail.
+            empty and syncs from another member of its shard. If there is no other member, keep \
+            the directory and start the node once with --repair-keys to skip the writes that fail.
             """
         }
     }
@@ -46,8 +46,8 @@ extension AppendOnlyLogError: CustomStringConvertible {
     private static var advice: String {
         """
         The node cannot start, because some of its keys would be missing. Start it once with \
-        --repair-keys to load the data before the damage and save the rest to separate files, or \
-        move the 'keys' directory away and restore a backup.
+        --repair-keys to load the data before the damage and save the rest to separate files. You \
+        can then restore the missing keys from a backup.
         """
     }
 

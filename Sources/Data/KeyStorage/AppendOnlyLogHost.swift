@@ -146,6 +146,8 @@ extension AppendOnlyLogHost {
 
     /// Whether so many bytes fit beside all files and the reserves. True if the space is unknown.
     /// Segments that are kept for the archive give way.
+    ///
+    /// The data thread may call this, because ``complete(_:)`` runs every fsync outside the lock.
     package func hasRoom(for byteCount: Int) -> Bool {
         AppendOnlyLogWriter.hasRoom(for: byteCount - withWriter { $0.log.keptByteCount }, on: disk)
     }

@@ -260,8 +260,7 @@ package struct AppendOnlyLogWriter<Storage: Disk> {
     /// Whether so many bytes fit beside all files and the reserves.
     package static func hasRoom(for byteCount: Int, on disk: Storage) -> Bool {
         guard let space = disk.space() else { return true }
-        let free = KeyDiskBudget.freeByteCount(of: space)
-        return byteCount <= free - KeyDiskBudget.deletionReserve(of: space)
+        return byteCount <= space.availableForKeys
     }
 
     private mutating func updateState() {

@@ -19,9 +19,10 @@ struct Recovery {
 extension ReplicatedStore {
     static var loneDamageMessage: String {
         """
-        the append-only log is damaged, and the shard has no other member to sync from; start the \
-        node once with --repair-keys to continue with the remaining keys, or move the 'keys' \
-        directory away and restore a backup
+        the append-only log is damaged or missing, and the shard has no other member to sync \
+        from; if the 'keys' directory was moved or is not mounted, replace the whole directory \
+        with the original or mount it; otherwise start the node once with --repair-keys to \
+        continue with the remaining keys, if any, and then restore a backup
         """
     }
 
@@ -37,7 +38,7 @@ extension ReplicatedStore {
         """
         the cluster uses keyspace '\(keyspaceKind)', but the append-only log was written with a \
         different keyspace; replace the 'keys' directory with one from this cluster, or move it \
-        away and restore a backup
+        away, start the node once with --repair-keys and restore a backup
         """
     }
 

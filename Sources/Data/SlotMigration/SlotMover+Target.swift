@@ -116,8 +116,8 @@ extension SlotMover {
         guard store.keyspace.beginArrival(in: slots) else {
             throw .refused(
                 """
-                the target node cannot import the slots, because it already serves one of them or \
-                is not a primary
+                the target node cannot import the slots, because it already serves one of them, \
+                is not a primary, or must first save their orphaned keys to set-aside files
                 """)
         }
     }
@@ -127,14 +127,13 @@ extension SlotMover {
         guard store.keyspace.makeRoom(for: 0) != .exhausted else { throw .noMemory }
     }
 
-    /// Arriving keys are written to the log, and the next rewrite needs room for all keys. A tenth
-    /// more stays free for this node's own clients. The source retries until there is room.
+    /// Refuses a batch that does not fit on the disk. The source retries until there is room.
     private func checkDisk(for byteCount: UInt64) throws(LinkEnd) {
         guard byteCount > 0, let disk = store.disk else { return }
         // The limit keeps a peer's number from overflowing the sums.
         let arriving = min(Int(clamping: byteCount), Int.max / 4)
-        let rewritten = store.keyspace.copyByteCount + arriving
-        guard disk.hasRoom(for: arriving + rewritten + rewritten / 10) else {
+        let space = ArrivalSpace(keyByteCount: store.keyspace.copyByteCount)
+        guard disk.hasRoom(for: space.neededByteCount(for: arriving)) else {
             throw .refused(
                 "the target's disk has no room for the keys; free some space on it, or cancel "
                     + "the operation")

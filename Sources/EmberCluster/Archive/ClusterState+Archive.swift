@@ -72,7 +72,7 @@ extension ClusterState {
             guard archive.isOn else { return .archiveIsOff }
             guard archive.pending.count < ArchiveState.pendingLimit else { return .overloaded }
             guard request.freesObjects else { return nil }
-            return archiveJobs.first { $0.order.reading != nil }.map { .conflictingJob($0.id) }
+            return archiveJobs.first { $0.request.reading != nil }.map { .conflictingJob($0.id) }
         case .setSchedule(let schedule):
             let isFull =
                 archive.schedules[schedule.id] == nil

@@ -4,7 +4,7 @@ extension ClusterCommand {
     package var level: FeatureLevel {
         switch action {
         case .configure(let change): change.level
-        case .createJob(let job): job.kind.order.level
+        case .createJob(let job): job.kind.request.level
         case .updateJob(_, let update): update.content.level
         // These two set the level, so every log must take them before that.
         case .found, .raiseLevel: .oldest

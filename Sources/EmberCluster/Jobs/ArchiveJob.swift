@@ -19,12 +19,12 @@ public struct ArchiveRequest: Hashable, Sendable {
         switch action {
         case .backup: nil
         case .verify(let reading): reading
-        case .restore(let order): order.reading
+        case .restore(let request): request.reading
         }
     }
 
     package var backup: BackupRequest? {
-        if case .backup(let order) = action { order } else { nil }
+        if case .backup(let request) = action { request } else { nil }
     }
 
     /// The backup of which a verification reads every byte. The replay of a moment does not count,
@@ -38,7 +38,7 @@ public struct ArchiveRequest: Hashable, Sendable {
     package var slots: SlotSet { restore?.slots ?? .all }
 
     package var restore: RestoreRequest? {
-        if case .restore(let order) = action { order } else { nil }
+        if case .restore(let request) = action { request } else { nil }
     }
 }
 
@@ -218,7 +218,7 @@ package struct ArchiveJobRecord: Identifiable, Hashable, Sendable {
 /// A running job of the archive.
 package struct ArchiveJob: Sendable {
     package let job: Job
-    package let order: ArchiveRequest
+    package let request: ArchiveRequest
     package let record: ArchiveJobRecord
     /// The slots that the present phase waits for.
     package let remaining: SlotSet
@@ -277,8 +277,8 @@ extension ArchiveRequest: JobRequest {
         let running = state.archiveJobs
         let isByItself = backup.map { $0.origin != .request } ?? false
         let other = running.first {
-            running.count >= Self.runningLimit || restore != nil && $0.order.restore != nil
-                || isByItself && $0.order.backup != nil
+            running.count >= Self.runningLimit || restore != nil && $0.request.restore != nil
+                || isByItself && $0.request.backup != nil
         }
         return other.map { .conflictingJob($0.id) }
     }
@@ -337,16 +337,17 @@ extension ArchiveJobStep: JobUpdate {
         }
         var record = job.record
         switch kind {
-        case .saved(let part) where job.order.backup != nil && leads(part.history): record.add(part)
-        case .verified(let slots, let counts) where job.order.reading != nil && !record.isWriting:
+        case .saved(let part) where job.request.backup != nil && leads(part.history):
+            record.add(part)
+        case .verified(let slots, let counts) where job.request.reading != nil && !record.isWriting:
             // A count must have each slot once.
             guard slots.subtracting(record.pending).isEmpty else { return .unchanged }
             record.pending = record.pending.subtracting(slots)
             record.counts.add(counts)
-        case .beginWriting where job.order.restore != nil && !record.isWriting:
+        case .beginWriting where job.request.restore != nil && !record.isWriting:
             guard record.pending.isEmpty else { return .unchanged }
             record.isWriting = true
-            record.pending = job.order.slots
+            record.pending = job.request.slots
             record.counts = ArchiveCounts()
             _ = state.set(\.phase, of: id, to: "writing", index)
         case .written(let slots, let counts, let history) where record.isWriting && leads(history):
@@ -388,11 +389,12 @@ extension Job {
 
 extension ClusterState {
     /// The jobs of the archive that have ended, in the order of their ends.
-    package var endedArchiveJobs: [(job: Job, order: ArchiveRequest)] {
+    package var endedArchiveJobs: [(job: Job, request: ArchiveRequest)] {
         jobRecords.archiveJobs.compactMap { record in
-            guard let job = jobs[record.id], job.status.isEnded, case .archive(let order) = job.kind
+            guard let job = jobs[record.id], job.status.isEnded,
+                case .archive(let request) = job.kind
             else { return nil }
-            return (job: job, order: order)
+            return (job: job, request: request)
         }.sorted { $0.job.revision < $1.job.revision }
     }
 
@@ -403,11 +405,12 @@ extension ClusterState {
 
     /// Nil unless that is a running job of the archive.
     package func archiveJob(_ id: JobID) -> ArchiveJob? {
-        guard let job = jobs[id], job.status == .running, case .archive(let order) = job.kind,
+        guard let job = jobs[id], job.status == .running, case .archive(let request) = job.kind,
             let record = jobRecords.archiveJobs[id]
         else { return nil }
-        let leftOut = order.backup?.allowsUnassigned == true ? slots.unassigned : SlotSet()
+        let leftOut = request.backup?.allowsUnassigned == true ? slots.unassigned : SlotSet()
         return ArchiveJob(
-            job: job, order: order, record: record, remaining: record.pending.subtracting(leftOut))
+            job: job, request: request, record: record,
+            remaining: record.pending.subtracting(leftOut))
     }
 }

@@ -9,11 +9,11 @@ extension ClusterState {
                 ? .job(earlier.id) : .refused(.idempotencyKeyReused(key))
         }
         if jobs[job.id] != nil { return .job(job.id) }
-        let order = job.kind.order
-        if let refusal = order.refusal(in: self) { return .refused(refusal) }
+        let request = job.kind.request
+        if let refusal = request.refusal(in: self) { return .refused(refusal) }
         if let conflict = conflict(ofHandover: job) { return .refused(conflict) }
         // The refusal above has judged the jobs of open slots.
-        let conflicting = jobs.first { order.isExcluded(by: $0) && openSlot(of: $0.id) == nil }
+        let conflicting = jobs.first { request.isExcluded(by: $0) && openSlot(of: $0.id) == nil }
         if let other = conflicting {
             if other.kind == job.kind { return .job(other.id) }
             return .refused(
@@ -25,7 +25,7 @@ extension ClusterState {
         var job = job
         job.revision = index
         jobs[job.id] = job
-        order.didStart(job.id, in: &self)
+        request.didStart(job.id, in: &self)
         forgetOldJobs()
         return .job(job.id)
     }
@@ -63,9 +63,9 @@ extension ClusterState {
         if let open = openSlot(of: id) {
             return status == .cancelled ? beginReturn(of: open, index) : .refused(open.conflict)
         }
-        let order = job.kind.order
+        let request = job.kind.request
         // A failover may have come between the leader's check and its entry.
-        if status == .succeeded, order.hasWorkLeft(id, in: self) { return .unchanged }
+        if status == .succeeded, request.hasWorkLeft(id, in: self) { return .unchanged }
         job.status = status
         job.blockers = []
         // A failed job keeps the phase that it failed in.
@@ -74,14 +74,14 @@ extension ClusterState {
         job.revision = index
         jobs[id] = job
         remember(job, endedAt: time)
-        order.didEnd(in: &self)
+        request.didEnd(in: &self)
         return .changed
     }
 
     /// The shard has a primary that may lack writes which jobs have made.
     mutating func noteLostWrites(of shard: ShardID) {
         for job in jobs where !job.status.isEnded {
-            job.kind.order.didLoseWrites(job.id, of: shard, in: &self)
+            job.kind.request.didLoseWrites(job.id, of: shard, in: &self)
         }
     }
 }
@@ -92,8 +92,8 @@ private struct JobCategory: Hashable {
     let role: AccessRole
 
     init(_ job: Job) {
-        let order = job.kind.order
-        kind = ObjectIdentifier(type(of: order))
-        role = order.requiredRole
+        let request = job.kind.request
+        kind = ObjectIdentifier(type(of: request))
+        role = request.requiredRole
     }
 }

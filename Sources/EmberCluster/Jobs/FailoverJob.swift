@@ -48,8 +48,10 @@ extension FailoverRequest: JobRequest {
     }
 
     package func isExcluded(by other: Job) -> Bool {
-        guard other.status == .running, case .failover(let order) = other.kind else { return false }
-        return order.shard == shard
+        guard other.status == .running, case .failover(let request) = other.kind else {
+            return false
+        }
+        return request.shard == shard
     }
 
     package func involves(_ shard: ShardID) -> Bool { self.shard == shard }
@@ -64,9 +66,10 @@ extension ClusterState {
     /// The conflict of a handover to any replica, if only those under maintenance could take over.
     /// A primary that is stopping may still choose one, because nothing else would serve.
     func conflict(ofHandover job: Job) -> ClusterError? {
-        guard case .failover(let order) = job.kind, order.mode == .graceful, order.successor == nil,
+        guard case .failover(let request) = job.kind, request.mode == .graceful,
+            request.successor == nil,
             !job.createdBy.utf8.starts(with: Job.shutdownPrefix.utf8),
-            let shard = shards[order.shard]
+            let shard = shards[request.shard]
         else { return nil }
         let granted = nodesUnderMaintenance
         let hasOther = shard.replicas.contains { id in

@@ -204,7 +204,7 @@ package struct ImportAccess: Hashable, Sendable, CustomStringConvertible {
 extension Job {
     /// Nil unless the job is an import.
     package var importRequest: ImportRequest? {
-        if case .keyImport(let order) = kind { order } else { nil }
+        if case .keyImport(let request) = kind { request } else { nil }
     }
 
     /// Whether the job has left its first phase. An import has checked by then that the cluster has
@@ -282,8 +282,8 @@ extension ClusterState {
         _ id: JobID, runner: NodeID, _ boot: Boot, _ step: ImportStep, _ index: Revision
     ) -> ApplyOutcome {
         guard let job = jobs[id] else { return .refused(.unknownJob(id.description)) }
-        guard case .keyImport(let order) = job.kind, !job.status.isEnded, order.node == runner,
-            order.boot == boot
+        guard case .keyImport(let request) = job.kind, !job.status.isEnded, request.node == runner,
+            request.boot == boot
         else { return .unchanged }
         // A cancellation is not taken back.
         let isCancelling = job.phase == ImportRequest.cancelPhase
@@ -297,8 +297,8 @@ extension ClusterState {
                 return .unchanged
             }
             let moved = ImportRequest(
-                from: order.source, by: node, boot: newBoot, merges: order.merges,
-                isPartial: order.isPartial, usesTLS: order.usesTLS)
+                from: request.source, by: node, boot: newBoot, merges: request.merges,
+                isPartial: request.isPartial, usesTLS: request.usesTLS)
             let isHolding = [ImportRequest.cutOverPhase, ImportRequest.resumeAfterCutOverPhase]
                 .contains(job.phase)
             jobs[id] = Job(

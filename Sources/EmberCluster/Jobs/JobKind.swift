@@ -26,18 +26,18 @@ extension Job {
         case archive(ArchiveRequest)
 
         /// The parameters, which know the rules of their kind.
-        package var order: any JobRequest {
+        package var request: any JobRequest {
             switch self {
-            case .bootstrap(let order): order
-            case .join(let order): order
-            case .failover(let order): order
-            case .migration(let order): order
-            case .keyImport(let order): order
-            case .keyJob(let order): order
-            case .membership(let order): order
-            case .plan(let order): order
-            case .maintenance(let order): order
-            case .archive(let order): order
+            case .bootstrap(let request): request
+            case .join(let request): request
+            case .failover(let request): request
+            case .migration(let request): request
+            case .keyImport(let request): request
+            case .keyJob(let request): request
+            case .membership(let request): request
+            case .plan(let request): request
+            case .maintenance(let request): request
+            case .archive(let request): request
             }
         }
     }

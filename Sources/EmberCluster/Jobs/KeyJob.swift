@@ -105,7 +105,7 @@ extension KeyJobRequest.Action {
 extension Job.Kind {
     /// Nil unless this is a key job.
     package var keyJobRequest: KeyJobRequest? {
-        if case .keyJob(let order) = self { order } else { nil }
+        if case .keyJob(let request) = self { request } else { nil }
     }
 }
 
@@ -323,13 +323,13 @@ extension ClusterState {
     fileprivate mutating func steerKeyJob(_ id: JobID, _ step: KeyJobStep, _ index: Revision)
         -> ApplyOutcome
     {
-        guard let job = jobs[id], let order = job.kind.keyJobRequest,
+        guard let job = jobs[id], let request = job.kind.keyJobRequest,
             var record = jobRecords.keyJobs[id]
         else {
             return .refused(.unknownJob(id.description))
         }
         switch step {
-        case .report(let report): return take(report, for: job, order)
+        case .report(let report): return take(report, for: job, request)
         case .limit(let rate): record.rateLimit = rate
         case .pause(let isPaused): record.isPaused = isPaused
         }
@@ -341,18 +341,18 @@ extension ClusterState {
     }
 
     private mutating func take(
-        _ report: KeyJobReport, for job: Job, _ order: KeyJobRequest
+        _ report: KeyJobReport, for job: Job, _ request: KeyJobRequest
     ) -> ApplyOutcome {
         guard var record = jobRecords.keyJobs[job.id], record.keepsNames else { return .unchanged }
         let isCurrent =
             !job.status.isEnded && shards[report.shard]?.primarySince == report.primarySince
         // A count must have each slot once. Changes have happened, so they always count.
         let isNew =
-            order.isCumulative
+            request.isCumulative
             ? !record.pending.isEmpty : report.slots.subtracting(record.pending).isEmpty
-        guard order.changesKeys || isCurrent && isNew else { return .unchanged }
+        guard request.changesKeys || isCurrent && isNew else { return .unchanged }
         if isCurrent { record.pending = record.pending.subtracting(report.slots) }
-        if order.isCumulative { record.result = KeyJobResult() }
+        if request.isCumulative { record.result = KeyJobResult() }
         record.result.merge(report.result)
         guard record != jobRecords.keyJobs[job.id] else { return .unchanged }
         jobRecords.keyJobs[job.id] = record

@@ -44,17 +44,17 @@ package struct Maintenance: Identifiable, Hashable, Sendable {
     }
 
     package let job: Job
-    package let order: MaintenanceRequest
+    package let request: MaintenanceRequest
     package let record: MaintenanceRecord
     /// The nodes of its grant, or else those that its scope has now. Ascending.
     package let nodes: [NodeID]
 
     package var id: JobID { job.id }
     /// The owner of the request, or else the client that has asked.
-    package var owner: String { order.owner.isEmpty ? job.createdBy : order.owner }
+    package var owner: String { request.owner.isEmpty ? job.createdBy : request.owner }
     package var isOpen: Bool { job.status == .running }
 
-    package var status: State {
+    package var state: State {
         switch job.status {
         case .running: record.grant == nil ? .waiting : .granted
         case .succeeded: .ended
@@ -66,7 +66,7 @@ package struct Maintenance: Identifiable, Hashable, Sendable {
     /// In wall-clock milliseconds since 1970. The leader measures the time on its own clock, so
     /// this is exact only if the clocks of the nodes are.
     package var expiresAt: Int64 {
-        let sum = record.renewedAt.addingReportingOverflow(order.timeToLive.wholeMilliseconds)
+        let sum = record.renewedAt.addingReportingOverflow(request.timeToLive.wholeMilliseconds)
         return sum.overflow ? .max : sum.partialValue
     }
 }
@@ -75,10 +75,10 @@ extension ClusterState {
     /// Nil unless the job is a maintenance.
     package func maintenance(_ id: JobID) -> Maintenance? {
         guard let record = jobRecords.maintenances[id], let job = jobs[id],
-            case .maintenance(let order) = job.kind
+            case .maintenance(let request) = job.kind
         else { return nil }
-        let ids = record.grant?.processes.map(\.node) ?? members(in: order.scope)
-        return Maintenance(job: job, order: order, record: record, nodes: ids)
+        let ids = record.grant?.processes.map(\.node) ?? members(in: request.scope)
+        return Maintenance(job: job, request: request, record: record, nodes: ids)
     }
 
     /// Ascending.
@@ -103,9 +103,9 @@ extension ClusterState {
             .sorted { $0.requestRevision < $1.requestRevision }.compactMap { maintenance($0.id) }
     }
 
-    /// The open maintenance that a request with this order repeats.
-    package func openMaintenance(of order: MaintenanceRequest) -> Maintenance? {
-        openMaintenances.first { order.isExcluded(by: $0.job) }
+    /// The open maintenance that this request repeats.
+    package func openMaintenance(of request: MaintenanceRequest) -> Maintenance? {
+        openMaintenances.first { request.isExcluded(by: $0.job) }
     }
 
     /// The nodes that may be stopped now, each with its granted maintenance.
@@ -120,7 +120,7 @@ extension ClusterState {
     /// The nodes of all open maintenances: granted for those that may be stopped now, or else
     /// waiting.
     package var maintenanceStates: [NodeID: Maintenance.State] {
-        let pairs = openMaintenances.flatMap { open in open.nodes.map { ($0, open.status) } }
+        let pairs = openMaintenances.flatMap { open in open.nodes.map { ($0, open.state) } }
         return Dictionary(pairs) { $0 == .granted ? $0 : $1 }
     }
 
@@ -138,8 +138,10 @@ extension ClusterState {
     /// The job that is giving the shard another primary.
     package func runningFailover(of shard: ShardID) -> Job? {
         jobs.first { job in
-            guard job.status == .running, case .failover(let order) = job.kind else { return false }
-            return order.shard == shard
+            guard job.status == .running, case .failover(let request) = job.kind else {
+                return false
+            }
+            return request.shard == shard
         }
     }
 }

@@ -113,7 +113,7 @@ extension MaintenanceRequest: JobRequest {
         {
             return .conflictingJob(same.id)
         }
-        let open = state.openMaintenances.filter { $0.order.isOfAdmin == isOfAdmin }
+        let open = state.openMaintenances.filter { $0.request.isOfAdmin == isOfAdmin }
         guard open.count >= Self.openLimit, state.openMaintenance(of: self) == nil else {
             return nil
         }
@@ -125,10 +125,10 @@ extension MaintenanceRequest: JobRequest {
     }
 
     package func isExcluded(by other: Job) -> Bool {
-        guard other.status == .running, case .maintenance(let order) = other.kind else {
+        guard other.status == .running, case .maintenance(let request) = other.kind else {
             return false
         }
-        return !owner.isEmpty && order.owner == owner && order.scope == scope
+        return !owner.isEmpty && request.owner == owner && request.scope == scope
     }
 
     package func didStart(_ id: JobID, in state: inout ClusterState) {
@@ -229,7 +229,7 @@ extension ClusterState {
         if let job = maintenance.nodes.lazy.compactMap(runningImport).first {
             return .conflictingJob(job.id)
         }
-        guard maintenance.order.tolerance < .outage else { return nil }
+        guard maintenance.request.tolerance < .outage else { return nil }
         if Mutant.grantGuardIgnored.isPlanted { return nil }
         if Mutant.grantedBeforeHandover.isPlanted { return nil }
         for node in maintenance.nodes.compactMap({ nodes[$0] }) where holdsKeys(node.shard) {

@@ -10,7 +10,7 @@ package enum MigrationGoal: Hashable, Sendable {
     case reviewed([ShardID: SlotSet], basedOn: Revision)
 }
 
-/// The moves of one job, as they were ordered. Each source makes its own, in this order.
+/// The moves of one job, as they were requested. Each source makes its own, in this order.
 public struct MigrationPlan: Hashable, Sendable {
     /// No slot may be in two of them. Empty if there is nothing to do.
     public let moves: [SlotMove]
@@ -105,7 +105,7 @@ public struct MigrationOptionsChange: Hashable, Sendable {
     }
 }
 
-/// The present state of a migration, beside the plan that was ordered.
+/// The present state of a migration, beside the plan that was requested.
 public struct MigrationRecord: Identifiable, Hashable, Sendable {
     /// The job of the migration, or of an import.
     public let id: JobID

@@ -113,7 +113,7 @@ extension ClusterState {
     mutating func remember(_ job: Job, endedAt time: Int64) {
         let end = PlannerMemory.Ending(of: job.id, at: time)
         guard job.isOfClient || job.createdBy == Job.autopilot else { return }
-        if case .failover(let order) = job.kind, let shard = shards[order.shard] {
+        if case .failover(let request) = job.kind, let shard = shards[request.shard] {
             remember(job, end, handingOver: shard)
         } else if case .migration(let plan) = job.kind {
             remember(job, end, moving: plan)

@@ -2,7 +2,7 @@
 public struct AutomationPause: Identifiable, Hashable, Sendable {
     /// The kind of automatic action that a pause stops.
     public enum Scope: UInt8, Hashable, Comparable, Sendable, CaseIterable {
-        /// No shard gets another primary unless an operator orders it.
+        /// No shard gets another primary unless an operator requests it.
         case failover = 0
         /// The planner starts no step. Those under way go on.
         case autopilot = 1

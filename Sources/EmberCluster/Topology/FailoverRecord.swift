@@ -85,7 +85,7 @@ public struct FailoverAccount: Hashable, Sendable {
 
     package static let candidateLimit = Shard.replicaLimit + 1
 
-    /// Creates an account. The defaults describe a failover that no job ordered, with unknown loss.
+    /// Creates an account. The defaults describe a failover without a job, with unknown loss.
     public init(
         mode: Mode, cause: Cause, fence: Fence, job: JobID? = nil,
         candidates: [FailoverCandidate], beganAt: Int64, fencingMilliseconds: UInt64 = 0,

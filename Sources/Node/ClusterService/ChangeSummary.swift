@@ -24,7 +24,7 @@ extension ChangeSummary {
         switch command.action {
         case .createJob(let job), .openSlot(let job):
             self.init(
-                "start_operation", of: "operation:\(job.id)", list(job.kind.order.auditFields))
+                "start_operation", of: "operation:\(job.id)", list(job.kind.request.auditFields))
         case .endJob(let id, _, _), .advanceJob(let id, ImportRequest.cancelPhase):
             self.init("cancel_operation", of: "operation:\(id)")
         case .advanceJob(let id, _): self.init("cut_over", of: "operation:\(id)")

@@ -30,9 +30,9 @@ extension ClusterService {
         }
         return switch drain {
         case .existing(let job): job
-        case .handOver(let order):
+        case .handOver(let request):
             try await startFailover(
-                order, for: .drain(node), in: view, createdBy: createdBy,
+                request, for: .drain(node), in: view, createdBy: createdBy,
                 idempotencyKey: idempotencyKey)
         case .migrate(let plan):
             try await startMigration(
@@ -48,9 +48,9 @@ extension ClusterService {
         let step: Impact.Step
         switch try view.drain(of: node, idempotencyKey) {
         case .existing(let job): return try Self.plan(job.kind, idempotencyKey, in: view)
-        case .handOver(let order):
-            plan = try await planFailoverWithRisk(order, idempotencyKey: idempotencyKey, in: view)
-            step = .handOver(order.shard, to: nil)
+        case .handOver(let request):
+            plan = try await planFailoverWithRisk(request, idempotencyKey: idempotencyKey, in: view)
+            step = .handOver(request.shard, to: nil)
         case .migrate(let moves):
             plan = try await planMigration(moves, idempotencyKey: idempotencyKey, in: view)
             step = .move(moves)
@@ -136,7 +136,7 @@ extension ClusterState {
     fileprivate func drains(_ node: ClusterNode, by job: Job, _ idempotencyKey: String?) -> Bool {
         let isRepeated = idempotencyKey != nil && job.idempotencyKey == idempotencyKey
         switch job.kind {
-        case .failover(let order): return isRepeated && order.shard == node.shard
+        case .failover(let request): return isRepeated && request.shard == node.shard
         case .migration(let plan):
             let leaving = plan.moves.filter { $0.source == node.shard }
             if isRepeated { return leaving.count == plan.moves.count }

@@ -3,25 +3,25 @@ package import EmberCluster
 import GossipProtocol
 
 extension ClusterService {
-    /// Starts a job that gives a shard another primary. The same order under way is the same job.
+    /// Starts a job that gives a shard another primary. The same request under way is the same job.
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` when the job could not succeed.
     package func startFailover(
-        _ order: FailoverRequest, createdBy: String, idempotencyKey: String?
+        _ request: FailoverRequest, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
         try await startFailover(
-            order, in: planningView(), createdBy: createdBy, idempotencyKey: idempotencyKey)
+            request, in: planningView(), createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
     func startFailover(
-        _ order: FailoverRequest, for purpose: Job.Purpose? = nil, in view: ClusterView,
+        _ request: FailoverRequest, for purpose: Job.Purpose? = nil, in view: ClusterView,
         isStopping: Bool = false, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
         let plan = try Self.planFailover(
-            order, idempotencyKey: idempotencyKey, isStopping: isStopping, in: view)
+            request, idempotencyKey: idempotencyKey, isStopping: isStopping, in: view)
         if let refusal = plan.blockers.first { throw refusal }
         return try await start(
-            .failover(order), for: purpose, createdBy: createdBy, idempotencyKey: idempotencyKey)
+            .failover(request), for: purpose, createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
     /// The plan of ``startFailover(_:createdBy:idempotencyKey:)``.
@@ -29,53 +29,56 @@ extension ClusterService {
     /// - Parameter isStopping: Whether the primary stops in any case. Then a replica under
     ///   maintenance is better than none.
     package static func planFailover(
-        _ order: FailoverRequest, idempotencyKey: String?, isStopping: Bool = false,
+        _ request: FailoverRequest, idempotencyKey: String?, isStopping: Bool = false,
         in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
-        guard let shard = view.state.shards[order.shard] else { throw .unknownShard(order.shard) }
-        if let node = order.successor, view.state.nodes[node] == nil { throw .unknownNode(node) }
+        guard let shard = view.state.shards[request.shard] else {
+            throw .unknownShard(request.shard)
+        }
+        if let node = request.successor, view.state.nodes[node] == nil { throw .unknownNode(node) }
         // A repeated request has the answer of the first one.
         let isRepeated = view.state.jobs.contains {
-            $0.kind == .failover(order)
+            $0.kind == .failover(request)
                 && (!$0.status.isEnded
                     || idempotencyKey != nil && $0.idempotencyKey == idempotencyKey)
         }
-        if !isRepeated, let blocker = shard.blocker(ofSuccessor: order.successor, in: view.state) {
+        if !isRepeated, let blocker = shard.blocker(ofSuccessor: request.successor, in: view.state)
+        {
             return ChangePlan(
-                steps: [.failOver(order.shard)], blockers: [.blocked([blocker])],
+                steps: [.failOver(request.shard)], blockers: [.blocked([blocker])],
                 revision: view.state.revision)
         }
-        var plan = try plan(.failover(order), idempotencyKey, in: view)
-        plan.steps = [.failOver(order.shard)]
+        var plan = try plan(.failover(request), idempotencyKey, in: view)
+        plan.steps = [.failOver(request.shard)]
         guard !isRepeated else { return plan }
         let preview = FailoverPreview(
-            shard, naming: order.successor, mode: order.mode, in: view)
-        if let blocker = preview.blocker(of: order.mode) {
+            shard, naming: request.successor, mode: request.mode, in: view)
+        if let blocker = preview.blocker(of: request.mode) {
             plan.blockers.append(.blocked([blocker]))
         }
-        if plan.blockers.isEmpty, order.mode == .graceful, !isStopping,
+        if plan.blockers.isEmpty, request.mode == .graceful, !isStopping,
             let conflict = preview.successor.flatMap({
                 view.state.conflict(withMaintenanceOf: [$0])
             })
         {
             plan.blockers = [conflict]
         }
-        plan.warnings = preview.warnings(of: order.mode)
+        plan.warnings = preview.warnings(of: request.mode)
         return plan
     }
 
     /// The same plan, after the replicas have said whether the keys fit their memory limits.
     func planFailoverWithRisk(
-        _ order: FailoverRequest, idempotencyKey: String?, in view: ClusterView
+        _ request: FailoverRequest, idempotencyKey: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
-        var plan = try Self.planFailover(order, idempotencyKey: idempotencyKey, in: view)
-        guard plan.blockers.isEmpty, let shard = view.state.shards[order.shard],
+        var plan = try Self.planFailover(request, idempotencyKey: idempotencyKey, in: view)
+        guard plan.blockers.isEmpty, let shard = view.state.shards[request.shard],
             let successor = FailoverPreview(
-                shard, naming: order.successor, mode: order.mode, in: view
+                shard, naming: request.successor, mode: request.mode, in: view
             ).successor
         else { return plan }
         // Only a handover can wait for the primary.
-        let asked = order.mode == .graceful ? [shard.primary, successor] : [successor]
+        let asked = request.mode == .graceful ? [shard.primary, successor] : [successor]
         let memory = await self.memory(of: asked, in: view)
         plan.addRisk(of: .handOver(shard.id, to: successor), in: view, memory: memory)
         return plan
@@ -155,10 +158,10 @@ extension ClusterService {
     private func handOver(
         _ shard: ShardID, until deadline: Instant
     ) async throws(ClusterError) -> ClusterError? {
-        let order = FailoverRequest(shard: shard, successor: nil, mode: .graceful)
+        let request = FailoverRequest(shard: shard, successor: nil, mode: .graceful)
         // A node that stops may be unable to follow the log, so it does not wait for a newer view.
         let job = try await startFailover(
-            order, in: self.view, isStopping: true,
+            request, in: self.view, isStopping: true,
             createdBy: "\(Job.shutdownPrefix)\(self.view.selfID)", idempotencyKey: nil)
         let view = await control.published.view(by: deadline) { view in
             // A replica that stalls for a moment is suspect, and may still take over.

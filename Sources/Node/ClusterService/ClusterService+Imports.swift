@@ -44,110 +44,111 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/conflictingJob(_:)`` while another import runs.
     func startImport(
-        _ request: ImportSubmission, createdBy: String, idempotencyKey: String?
+        _ submission: ImportSubmission, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
         try authorize(.admin)
-        guard request.settings == nil else {
+        guard submission.settings == nil else {
             throw .invalidArgument(
                 pointer: "/settings",
                 message: "settings can be specified only in a dry run of an import")
         }
-        let order = order(for: request)
+        let request = importRequest(for: submission)
         let view = try await planningView()
         let state = view.state
-        if let earlier = state.job(repeating: order, idempotencyKey) ?? state.job(receiving: order)
+        if let earlier = state.job(repeating: request, idempotencyKey)
+            ?? state.job(receiving: request)
         {
             // Its first request may not have heard that the log has taken it.
-            begin(earlier, request.credentials)
+            begin(earlier, submission.credentials)
             return earlier
         }
         if let slot = state.slots.unassigned.ranges.first?.start { throw .slotUnassigned(slot) }
-        if let upload = order.upload {
-            var plan = try Self.plan(.keyImport(order), idempotencyKey, in: view)
-            try await check(upload, of: request, order, in: view, into: &plan)
+        if let upload = request.upload {
+            var plan = try Self.plan(.keyImport(request), idempotencyKey, in: view)
+            try await check(upload, of: submission, request, in: view, into: &plan)
             if let blocker = plan.blockers.first ?? plan.importBlockers.first?.refusal {
                 throw blocker
             }
         }
         let job = try await start(
-            .keyImport(order), createdBy: createdBy, idempotencyKey: idempotencyKey)
-        begin(job, request.credentials)
+            .keyImport(request), createdBy: createdBy, idempotencyKey: idempotencyKey)
+        begin(job, submission.credentials)
         return job
     }
 
     /// Does nothing if the job runs already, or is not for this process.
     func begin(_ job: Job, _ credentials: ImportCredentials) {
-        guard case .keyImport(let order) = job.kind, job.status == .running,
-            order.node == view.selfID, order.boot == view.boot
+        guard case .keyImport(let request) = job.kind, job.status == .running,
+            request.node == view.selfID, request.boot == view.boot
         else { return }
-        imports.begin(job.id, order, credentials, reportingTo: acting(for: .node))
+        imports.begin(job.id, request, credentials, reportingTo: acting(for: .node))
     }
 
     /// The plan of ``startImport(_:createdBy:idempotencyKey:)``. It contacts the source.
     func planImport(
-        _ request: ImportSubmission, idempotencyKey: String?
+        _ submission: ImportSubmission, idempotencyKey: String?
     ) async throws(ClusterError) -> ChangePlan {
         try authorize(.admin)
-        let order = order(for: request)
+        let request = importRequest(for: submission)
         let view = view
-        if let job = view.state.job(receiving: order) {
+        if let job = view.state.job(receiving: request) {
             return ChangePlan(warnings: [.continuesUpload(job.id)], revision: view.state.revision)
         }
-        var plan = try Self.plan(.keyImport(order), idempotencyKey, in: view)
+        var plan = try Self.plan(.keyImport(request), idempotencyKey, in: view)
         if let slot = view.state.slots.unassigned.ranges.first?.start {
             plan.blockers.append(.slotUnassigned(slot))
         }
-        if let upload = order.upload {
-            try await check(upload, of: request, order, in: view, into: &plan)
+        if let upload = request.upload {
+            try await check(upload, of: submission, request, in: view, into: &plan)
             return plan
         }
-        let settings = try settings(for: request, in: view.state)
-        let terms = request.terms(from: view.state.settings, to: settings)
-        var survey = await survey(order, request, terms, in: view.state)
+        let settings = try settings(for: submission, in: view.state)
+        let terms = submission.terms(from: view.state.settings, to: settings)
+        var survey = await survey(request, submission, terms, in: view.state)
         if let refused = await refusal(ofLibraries: survey.libraries) {
             survey.leftOut.note(refused)
-            if !order.isPartial { survey.blockers.append(.leavesOut(refused)) }
+            if !request.isPartial { survey.blockers.append(.leavesOut(refused)) }
         }
         plan.steps = survey.sources.map { .importKeys(from: $0) }
-        plan.warnings = survey.leftOut.map { .leavesOut($0, isPartial: order.isPartial) }
-        plan.add(survey, of: order)
+        plan.warnings = survey.leftOut.map { .leavesOut($0, isPartial: request.isPartial) }
+        plan.add(survey, of: request)
         plan.warnings += view.state.functions.warnings(replacingBy: survey.libraries)
         if survey.isIncomplete { plan.warnings.append(.keysAreSampled) }
-        if survey.hasModules, !order.isPartial { plan.warnings.append(.sourceHasModules) }
+        if survey.hasModules, !request.isPartial { plan.warnings.append(.sourceHasModules) }
         return plan
     }
 
     /// The settings that hold when the import begins, after the client's earlier steps.
     func settings(
-        for request: ImportSubmission, in state: ClusterState
+        for submission: ImportSubmission, in state: ClusterState
     ) throws(ClusterError) -> ClusterSettings {
-        guard let change = request.settings else { return state.settings }
+        guard let change = submission.settings else { return state.settings }
         return try published.normalized(change).changed(state.settings)
     }
 
     /// Tries the source and each primary, and compares the keys with their memory.
     func survey(
-        _ order: ImportRequest, _ request: ImportSubmission, _ terms: ImportTerms,
+        _ request: ImportRequest, _ submission: ImportSubmission, _ terms: ImportTerms,
         in state: ClusterState
     ) async -> ImportSurvey {
         let routes = importRoutes(state)
-        var survey = await imports.survey(order, request.credentials, routes)
-        if let upload = order.upload {
-            let needs = request.slotByteCounts ?? upload.spread
-            let persistent = request.slotPersistentByteCounts ?? needs
+        var survey = await imports.survey(request, submission.credentials, routes)
+        if let upload = request.upload {
+            let needs = submission.slotByteCounts ?? upload.spread
+            let persistent = submission.slotPersistentByteCounts ?? needs
             for slot in upload.slots.slots {
                 survey.byteCounts[slot.index] = Double(needs[slot])
                 survey.persistentByteCounts[slot.index] = Double(persistent[slot])
             }
         }
-        survey.check(order, routes, terms)
+        survey.check(request, routes, terms)
         return survey
     }
 
-    private func order(for request: ImportSubmission) -> ImportRequest {
+    private func importRequest(for submission: ImportSubmission) -> ImportRequest {
         ImportRequest(
-            from: request.source, by: view.selfID, boot: view.boot, merges: request.merges,
-            isPartial: request.isPartial, usesTLS: request.usesTLS)
+            from: submission.source, by: view.selfID, boot: view.boot, merges: submission.merges,
+            isPartial: submission.isPartial, usesTLS: submission.usesTLS)
     }
 
     /// Has an import take the last changes of its source and end, or lets the slots of a
@@ -211,14 +212,14 @@ extension ClusterService {
         while !Task.isCancelled {
             let view = view
             for job in view.state.jobs where job.status == .running {
-                guard let order = job.importRequest, order.node == view.selfID,
-                    order.boot == view.boot
+                guard let request = job.importRequest, request.node == view.selfID,
+                    request.boot == view.boot
                 else { continue }
-                if order.upload != nil {
+                if request.upload != nil {
                     // Its request may not have heard that the log has taken it.
                     begin(job, ImportCredentials())
                 } else if job.hasBegun {
-                    imports.resume(job.id, order, reportingTo: self)
+                    imports.resume(job.id, request, reportingTo: self)
                 }
             }
             try? await Task.sleep(for: .milliseconds(500))
@@ -274,20 +275,20 @@ extension ClusterService {
 
 extension ClusterState {
     /// The job of an earlier request with this key, which may have come to another node.
-    fileprivate func job(repeating order: ImportRequest, _ idempotencyKey: String?) -> Job? {
+    fileprivate func job(repeating request: ImportRequest, _ idempotencyKey: String?) -> Job? {
         guard let idempotencyKey else { return nil }
         return jobs.first { job in
             guard job.idempotencyKey == idempotencyKey, case .keyImport(let earlier) = job.kind
             else { return false }
-            return earlier.source == order.source && earlier.merges == order.merges
-                && earlier.isPartial == order.isPartial
+            return earlier.source == request.source && earlier.merges == request.merges
+                && earlier.isPartial == request.isPartial
         }
     }
 }
 
 extension ChangePlan {
-    mutating func add(_ survey: ImportSurvey, of order: ImportRequest) {
-        importBlockers = survey.blockers.map { ImportBlocker(source: order.source, reason: $0) }
+    mutating func add(_ survey: ImportSurvey, of request: ImportRequest) {
+        importBlockers = survey.blockers.map { ImportBlocker(source: request.source, reason: $0) }
         warnings += survey.shortages.map(Warning.lacksMemory)
     }
 }

@@ -22,7 +22,8 @@ extension ClusterService {
             let isSilent = await isSilent(target, in: view)
             return try Self.planJoin(target, isSilent: isSilent, idempotencyKey: key, in: view)
         } commit: { () throws(ClusterError) in
-            if let refusal = Self.busConflict(of: target, in: view.state) { throw refusal }
+            let conflict = Self.busConflict(of: target, idempotencyKey: key, in: view.state)
+            if receipt == nil, let conflict { throw conflict }
             if target.replicaOf != nil {
                 try await review { view throws(ClusterError) in
                     try Self.planJoin(target, idempotencyKey: key, in: view)
@@ -34,7 +35,13 @@ extension ClusterService {
 
     /// Refuses a new node whose bus address belongs to a member. The join would reach that member,
     /// and mistake it for the new node.
-    static func busConflict(of target: JoinTarget, in state: ClusterState) -> ClusterError? {
+    ///
+    /// This check compares text. The engine detects a host alias when the member answers.
+    static func busConflict(
+        of target: JoinTarget, idempotencyKey key: String?, in state: ClusterState
+    ) -> ClusterError? {
+        // A retry gets its first answer. The member may be the node that the first request added.
+        if let key, state.jobs.contains(where: { $0.idempotencyKey == key }) { return nil }
         guard !target.takesOverAddress, state.member(at: target) == nil,
             let holder = state.nodes.first(where: { $0.address.bus == target.bus })
         else { return nil }
@@ -163,7 +170,7 @@ extension ClusterService {
         var job = job
         while true {
             if let found = await ended(job, by: end) { return found }
-            guard job.kind.order.outlivesCluster, view.state.nodes.count > 1, control.now() < end
+            guard job.kind.request.outlivesCluster, view.state.nodes.count > 1, control.now() < end
             else {
                 throw .unknownJob(job.id.description)
             }
@@ -195,7 +202,7 @@ extension ClusterService {
             outcome = try await commit(command)
         } catch {
             // Another node that was asked for the same has been faster, and takes this one in.
-            guard case .joining = error, kind.order.outlivesCluster, await leaves(cluster) else {
+            guard case .joining = error, kind.request.outlivesCluster, await leaves(cluster) else {
                 throw error
             }
             outcome = try await commit(command)

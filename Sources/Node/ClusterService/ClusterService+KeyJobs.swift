@@ -6,39 +6,40 @@ package import EmberCluster
 extension ClusterService {
     /// The commit throws ``ClusterError/conflictingJob(_:)`` if too many key jobs run.
     func visitKeys(
-        _ order: KeyJobRequest, createdBy author: String, idempotencyKey key: String?
+        _ request: KeyJobRequest, createdBy author: String, idempotencyKey key: String?
     ) -> PlannedChange<Job> {
         PlannedChange { view throws(ClusterError) in
-            try await planKeyJob(order, idempotencyKey: key, in: view)
+            try await planKeyJob(request, idempotencyKey: key, in: view)
         } commit: { () throws(ClusterError) in
             if let refusal = try await planningView().refusalOfKeys { throw refusal }
-            return try await start(.keyJob(order), createdBy: author, idempotencyKey: key)
+            return try await start(.keyJob(request), createdBy: author, idempotencyKey: key)
         }
     }
 
     /// The plan of a key job. The primaries count the keys that match, for two seconds at most.
     private func planKeyJob(
-        _ order: KeyJobRequest, idempotencyKey: String?, in view: ClusterView
+        _ request: KeyJobRequest, idempotencyKey: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
         try authorize(.admin)
         if let refusal = view.refusalOfKeys { throw refusal }
-        var plan = try Self.plan(.keyJob(order), idempotencyKey, in: view)
+        var plan = try Self.plan(.keyJob(request), idempotencyKey, in: view)
         let state = view.state
         plan.steps = state.shards.compactMap { shard in
-            let slots = state.slots.slots(of: shard.id).intersection(order.slots)
+            let slots = state.slots.slots(of: shard.id).intersection(request.slots)
             return slots.isEmpty ? nil : .visitKeys(slots.ranges, at: shard.id)
         }
-        plan.warnings = view.blockers(in: order.slots, writes: order.changesKeys).map {
+        plan.warnings = view.blockers(in: request.slots, writes: request.changesKeys).map {
             .waits("\($0.reason)")
         }
-        guard case .primaries(.preview(let found)) = try await control.call(.query(.preview(order)))
+        guard
+            case .primaries(.preview(let found)) = try await control.call(.query(.preview(request)))
         else {
             throw .internal(
                 "unexpected response while counting the matching keys; please report this bug")
         }
-        let slotCount = order.slots.subtracting(state.slots.unassigned).count
+        let slotCount = request.slots.subtracting(state.slots.unassigned).count
         plan.matches = ChangePlan.Matches(
-            found: found, slotCount: slotCount, database: order.database)
+            found: found, slotCount: slotCount, database: request.database)
         return plan
     }
 

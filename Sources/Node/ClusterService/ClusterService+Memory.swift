@@ -40,14 +40,13 @@ extension ClusterService {
 
 extension ClusterService {
     /// Warns of each target that would evict keys, or whose disk may be too small. The disk blocks
-    /// nothing, because keys take less room in a file than in memory, and only the latter is known.
+    /// nothing, because the sizes are estimates, and the target checks its disk before each batch.
     func warnOfShortages(
         for migration: MigrationPlan, in view: ClusterView, into plan: inout ChangePlan
     ) async {
-        let targets = Set(migration.moves.map(\.target)).compactMap {
-            view.state.shards[$0]?.primary
-        }
-        let memory = await self.memory(of: targets, in: view)
+        let targets = Set(migration.moves.map(\.target)).compactMap { view.state.shards[$0] }
+        let members = targets.flatMap { shard -> [NodeID] in [shard.primary] + shard.replicas }
+        let memory = await self.memory(of: members, in: view)
         guard memory.values.contains(where: { $0.diskRoom != nil || $0.isCache }),
             let weights = try? await weighSlots(.memory)
         else { return }
@@ -56,14 +55,13 @@ extension ClusterService {
         where risk.isKeyLoss && !plan.warnings.contains(.risk(risk.message)) {
             plan.add(risk)
         }
-        let short = Impact(of: step, in: view, memory: memory).shards
-            .filter { $0.memory?.diskRoom ?? 0 < 0 }.map(\.id)
+        let short = migration.targetsShortOfDisk(weights: weights, memory: memory, in: view.state)
         guard !short.isEmpty else { return }
         plan.warnings.append(
             .risk(
                 """
-                \(short.names) may run out of disk space for the incoming keys, and would then \
-                refuse writes
+                \(short.names) may run out of disk space for the incoming keys; the migration \
+                waits while a primary has no room, and a replica with a full disk falls out of sync
                 """))
     }
 }

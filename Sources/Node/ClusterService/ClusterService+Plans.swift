@@ -141,7 +141,9 @@ extension ClusterService {
         _ target: JoinTarget, isSilent: Bool = false, idempotencyKey: String?, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
         var plan = try plan(.join(target), idempotencyKey, in: view)
-        if let refusal = busConflict(of: target, in: view.state) { plan.blockers.append(refusal) }
+        if let refusal = busConflict(of: target, idempotencyKey: idempotencyKey, in: view.state) {
+            plan.blockers.append(refusal)
+        }
         if view.state.member(at: target) != nil {
             plan.warnings = [.isMember(target)]
         } else {

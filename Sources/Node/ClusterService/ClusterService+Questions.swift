@@ -164,10 +164,11 @@ extension ClusterService {
         case .archive(let question): return .archive(await answer(question))
         case .importStatus(let id):
             let state = localReading.view.state
-            guard let job = state.jobs[id], let order = job.importRequest else {
+            guard let job = state.jobs[id], let request = job.importRequest else {
                 throw .unknownJob(id.description)
             }
-            return .importStatus(ImportStatus(of: job, order, imports.progress(of: id), in: state))
+            return .importStatus(
+                ImportStatus(of: job, request, imports.progress(of: id), in: state))
         }
     }
 

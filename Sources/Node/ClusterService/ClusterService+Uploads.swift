@@ -17,7 +17,7 @@ extension ClusterService {
         // The job may have been made through another node a moment ago.
         if view.state.jobs[id] == nil { _ = try await planningView() }
         let job = try job(id.description)
-        guard let order = job.importRequest, let upload = order.upload else {
+        guard let request = job.importRequest, let upload = request.upload else {
             throw .invalidArgument(
                 pointer: "id", message: "this operation does not accept uploaded data")
         }
@@ -32,7 +32,7 @@ extension ClusterService {
         }
         let summary = ChangeSummary("import_keys", of: "operation:\(id)")
         return PlannedChange(plan: { ChangePlan(of: summary, in: $0) }) { () throws(ClusterError) in
-            guard order.node == view.selfID, !bytes.isEmpty else { return job }
+            guard request.node == view.selfID, !bytes.isEmpty else { return job }
             // The audit has one record for an upload, and not one for each piece.
             if offset == 0 { recordChange(summary) }
             await imports.upload(bytes, at: offset, to: id)
@@ -44,12 +44,12 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/notReady(_:)`` if one of them does not answer.
     func check(
-        _ upload: ImportUpload, of request: ImportSubmission, _ order: ImportRequest,
+        _ upload: ImportUpload, of submission: ImportSubmission, _ request: ImportRequest,
         in view: ClusterView,
         into plan: inout ChangePlan
     ) async throws(ClusterError) {
         let state = view.state
-        let settings = try settings(for: request, in: state)
+        let settings = try settings(for: submission, in: state)
         let keys = try await weighSlots(.keys)
         var shards: Set<ShardID> = []
         // In the order of their slots.
@@ -62,25 +62,25 @@ extension ClusterService {
             shards.insert(shard.id)
             plan.addReceiver(shard, of: slots, under: settings)
         }
-        plan.checkKeys(keys.sum(of: upload.slots), beside: upload, merges: request.merges, state)
-        var terms = request.terms(from: state.settings, to: settings)
+        plan.checkKeys(keys.sum(of: upload.slots), beside: upload, merges: submission.merges, state)
+        var terms = submission.terms(from: state.settings, to: settings)
         terms.memory = try await weighSlots(.memory)
         terms.isRepeat = state.unfinishedUpload?.importRequest?.upload == upload
-        let own = terms.isRepeat && !request.merges ? upload.slots : SlotSet()
+        let own = terms.isRepeat && !submission.merges ? upload.slots : SlotSet()
         terms.otherSlots = SlotSet.all.subtracting(own).slots.reduce(into: SlotSet()) {
             if keys[$1] > 0 { $0.insert($1) }
         }
-        plan.add(await survey(order, request, terms, in: state), of: order)
+        plan.add(await survey(request, submission, terms, in: state), of: request)
     }
 }
 
 extension ClusterState {
     /// The running job with the same upload. Any client that has the files may go on with it.
-    func job(receiving order: ImportRequest) -> Job? {
-        guard order.upload != nil else { return nil }
+    func job(receiving request: ImportRequest) -> Job? {
+        guard request.upload != nil else { return nil }
         return jobs.first {
             $0.status == .running && $0.phase != ImportRequest.cancelPhase
-                && $0.importRequest?.source == order.source
+                && $0.importRequest?.source == request.source
         }
     }
 
@@ -116,8 +116,8 @@ extension ChangePlan {
             if !upload.keepsExisting { warnings.append(.overwritesKeys(count: count)) }
             return
         }
-        if let job = state.unfinishedUpload, let order = job.importRequest, order.upload == upload,
-            !order.merges, count <= upload.keyCount
+        if let job = state.unfinishedUpload, let request = job.importRequest,
+            request.upload == upload, !request.merges, count <= upload.keyCount
         {
             return warnings.append(.repeatsRestore(job.id, keyCount: count))
         }

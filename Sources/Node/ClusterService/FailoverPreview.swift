@@ -48,7 +48,7 @@ package struct FailoverPreview: Hashable, Sendable {
 
     private var hasFit: Bool { candidates.contains { $0.verdict == .fit } }
 
-    // MARK: Orders
+    // MARK: Requests
 
     /// Why a failover in this mode cannot succeed; nil when it can.
     package func blocker(of mode: FailoverAccount.Mode) -> Blocker? {

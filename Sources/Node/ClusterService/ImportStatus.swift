@@ -28,7 +28,7 @@ package struct ImportStatus: Equatable, Sendable {
 
     /// - Parameter progress: Nil for only what the log has.
     package init(
-        of job: Job, _ order: ImportRequest, _ progress: ImportProgress?, in state: ClusterState
+        of job: Job, _ request: ImportRequest, _ progress: ImportProgress?, in state: ClusterState
     ) {
         let committed = state.jobRecords.migrations[job.id]?.movedKeyCount ?? 0
         let isRunning = !job.status.isEnded
@@ -36,7 +36,7 @@ package struct ImportStatus: Equatable, Sendable {
         guard let progress else { return }
         let elapsed = Double(max(1, progress.copyTime.wholeMilliseconds))
         let isCopying = isRunning && progress.phase == .copying
-        let isUpload = order.upload != nil
+        let isUpload = request.upload != nil
         keysTotal = progress.totalKeyCount
         bytesCopied = progress.byteCount
         keysBehind = progress.waitingKeyCount
@@ -59,13 +59,13 @@ package struct ImportStatus: Equatable, Sendable {
 extension ClusterService {
     /// Asks the node that runs the import, or has run it last. Nil without an answer in time.
     package func status(
-        ofImport job: Job, _ order: ImportRequest, in state: ClusterState
+        ofImport job: Job, _ request: ImportRequest, in state: ClusterState
     ) async -> ImportStatus? {
-        let answer = try? await ask(.importStatus(job.id), of: order.node)
+        let answer = try? await ask(.importStatus(job.id), of: request.node)
         guard case .importStatus(var status) = answer else { return nil }
         // The other node may not have applied the end yet.
         if job.status.isEnded {
-            status.keysCopied = ImportStatus(of: job, order, nil, in: state).keysCopied
+            status.keysCopied = ImportStatus(of: job, request, nil, in: state).keysCopied
             status.trouble = nil
         }
         return status

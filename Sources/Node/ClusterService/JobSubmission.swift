@@ -57,9 +57,9 @@ extension Job.Kind {
         switch self {
         case .bootstrap, .join, .failover, .membership, .plan, .maintenance: nil
         case .migration(let plan): plan
-        case .keyImport(let order): order
-        case .keyJob(let order): order
-        case .archive(let order): order
+        case .keyImport(let request): request
+        case .keyJob(let request): request
+        case .archive(let request): request
         }
     }
 }
@@ -99,9 +99,9 @@ extension ClusterService {
 
     /// In a dry run the change must have a plan, also if its job exists already.
     private func change(
-        _ request: JobSubmission, createdBy author: String, idempotencyKey key: String?
+        _ submission: JobSubmission, createdBy author: String, idempotencyKey key: String?
     ) async throws(ClusterError) -> PlannedChange<Job> {
-        switch request {
+        switch submission {
         case .bootstrap(let manifest):
             PlannedChange { view throws(ClusterError) in
                 let zones = await zones(of: manifest, in: view)
@@ -110,11 +110,11 @@ extension ClusterService {
                 try await startBootstrap(manifest, createdBy: author, idempotencyKey: key)
             }
         case .join(let target): join(target, createdBy: author, idempotencyKey: key)
-        case .failover(let order):
+        case .failover(let request):
             reviewed { view throws(ClusterError) in
-                try await planFailoverWithRisk(order, idempotencyKey: key, in: view)
+                try await planFailoverWithRisk(request, idempotencyKey: key, in: view)
             } commit: { () throws(ClusterError) in
-                try await startFailover(order, createdBy: author, idempotencyKey: key)
+                try await startFailover(request, createdBy: author, idempotencyKey: key)
             }
         case .drain(let node):
             reviewed { view throws(ClusterError) in
@@ -122,22 +122,24 @@ extension ClusterService {
             } commit: { () throws(ClusterError) in
                 try await startDrain(of: node, createdBy: author, idempotencyKey: key)
             }
-        case .migration(let order): try await migrate(order, createdBy: author, idempotencyKey: key)
-        case .keyImport(let order):
+        case .migration(let request):
+            try await migrate(request, createdBy: author, idempotencyKey: key)
+        case .keyImport(let request):
             PlannedChange { _ throws(ClusterError) in
-                try await planImport(order, idempotencyKey: key)
+                try await planImport(request, idempotencyKey: key)
             } commit: { () throws(ClusterError) in
-                try await startImport(order, createdBy: author, idempotencyKey: key)
+                try await startImport(request, createdBy: author, idempotencyKey: key)
             }
-        case .keyJob(let order): visitKeys(order, createdBy: author, idempotencyKey: key)
-        case .plan(let order): applyPlan(order, createdBy: author, idempotencyKey: key)
-        case .maintenance(let order):
-            try requestMaintenance(order, createdBy: author, idempotencyKey: key)
-        case .archive(let order):
-            try await startArchiveJob(order, createdBy: author, idempotencyKey: key)
+        case .keyJob(let request): visitKeys(request, createdBy: author, idempotencyKey: key)
+        case .plan(let request): applyPlan(request, createdBy: author, idempotencyKey: key)
+        case .maintenance(let request):
+            try requestMaintenance(request, createdBy: author, idempotencyKey: key)
+        case .archive(let request):
+            try await startArchiveJob(request, createdBy: author, idempotencyKey: key)
         case .keyRestore(let request):
             try await startArchiveJob(
-                order(for: request, idempotencyKey: key), createdBy: author, idempotencyKey: key)
+                archiveRequest(for: request, idempotencyKey: key), createdBy: author,
+                idempotencyKey: key)
         }
     }
 }

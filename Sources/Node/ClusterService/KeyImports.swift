@@ -7,7 +7,7 @@ package import KeyImport
 package protocol KeyImports: Sendable {
     /// Runs a job that names this node and this process. Beginning it twice is beginning it once.
     func begin(
-        _ job: JobID, _ order: ImportRequest, _ credentials: ImportCredentials,
+        _ job: JobID, _ request: ImportRequest, _ credentials: ImportCredentials,
         reportingTo service: ClusterService)
 
     /// Nil unless this process runs the job, or has run it last.
@@ -18,7 +18,7 @@ package protocol KeyImports: Sendable {
     func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async
 
     /// Runs a job that another process has begun, and that names this one now.
-    func resume(_ job: JobID, _ order: ImportRequest, reportingTo service: ClusterService)
+    func resume(_ job: JobID, _ request: ImportRequest, reportingTo service: ClusterService)
 
     /// Returns when the primaries that answer execute no more requests of any import.
     func fence(_ routes: ImportRoutes) async
@@ -26,7 +26,7 @@ package protocol KeyImports: Sendable {
     /// Tries the source and the primaries of this cluster, for some seconds, and changes nothing.
     /// The caller compares the two.
     func survey(
-        _ order: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
+        _ request: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey
 
     /// Opens a connection to a server that is to get keys.
@@ -57,18 +57,19 @@ package protocol KeyTarget: Sendable {
 package struct NoImports: KeyImports {
     package init() {}
     package func begin(
-        _ job: JobID, _ order: ImportRequest, _ credentials: ImportCredentials,
+        _ job: JobID, _ request: ImportRequest, _ credentials: ImportCredentials,
         reportingTo service: ClusterService
     ) {}
     package func progress(of job: JobID) -> ImportProgress? { nil }
     package func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async {}
-    package func resume(_ job: JobID, _ order: ImportRequest, reportingTo service: ClusterService) {
+    package func resume(_ job: JobID, _ request: ImportRequest, reportingTo service: ClusterService)
+    {
     }
     package func fence(_ routes: ImportRoutes) async {}
     package func survey(
-        _ order: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
+        _ request: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey {
-        ImportSurvey(sources: ["\(order.source)"])
+        ImportSurvey(sources: ["\(request.source)"])
     }
     package func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget {
         throw .notReached(delivery.address, "there is no network")

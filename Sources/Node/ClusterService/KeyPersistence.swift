@@ -28,6 +28,10 @@ package protocol KeyPersistence: Sendable {
     /// The same as of about a second ago. It does not wait for the disk.
     var knownSetAside: [SetAsideData] { get }
 
+    /// Whether the last attempt to set orphaned keys aside has failed. It does not wait for the
+    /// disk.
+    var hasUnsavedOrphans: Bool { get }
+
     /// Removes the files of one ``SetAsideData`` for good.
     ///
     /// - Returns: False if there is none with this id.

@@ -121,9 +121,9 @@ package struct ReadinessCheck: Sendable {
             return ReadinessCheck(
                 .keysLoaded, false,
                 """
-                the node's data files are damaged, so it is waiting to sync from another node of \
-                its shard; if no other node has the keys, start this node once with \
-                --repair-keys
+                the node's data files are damaged or missing, so it is waiting to sync from \
+                another node of its shard; if no other node has the keys, start this node once \
+                with --repair-keys
                 """)
         }
         return ReadinessCheck(

@@ -59,7 +59,11 @@ extension ClusterService {
         }
     }
 
-    /// Adds one sample to the history. A slow script delays the sample, or leaves a gap.
+    /// Adds one sample to the history.
+    ///
+    /// Sampling fails while the node starts or stops, and while a slow script keeps it busy. These
+    /// states are reported elsewhere, so the error is dropped. The history then has a gap instead
+    /// of zeros or repeated values. Each sample has its own time, so rates across a gap are right.
     package func sampleUsage() async {
         guard let responder = try? published.responder else { return }
         let read = countingKeys(responder.usage)

@@ -113,11 +113,12 @@ extension DataDriver {
         handoverDue = now.advanced(by: Self.handoverInterval)
         var generator = SplitMix64(
             seed: assignment.boot.rawValue ^ UInt64(bitPattern: now.nanoseconds))
-        let order = FailoverRequest(shard: assignment.shard, successor: successor, mode: .graceful)
+        let request = FailoverRequest(
+            shard: assignment.shard, successor: successor, mode: .graceful)
         ports.propose(
             .createJob(
                 Job(
-                    id: JobID(at: wallClock, using: &generator), kind: .failover(order),
+                    id: JobID(at: wallClock, using: &generator), kind: .failover(request),
                     createdAt: wallClock, createdBy: Job.creator(forFullDiskOf: replicator.node))))
     }
 }

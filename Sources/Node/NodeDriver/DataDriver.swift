@@ -125,8 +125,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         case .resume: resume(at: now)
         case .query(.drain(let slot, let opening), _, let origin):
             queryDrain(of: slot, opening: opening, for: origin, at: now)
-        case .query(.preview(let order), let slots, let origin):
-            preview(order, of: slots, for: origin, at: now)
+        case .query(.preview(let request), let slots, let origin):
+            preview(request, of: slots, for: origin, at: now)
         case .query(let question, let slots, let origin):
             return ports.report(.answer(mover.answer(to: question, about: slots), for: origin))
         case .proposalEnded(let command, let isDecided):

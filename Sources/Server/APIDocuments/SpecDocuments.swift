@@ -46,5 +46,5 @@ extension MembershipDocument {
 }
 
 extension PlanRequestDocument {
-    package init(_ order: PlanRequest) { self.init(spec_revision: order.specRevision) }
+    package init(_ request: PlanRequest) { self.init(spec_revision: request.specRevision) }
 }

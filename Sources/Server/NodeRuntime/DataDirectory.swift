@@ -3,6 +3,7 @@
 //   lock              held (flock) while a process uses the directory; the directory is locked too
 //   ports.json        the ports in use, for scripts
 //   closed            present while the node needs credentials (`ClosedMark`)
+//   has-keys          present while keys/ must hold an append-only log (`AppendOnlyLogMarker`)
 //
 // The directory is opened once, and every file in it is reached through that descriptor. So a node
 // continues in its directory after the directory is moved. It never writes into a new directory at

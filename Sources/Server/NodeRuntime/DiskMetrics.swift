@@ -1,5 +1,7 @@
 import DurableLog
 import EmberCluster
+import KeyStorage
+import ShardReplication
 import Synchronization
 
 /// The disk's values in `/metrics`: the durations of its writes, and its free space. Only the
@@ -35,6 +37,14 @@ package final class DiskMetrics: Sendable {
         state.withLock { state in
             state.space = space.map { ($0.available, $0.total, $0.reserve) }
         }
+    }
+
+    /// The bytes of further keys that this node would accept as the target of a migration; nil if
+    /// the free space is unknown.
+    package func roomForKeys(beside keyByteCount: Int) -> Int? {
+        guard let measured = metrics.space else { return nil }
+        let space = DiskSpace(available: measured.available, total: measured.total)
+        return ArrivalSpace(keyByteCount: keyByteCount).room(in: space.availableForKeys)
     }
 
     /// A consistent copy, for any thread.

@@ -264,9 +264,6 @@ package final class NodeRuntime: ControlPlane {
         loop.execute { control.value.replaceRing(ring) }
     }
 
-    /// Whether the node has run before, and has no directory of keys. Loading the keys creates it.
-    package func lacksKeys() throws -> Bool { try directory.lacksKeys(at: stored.boot) }
-
     /// - Returns: The new name of the directory with the keys; nil when there is none.
     package func putKeysAside() throws -> String? {
         try directory.putKeysAside(before: stored.boot)

@@ -82,7 +82,7 @@ struct Node {
         let sources = metrics(runtime, resp, service, keyspace, replication)
         api.open(
             service, metrics: sources + [{ certificates.write(to: &$0) }],
-            usage: usage(resp, runtime, hasKeyFiles: service.persistence != nil))
+            usage: usage(resp, runtime, keyspace, hasKeyFiles: service.persistence != nil))
 
         let tokenWatch = Task { try? await tokens.watch() }
         defer { tokenWatch.cancel() }
@@ -173,13 +173,6 @@ struct Node {
         for replication: ReplicationService<LockedPartitions>, of runtime: NodeRuntime
     ) throws -> (any KeyPersistence)? {
         if let flushing = settings.persistence {
-            if try runtime.lacksKeys() {
-                log.warning(
-                    """
-                    the keys directory is missing, so this node starts empty; if no other node of \
-                    its shard has the keys, restore them from a backup
-                    """, metadata: ["directory": "\(settings.dataDirectory)/keys"])
-            }
             return try replication.keep(
                 in: runtime.directory, flushing, acceptsLoss: settings.repairsKeys)
         }

@@ -13,14 +13,15 @@ import Synchronization
 
 extension Node {
     /// The source of `/v1/nodes/stats`.
-    func usage(_ resp: RESPServer, _ runtime: NodeRuntime, hasKeyFiles: Bool) -> NodeUsage.Source {
+    func usage(
+        _ resp: RESPServer, _ runtime: NodeRuntime, _ keyspace: NodeKeyspace, hasKeyFiles: Bool
+    ) -> NodeUsage.Source {
         return {
             var usage = NodeUsage()
             usage.memory = resp.memory
-            if hasKeyFiles, let space = runtime.diskMetrics.metrics.space {
-                // Keys need their size twice: in the log, and in its next base.
-                let free = space.available - space.reserve - usage.memory.byteCount
-                usage.memory.diskRoom = max(0, free / 2)
+            if hasKeyFiles {
+                let keyByteCount = keyspace.copyByteCount
+                usage.memory.diskRoom = runtime.diskMetrics.roomForKeys(beside: keyByteCount)
             }
             let totals = resp.totals
             usage.commandCount = totals.commands

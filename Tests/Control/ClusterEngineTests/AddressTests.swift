@@ -112,6 +112,29 @@ import WireCodec
             }, "\(cluster.trace)")
     }
 
+    @Test(arguments: [true, false])
+    func `a join through a host alias does not mistake a member for a new node`(
+        namesMember: Bool
+    ) throws {
+        let cluster = VirtualCluster.bootstrapped(3, seed: 7)
+        #expect(cluster.convergeVoters(3, standbys: 0))
+        let leader = try #require(cluster.leaders.first)
+        let member = (leader + 1) % 3
+        let address = cluster.nodes[member].address
+        let target = JoinTarget(
+            host: "localhost", respPort: namesMember ? address.respPort : 7_099,
+            busPort: address.busPort)
+        let job = Job(
+            id: JobID(high: 1, low: 1), kind: .join(target), createdAt: 0, createdBy: "test")
+        _ = cluster.answer(leader, .propose(.createJob(job)))
+        let refusal = JoinRefusal.addressTaken(by: cluster.id(member), address: target.bus)
+        let expected: Job.Status = namesMember ? .succeeded : .failed(.joinRefused(refusal))
+        let hasEnded = cluster.run(for: .seconds(10)) {
+            cluster.state(leader)?.jobs[job.id]?.status == expected
+        }
+        #expect(hasEnded, "\(cluster.trace)")
+    }
+
     /// The state of a node as it would be found behind a snapshot taken now.
     private func snapshot(of node: Int, in cluster: VirtualCluster) throws -> SnapshotToInstall {
         let engine = try #require(cluster.nodes[node].engine)

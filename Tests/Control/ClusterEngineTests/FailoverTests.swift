@@ -182,7 +182,7 @@ import WireCodec
         let cluster = try replicated(seed: 13)
         let whole = cluster.report(0)
         cluster.report = { $0 == 0 ? whole : .empty }
-        let job = try order(.graceful, in: cluster)
+        let job = try requestFailover(.graceful, in: cluster)
         let shard = try #require(cluster.state(1)?.nodes[cluster.node(1)]?.shard)
         let record = try #require(cluster.state(1)?.shards[shard])
         let own = record.inSync.filter { $0.node == cluster.node(0) }
@@ -222,14 +222,14 @@ import WireCodec
         expectHandover(to: 0, in: cluster, within: .seconds(5))
     }
 
-    @Test func `an order for one primary does not replace the next`() throws {
+    @Test func `a request for one primary does not replace the next`() throws {
         let cluster = try replicated(seed: 21)
         let shard = try #require(cluster.state(2)?.shards.first { !$0.replicas.isEmpty })
-        var order = FailoverRequest(shard: shard.id, mode: .graceful)
-        order.expectedPrimary = shard.primary
+        var request = FailoverRequest(shard: shard.id, mode: .graceful)
+        request.expectedPrimary = shard.primary
         func ask(_ number: UInt64) -> ApplyOutcome? {
             let job = Job(
-                id: JobID(high: 7, low: number), kind: .failover(order), createdAt: 0,
+                id: JobID(high: 7, low: number), kind: .failover(request), createdAt: 0,
                 createdBy: "test")
             guard
                 case .success(.applied(let outcome, _))? = cluster.answer(
@@ -342,7 +342,7 @@ import WireCodec
 
     // MARK: On request
 
-    private func order(
+    private func requestFailover(
         _ mode: FailoverAccount.Mode, in cluster: VirtualCluster
     ) throws -> JobID {
         let shard = try #require(cluster.state(1)?.nodes[cluster.node(1)]?.shard)
@@ -362,7 +362,7 @@ import WireCodec
 
     @Test func `a primary hands over without waiting for its lease`() throws {
         let cluster = try replicated(seed: 8)
-        let job = try order(.graceful, in: cluster)
+        let job = try requestFailover(.graceful, in: cluster)
         expectHandover(to: 1, in: cluster, within: .milliseconds(600))
         #expect(status(job, in: cluster) == .succeeded)
         let account = cluster.state(1)?.failovers.last?.account
@@ -396,7 +396,7 @@ import WireCodec
 
     @Test func `clients wait for the next primary on both sides of a handover`() throws {
         let cluster = try replicated(seed: 12)
-        _ = try order(.graceful, in: cluster)
+        _ = try requestFailover(.graceful, in: cluster)
         var gap = 0
         let isDone = cluster.run(for: .seconds(1)) {
             let engines = [0, 1].compactMap { cluster.nodes[$0].engine }
@@ -416,7 +416,7 @@ import WireCodec
         let cluster = try replicated(seed: 15)
         let whole = cluster.report(0)
         cluster.report = { $0 == 0 ? whole : .empty }
-        let job = try order(.graceful, in: cluster)
+        let job = try requestFailover(.graceful, in: cluster)
         var gap = 0
         let isOver = cluster.run(for: .seconds(10)) {
             let waitDeadline = cluster.nodes[0].engine?.waitDeadline ?? .zero
@@ -463,7 +463,7 @@ import WireCodec
                 : StreamReport(
                     position: StreamPosition(history: since, offset: 499), isComplete: true)
         }
-        let job = try order(.graceful, in: cluster)
+        let job = try requestFailover(.graceful, in: cluster)
         guard case .failed(.notReady(let reason))? = status(job, in: cluster) else {
             return #expect(Bool(false), "\(String(describing: status(job, in: cluster)))")
         }
@@ -476,7 +476,7 @@ import WireCodec
         throws
     {
         let cluster = try replicated(seed: 10, isInSync: false)
-        let job = try order(.unsafe, in: cluster)
+        let job = try requestFailover(.unsafe, in: cluster)
         expectHandover(to: 1, in: cluster, within: .seconds(6))
         #expect(status(job, in: cluster) == .succeeded)
         #expect(cluster.state(1)?.failovers.last?.account.candidates.first?.verdict == .incomplete)

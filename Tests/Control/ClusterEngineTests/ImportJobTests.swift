@@ -10,9 +10,9 @@ import Testing
         let cluster = VirtualCluster(nodes: 3, seed: 5)
         for other in 1...2 { #expect(cluster.meet(0, other) != nil) }
         let boot = try #require(cluster.nodes[2].engine?.boot)
-        let order = ImportRequest(from: source, by: cluster.node(2), boot: boot, merges: merges)
+        let request = ImportRequest(from: source, by: cluster.node(2), boot: boot, merges: merges)
         let job = Job(
-            id: JobID(high: 1, low: 1), kind: .keyImport(order), createdAt: 0, createdBy: "test")
+            id: JobID(high: 1, low: 1), kind: .keyImport(request), createdAt: 0, createdBy: "test")
         guard case .success(.applied(.job, _)) = cluster.answer(0, .propose(.createJob(job)))
         else { throw ClusterError.internal("no job") }
         return (cluster, job.id)
@@ -38,18 +38,19 @@ import Testing
 
     private let server = ImportRequest.Source.server(host: "redis", port: 6_379)
 
-    private func order(of job: JobID, _ cluster: VirtualCluster) -> ImportRequest? {
-        if case .keyImport(let order)? = cluster.state(0)?.jobs[job]?.kind { order } else { nil }
+    private func importRequest(of job: JobID, _ cluster: VirtualCluster) -> ImportRequest? {
+        cluster.state(0)?.jobs[job]?.importRequest
     }
 
     @Test func `the leader takes an import over, and the former process changes it no more`()
         throws
     {
         let (cluster, job) = try importing(from: server)
-        let former = try #require(order(of: job, cluster))
+        let former = try #require(importRequest(of: job, cluster))
         #expect(cluster.answer(0, .propose(.advanceJob(job, phase: "cutting over"))) != nil)
         cluster.kill(2)
-        #expect(cluster.run(for: .seconds(60)) { order(of: job, cluster)?.node != former.node })
+        #expect(
+            cluster.run(for: .seconds(60)) { importRequest(of: job, cluster)?.node != former.node })
         for step in [ImportStep.advance("following"), .end(.succeeded, at: 1)] {
             let late = ClusterCommand.steerImport(job, runner: former.node, former.boot, step)
             #expect(cluster.answer(0, .propose(late)) != nil)
@@ -69,7 +70,7 @@ import Testing
         }
         cluster.kill(2)
         #expect(cluster.run(for: .seconds(60)) { cluster.state(0)?.jobs[job]?.status != .running })
-        #expect(order(of: job, cluster)?.node == cluster.node(2))
+        #expect(importRequest(of: job, cluster)?.node == cluster.node(2))
     }
 
     @Test func `the password goes only to the process that runs the job, and ends with it`() throws
@@ -90,7 +91,7 @@ import Testing
         cluster.run(for: .seconds(10))
         #expect(!isKnown(to: 1))
 
-        let former = try #require(order(of: job, cluster))
+        let former = try #require(importRequest(of: job, cluster))
         let next = ImportStep.move(to: cluster.node(1), try #require(cluster.nodes[1].engine?.boot))
         for step in [.advance("copying"), next] {
             _ = cluster.answer(

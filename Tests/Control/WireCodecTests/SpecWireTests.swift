@@ -52,7 +52,7 @@ import WireSpecimens
         ]
     }
 
-    @Test func `a spec and the orders keep their bytes`() {
+    @Test func `a spec and the requests keep their bytes`() {
         var spec = spec
         spec.preferredZones = ["b", "a"]
         let fields: [[UInt8]] = [

@@ -89,8 +89,8 @@ import WireSpecimens
     @Test func `an import through sentinels comes back`() throws {
         let sentinels = ImportSentinels(
             name: "main", addresses: [.init(host: "h", port: 26_379)], usesTLS: true)
-        let order = ImportRequest(from: .sentinels(sentinels), by: peer.node, boot: 1)
-        #expect(try ImportRequest(wireBytes: order.wireBytes) == order)
+        let request = ImportRequest(from: .sentinels(sentinels), by: peer.node, boot: 1)
+        #expect(try ImportRequest(wireBytes: request.wireBytes) == request)
         var access = ImportAccess(
             of: JobID(high: 1, low: 2), username: nil, password: nil, nodes: [])
         access.sentinelUsername = "user"

@@ -164,11 +164,11 @@ extension Draw {
         }
         if int(0...3) == 0 { return .keyImport(importRequest()) }
         if int(0...2) == 0 {
-            var order = FailoverRequest(
+            var request = FailoverRequest(
                 shard: shardID(), successor: optional { $0.node() },
                 mode: FailoverAccount.Mode.allCases.randomElement(using: &generator)!)
-            order.expectedPrimary = optional { $0.node() }
-            return .failover(order)
+            request.expectedPrimary = optional { $0.node() }
+            return .failover(request)
         }
         if int(0...3) == 0 {
             return .bootstrap(

@@ -28,9 +28,9 @@ extension Draw {
             .report(KeyJobReport(by: shardID(), since: counter(), found.slots, found.result)),
             .limit(keysPerSecond: UInt64(int(0...1_000_000))), .pause(bool()),
         ]
-        let order = Job(
+        let keyJob = Job(
             id: jobID(), kind: .keyJob(keyJobRequest()), createdAt: 1, createdBy: "test")
-        return steps.map { .steerKeyJob(order.id, $0) } + [.createJob(order)]
+        return steps.map { .steerKeyJob(keyJob.id, $0) } + [.createJob(keyJob)]
     }
 
     mutating func keyJobRecord() -> KeyJobRecord {

@@ -76,13 +76,13 @@ extension Draw {
         let scopes: [MaintenanceRequest.Scope] = [
             .nodes([node(), node()]), .host("h"), .zone("zône"),
         ]
-        var order = MaintenanceRequest(scopes[int(0...2)])
-        order.owner = bool() ? "" : "ansible"
-        order.timeToLive = .milliseconds(number(in: MaintenanceRequest.timeToLiveRange))
-        order.endsOnRestart = bool()
-        order.tolerance = anyCase()
-        order.isOfAdmin = order.owner.isEmpty
-        return order
+        var request = MaintenanceRequest(scopes[int(0...2)])
+        request.owner = bool() ? "" : "ansible"
+        request.timeToLive = .milliseconds(number(in: MaintenanceRequest.timeToLiveRange))
+        request.endsOnRestart = bool()
+        request.tolerance = anyCase()
+        request.isOfAdmin = request.owner.isEmpty
+        return request
     }
 
     private mutating func maintenanceRecord() -> MaintenanceRecord {

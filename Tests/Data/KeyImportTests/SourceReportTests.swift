@@ -71,13 +71,13 @@ import Testing
         var survey = ImportSurvey(sources: [])
         for name in names.prefix(200) { survey.count(name, valueByteCount: 950) }
         survey.extrapolate(from: 200, to: 2_000)
-        let order = ImportRequest(from: .file("f"), by: second, boot: 1)
+        let request = ImportRequest(from: .file("f"), by: second, boot: 1)
         func fits(_ room: Int) -> Int {
             var survey = survey
             survey.targets = [1, 4].map {
                 ImportTarget(address($0), keyCount: 0, info: "maxmemory:\(room)")
             }
-            survey.check(order, ImportRoutes(state), ImportTerms())
+            survey.check(request, ImportRoutes(state), ImportTerms())
             return 2 - survey.blockers.count
         }
         #expect(fits(1_200_000) == 2 && fits(800_000) == 0)
@@ -130,16 +130,16 @@ import Testing
         #expect(try !isKept(keys: 40, uptime: 900))
     }
 
-    @Test func `a dry run compares the keys with the order and with the room`() throws {
+    @Test func `a dry run compares the keys with the request and with the room`() throws {
         let routes = ImportRoutes(try oneNode())
         func blockers(_ survey: ImportSurvey, lenient: Bool) -> [ImportError] {
             var survey = survey
-            let order = ImportRequest(
+            let request = ImportRequest(
                 from: .file("f"), by: routes.nodes[0].id, boot: 1, merges: lenient,
                 isPartial: lenient)
             let info = "maxmemory:5000\r\nused_memory:1000\r\n"
             survey.targets = [ImportTarget(address(1), keyCount: 7, info: info)]
-            survey.check(order, routes, ImportTerms())
+            survey.check(request, routes, ImportTerms())
             return survey.blockers
         }
         var survey = ImportSurvey(sources: [])

@@ -91,6 +91,17 @@ import Testing
         #expect(third.store.keyspace.storedKeyCount() == 110)
     }
 
+    @Test(arguments: [0, 1_234_567])
+    func `a migration target accepts the room that the planner sees`(keyByteCount: Int) throws {
+        let kept = try primary()
+        let measured = try #require(volume.root.space())
+        let space = ArrivalSpace(keyByteCount: keyByteCount)
+        let room = space.room(in: measured.availableForKeys)
+        #expect(kept.hasRoom(for: space.neededByteCount(for: room)))
+        #expect(!kept.hasRoom(for: space.neededByteCount(for: room + 10)))
+        #expect(space.room(in: -1) == 0)
+    }
+
     @Test func `a base replaces a batch that can never fit`() throws {
         let kept = try primary()
         try #require(try set(0, in: kept))

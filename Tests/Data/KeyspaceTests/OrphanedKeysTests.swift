@@ -167,14 +167,22 @@ import Testing
         node.expectKeptUntilSaved()
     }
 
-    @Test(arguments: [false, true])
-    func `keys are saved although their slot is back first`(byMove: Bool) {
+    @Test func `a migration back waits until the keys are saved`() {
         let node = Primary(isOwner: true)
         node.write()
         node.reassign(from: node.own, to: node.other)
-        if !byMove { node.reassign(from: node.other, to: node.own) }
         node.follow()
-        if byMove { #expect(node.store.keyspace.beginArrival(in: SlotSet(Self.slot))) }
+        #expect(!node.store.keyspace.beginArrival(in: SlotSet(Self.slot)))
+        node.expectKeptUntilSaved()
+        #expect(node.store.keyspace.beginArrival(in: SlotSet(Self.slot)))
+    }
+
+    @Test func `keys are saved although their slot is assigned back first`() {
+        let node = Primary(isOwner: true)
+        node.write()
+        node.reassign(from: node.own, to: node.other)
+        node.reassign(from: node.other, to: node.own)
+        node.follow()
         #expect(node.store.keyspace.keyCount(in: Self.slot) == 0)
         node.expectSaved()
     }

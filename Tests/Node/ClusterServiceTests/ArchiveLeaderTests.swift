@@ -134,9 +134,9 @@ private struct SilentStream: PrimaryStream {
         let backup = JobID(high: 0x7001, low: 1 << 63)
         let index = BackupIndex(backup, of: cluster, state: SavedState(bytes: [], wasClosed: false))
         try await store.location().write(index, to: names.backup(backup, after: 0))
-        let order = ArchiveRequest(.verify(ArchiveReading(backup, of: cluster, at: 0)))
+        let request = ArchiveRequest(.verify(ArchiveReading(backup, of: cluster, at: 0)))
         let id = JobID(high: 0x7002, low: 1 << 63)
-        let job = Job(id: id, kind: .archive(order), createdAt: 1, createdBy: "test")
+        let job = Job(id: id, kind: .archive(request), createdAt: 1, createdBy: "test")
         control.publish { draft in
             draft.apply(.createJob(job))
             // The reset makes the leader list the backup in its second manifest.

@@ -3,7 +3,7 @@ import EmberCluster
 import GossipProtocol
 import Testing
 
-/// An order for a failover is checked before it interrupts any client.
+/// A request for a failover is checked before it interrupts any client.
 @Suite struct FailoverPreviewTests {
     private typealias Mode = FailoverAccount.Mode
 
@@ -72,30 +72,31 @@ import Testing
         #expect(after.candidates.map(\.verdict) == [.restarted])
         #expect(after.skipReason(in: draft.view, at: 0) == .noCandidate)
         // It may be in sync again before the operation gives up, but not without its primary.
-        let order = FailoverRequest(shard: shard(1), mode: .forced)
+        let request = FailoverRequest(shard: shard(1), mode: .forced)
         #expect(
             codes(
-                try ClusterService.planFailover(order, idempotencyKey: nil, in: draft.view)) == [])
+                try ClusterService.planFailover(request, idempotencyKey: nil, in: draft.view)) == []
+        )
         draft.health = [1: .dead]
         #expect(
             codes(
-                try ClusterService.planFailover(order, idempotencyKey: nil, in: draft.view))
+                try ClusterService.planFailover(request, idempotencyKey: nil, in: draft.view))
                 == [.noCandidate])
     }
 
-    @Test func `what is refused is not handed to the log, and a repeated order is no new one`()
+    @Test func `what is refused is not handed to the log, and a repeated request is no new one`()
         async throws
     {
         var draft = ViewDraft.replicated
         draft.synchronize()
         draft.selfNumber = 2
-        let order = FailoverRequest(shard: shard(1), mode: .graceful)
+        let request = FailoverRequest(shard: shard(1), mode: .graceful)
         let control = ScriptedControl(draft)
         let service = ClusterService(control)
-        let job = try await service.startFailover(order, createdBy: "t", idempotencyKey: "k")
-        // The primary may be gone because of the first order.
+        let job = try await service.startFailover(request, createdBy: "t", idempotencyKey: "k")
+        // The primary may be gone because of the first request.
         control.publish { $0.health[1] = .dead }
-        let again = try await service.startFailover(order, createdBy: "t", idempotencyKey: "k")
+        let again = try await service.startFailover(request, createdBy: "t", idempotencyKey: "k")
         #expect(again.id == job.id)
         let count = control.calls.count
         await #expect(throws: ClusterError.self) {

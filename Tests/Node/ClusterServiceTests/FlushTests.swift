@@ -47,9 +47,9 @@ import WireCodec
         let id = JobID(high: 0x7001 + UInt64(draft.state.jobs.count), low: 1 << 63)
         let history = History(shard: shards[0], since: 1, boot: 1)
         let cut = StreamCut(at: TimeMark(.flush, at: time, revision: 1), offset: 99, in: history)
-        var order = RestoreRequest(ArchiveReading(id, of: draft.state.id, cuts: [cut], at: time))
-        change(&order)
-        let kind = Job.Kind.archive(ArchiveRequest(.restore(order)))
+        var request = RestoreRequest(ArchiveReading(id, of: draft.state.id, cuts: [cut], at: time))
+        change(&request)
+        let kind = Job.Kind.archive(ArchiveRequest(.restore(request)))
         draft.apply(.createJob(Job(id: id, kind: kind, createdAt: 1, createdBy: "test")))
         // Without its record, the job has no work left.
         draft.state.jobRecords.archiveJobs[id] = nil

@@ -109,6 +109,20 @@ extension ViewDraft {
         #expect(own.first?.evidence.hasSuffix(ending) == true)
     }
 
+    @Test func `a shard without a live node gets no advice about its settings`() {
+        var draft = ViewDraft.three.synchronous
+        draft.health[2] = .dead
+        let view = draft.view
+        let subject = "shard:\(shard(2))"
+        let codes = findings(view).filter { $0.subject == subject }.map(\.code)
+        #expect(codes.contains(.slotsUnserved))
+        #expect(!codes.contains(.writesRefused))
+        // The checks read the findings before they are merged.
+        let rules = FindingRules(view, ClusterSummary(view), wallTime: 0)
+        let refusal = rules.findings(.writesRefused).first { $0.subject == subject }
+        #expect(refusal?.remedy == "start the nodes of the shard")
+    }
+
     @Test func `a founder that waits is failing, with one finding`() {
         var draft = ViewDraft.one
         draft.apply(.unassignSlots(.all, from: nil))

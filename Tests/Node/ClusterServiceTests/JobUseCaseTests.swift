@@ -29,6 +29,16 @@ import Testing
         #expect(try service.job(job.id.description) == job)
     }
 
+    @Test func `a retried join is not refused for the bus address of a member`() async throws {
+        let member = try #require(service.view.state.nodes[node(2)]).address
+        let added = JoinTarget(host: member.host, respPort: 7_099, busPort: member.busPort)
+        _ = try await service.startJoin(added, createdBy: "test", idempotencyKey: "k")
+        let retry = try ClusterService.planJoin(added, idempotencyKey: "k", in: service.view)
+        #expect(retry.blockers.isEmpty)
+        let other = try ClusterService.planJoin(added, idempotencyKey: "other", in: service.view)
+        #expect(!other.blockers.isEmpty)
+    }
+
     @Test func `the same key is the same job, with another request an error`() async throws {
         let job = try await join(3, key: "k")
         #expect(try await join(3, key: "k").id == job.id)
@@ -115,9 +125,9 @@ import Testing
 
     /// An import by this node, which may still write keys.
     private func importing() throws -> Job {
-        let order = ImportRequest(from: .file("dump.rdb"), by: node(1), boot: 1)
+        let request = ImportRequest(from: .file("dump.rdb"), by: node(1), boot: 1)
         let job = Job(
-            id: JobID(high: 1, low: 2), kind: .keyImport(order), createdAt: 1, createdBy: "test")
+            id: JobID(high: 1, low: 2), kind: .keyImport(request), createdAt: 1, createdBy: "test")
         control.publish { draft in
             draft.apply(.createJob(job))
         }

@@ -41,8 +41,9 @@ import Testing
     private func granting(_ number: Int, in draft: ViewDraft = six) -> (ViewDraft, JobID) {
         var draft = draft
         let id = JobID(high: 1, low: 1)
-        let order = MaintenanceRequest(.nodes([node(number)]))
-        draft.apply(.createJob(Job(id: id, kind: .maintenance(order), createdAt: 1, createdBy: "")))
+        let window = MaintenanceRequest(.nodes([node(number)]))
+        draft.apply(
+            .createJob(Job(id: id, kind: .maintenance(window), createdAt: 1, createdBy: "")))
         let grant = MaintenanceUpdate.grant([InSyncMember(node: node(number), boot: 1)], at: 1)
         #expect(draft.apply(.updateJob(id, .maintenance(grant))) == .changed)
         return (draft, id)
@@ -78,7 +79,7 @@ import Testing
         let renewed = try await service.renewMaintenance(id.description).commit()
         #expect(renewed.expiresAt == ScriptedControl.wallTime + 900_000)
         for _ in 1...2 {
-            #expect(try await service.endMaintenance(id.description).commit().status == .ended)
+            #expect(try await service.endMaintenance(id.description).commit().state == .ended)
         }
         await #expect(throws: ClusterError.jobEnded(id)) {
             try await service.renewMaintenance(id.description).commit()

@@ -197,8 +197,9 @@ import Testing
         try await expectBlocked(by: .stopsWrites, service(draft.synchronous), move)
     }
 
-    @Test(arguments: [(1_000, false), (999, true)])
-    func `a migration warns of a disk that is too small`(room: Int, warns: Bool) async throws {
+    @Test(arguments: [1_000, 999], [2, 5])
+    func `a migration warns of a disk that is too small`(room: Int, member: Int) async throws {
+        let warns = room < 1_000
         var weights = SlotWeights()
         for one in SlotSet.all.slots { weights[one] = 100 }
         let rooms = [MemoryRoom(of: shard(2), byteCount: nil)]
@@ -206,10 +207,12 @@ import Testing
             Self.six,
             answers: [.success(.primaries(.rooms(rooms))), .success(.primaries(.weights(weights)))])
         var memory = NodeMemory(byteCount: 0, limit: NodeMemory.Limit())
+        var readings = [2: memory, 5: memory]
         memory.diskRoom = room
+        readings[member] = memory
         let move = MigrationRequest(.move(slots(0, 9), from: nil, to: shard(2)))
         try await expectWarning(
-            warns ? "disk space" : nil, ClusterService(control, memory: [2: memory]),
+            warns ? "disk space" : nil, ClusterService(control, memory: readings),
             submit(.migration(move)))
     }
 
@@ -273,8 +276,8 @@ import Testing
             2: NodeMemory(byteCount: 4_000, limit: NodeMemory.Limit()),
             5: NodeMemory(byteCount: 4_000, limit: NodeMemory.Limit(byteCount: 2_000)),
         ]
-        let order = FailoverRequest(shard: shard(2), mode: .graceful)
-        for job in [JobSubmission.failover(order), .drain(node(2))] {
+        let request = FailoverRequest(shard: shard(2), mode: .graceful)
+        for job in [JobSubmission.failover(request), .drain(node(2))] {
             try await expectBlocked(
                 by: .stopsWrites, service(Self.six, memory: memory), submit(job))
         }

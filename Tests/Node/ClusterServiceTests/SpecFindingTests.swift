@@ -135,8 +135,9 @@ struct SpecFindingTests {
     @Test func `a node that is down under its maintenance is no warning`() async {
         var draft = cluster(replicas: [1, 1, 1])
         let id = JobID(high: 1, low: 1)
-        let order = MaintenanceRequest(.nodes([node(6)]))
-        draft.apply(.createJob(Job(id: id, kind: .maintenance(order), createdAt: 1, createdBy: "")))
+        let request = MaintenanceRequest(.nodes([node(6)]))
+        draft.apply(
+            .createJob(Job(id: id, kind: .maintenance(request), createdAt: 1, createdBy: "")))
         let grant = MaintenanceUpdate.grant([InSyncMember(node: node(6), boot: 1)], at: 1)
         draft.apply(.updateJob(id, .maintenance(grant)))
         draft.health[6] = .dead

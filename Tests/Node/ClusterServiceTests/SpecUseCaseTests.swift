@@ -154,12 +154,12 @@ import Testing
 
     @Test func `a plan is applied by one job, and only with a spec`() async throws {
         let service = service(spec(replicas: 2, .advise))
-        let order = PlanRequest(specRevision: service.view.state.automation.specRevision)
-        #expect(try await !dryRun(service, submit(.plan(order))).steps.isEmpty)
-        for _ in 1...2 { try await service.run(on: ChangeTerms(), submit(.plan(order))) }
-        #expect(service.view.state.jobs.map(\.kind) == [.plan(order)])
+        let request = PlanRequest(specRevision: service.view.state.automation.specRevision)
+        #expect(try await !dryRun(service, submit(.plan(request))).steps.isEmpty)
+        for _ in 1...2 { try await service.run(on: ChangeTerms(), submit(.plan(request))) }
+        #expect(service.view.state.jobs.map(\.kind) == [.plan(request)])
         await #expect(throws: ClusterError.self) {
-            try await self.service(nil).run(on: ChangeTerms(), submit(.plan(order)))
+            try await self.service(nil).run(on: ChangeTerms(), submit(.plan(request)))
         }
     }
 
@@ -204,7 +204,7 @@ import Testing
         #expect([action(2, at: 200), action(2, at: 5_000)] == ["plan", "wait"])
     }
 
-    // MARK: Orders against the spec
+    // MARK: Requests against the spec
 
     /// The dry run and the request agree, and no override helps.
     private func expectRefusal(

@@ -4,6 +4,19 @@ import EmberCluster
 import Testing
 
 @Suite struct UsageHistoryTests {
+    @Test func `a sample that fails leaves a gap`() async {
+        let control = ScriptedControl(ViewDraft(nodes: 3))
+        // A node that is still starting has no source of usage.
+        await ClusterService(control).sampleUsage()
+        control.advance(by: .seconds(10))
+        let service = ClusterService(control, keyCount: 7, memory: [:])
+        await service.sampleUsage()
+        let view = service.view
+        let history = await service.usageHistory(of: [view.selfID], in: view)
+        let samples = history[view.selfID] ?? []
+        #expect(samples.map(\.ageMilliseconds) == [0])
+    }
+
     @Test func `a node keeps five minutes of samples, and calls nobody to take them`() async {
         let control = ScriptedControl(ViewDraft(nodes: 3))
         let service = ClusterService(control, keyCount: 7, memory: [:])

@@ -29,16 +29,16 @@ private struct StubImports: KeyImports {
     }
 
     func begin(
-        _ job: JobID, _ order: ImportRequest, _ credentials: ImportCredentials,
+        _ job: JobID, _ request: ImportRequest, _ credentials: ImportCredentials,
         reportingTo service: ClusterService
     ) {}
-    func resume(_ job: JobID, _ order: ImportRequest, reportingTo service: ClusterService) {}
+    func resume(_ job: JobID, _ request: ImportRequest, reportingTo service: ClusterService) {}
     func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async {}
     func fence(_ routes: ImportRoutes) async {}
     func survey(
-        _ order: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
+        _ request: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey {
-        await NoImports().survey(order, credentials, routes)
+        await NoImports().survey(request, credentials, routes)
     }
     func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget {
         try await NoImports().connect(by: delivery)

@@ -373,7 +373,7 @@ extension RunningAPI {
             let fields = ["Authorization": "Bearer \(secret)"]
             #expect(try await api.send(.post("/v1/restores", body, fields)).status == 202)
             let job = try #require(api.state.archiveJobs.first)
-            try await api.service.takeOver(for: try #require(job.order.restore), of: job.job)
+            try await api.service.takeOver(for: try #require(job.request.restore), of: job.job)
             #expect(api.state.access.users["viewer"]?.role == .viewer)
             #expect(api.state.access.tokens["admin"]?.hash == SecretHash(hashing: secret.utf8))
         }

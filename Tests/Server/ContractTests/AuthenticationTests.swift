@@ -109,8 +109,8 @@ extension RunningAPI {
 
     @Test func `only an admin changes the rate of a key operation`() async throws {
         try await RunningAPI.run { api async throws in
-            let order = KeyJobRequest(.delete, matching: Array("a:*".utf8))
-            Exchanges.start(.keyJob(order), api.cluster)
+            let request = KeyJobRequest(.delete, matching: Array("a:*".utf8))
+            Exchanges.start(.keyJob(request), api.cluster)
             api.cluster.close()
             let path = "/v1/operations/\(Exchanges.job)"
             let rate = #"{"keys_per_second":5}"#
@@ -127,9 +127,9 @@ extension RunningAPI {
     @Test func `only an admin sees the pattern of a key operation`() async throws {
         try await RunningAPI.run { api async throws in
             Exchanges.allowKeyJobs(api.cluster)
-            let order = KeyJobRequest(.delete, matching: Array("secret".utf8))
+            let request = KeyJobRequest(.delete, matching: Array("secret".utf8))
             let job = Job(
-                id: Exchanges.job, kind: .keyJob(order), createdAt: StubCluster.created,
+                id: Exchanges.job, kind: .keyJob(request), createdAt: StubCluster.created,
                 createdBy: "rest:127.0.0.1")
             api.cluster.apply(.createJob(job))
             api.cluster.close()

@@ -135,9 +135,9 @@ import Testing
     @Test func `the longest wait is that of the oldest maintenance without a grant`() async throws {
         try await RunningAPI.run { api in
             _ = Provocation(api.cluster)
-            let order = MaintenanceRequest(.nodes([StubCluster.nodeIDs[3]]))
+            let request = MaintenanceRequest(.nodes([StubCluster.nodeIDs[3]]))
             let job = Job(
-                id: Exchanges.job, kind: .maintenance(order),
+                id: Exchanges.job, kind: .maintenance(request),
                 createdAt: StubCluster.created - 90_000, createdBy: "test")
             api.cluster.apply(.createJob(job))
             let waiting = try await api.send(.get("/metrics")).text

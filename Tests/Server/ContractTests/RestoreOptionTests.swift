@@ -34,7 +34,7 @@ import WireCodec
             let job = try await start(#"{"at":"latest-per-shard","slots":["0-9"]}"#, at: api)
             let slots = SlotSet([StubCluster.range(0, 9)])
             #expect(job.remaining == slots)
-            #expect(try ArchiveRequest(wireBytes: job.order.wireBytes) == job.order)
+            #expect(try ArchiveRequest(wireBytes: job.request.wireBytes) == job.request)
             beginWriting(job, in: api.cluster)
             let writing = api.cluster.published.view.state.archiveJob(job.id)
             #expect(writing?.record.isWriting == true && writing?.remaining == slots)
@@ -69,9 +69,10 @@ import WireCodec
             api.cluster.follow { $0.hasKeys = false }
             let id = JobID(high: 0x7100, low: 1 << 63)
             let old = try #require(ClusterID(hex: String(repeating: "c", count: 40)))
-            let order = ArchiveRequest(.restore(RestoreRequest(ArchiveReading(id, of: old, at: 0))))
+            let request = ArchiveRequest(
+                .restore(RestoreRequest(ArchiveReading(id, of: old, at: 0))))
             api.cluster.apply(
-                .createJob(Job(id: id, kind: .archive(order), createdAt: 1, createdBy: "test")))
+                .createJob(Job(id: id, kind: .archive(request), createdAt: 1, createdBy: "test")))
             api.cluster.apply(.endJob(id, .cancelled, at: StubCluster.created))
             _ = try await start(latest, at: api)
             #expect(try await findingCount(at: api) == 1)
@@ -88,18 +89,18 @@ import WireCodec
         ] {
             var view = cluster.published.view
             let id = JobID(high: 0x7100 + UInt64(number), low: 1 << 63)
-            var order = RestoreRequest(ArchiveReading(id, of: view.state.id, at: time))
-            order.slots = SlotSet([StubCluster.range(start, end)])
-            order.isOfPartialBackup = number == 4
-            let kind = Job.Kind.archive(ArchiveRequest(.restore(order)))
+            var request = RestoreRequest(ArchiveReading(id, of: view.state.id, at: time))
+            request.slots = SlotSet([StubCluster.range(start, end)])
+            request.isOfPartialBackup = number == 4
+            let kind = Job.Kind.archive(ArchiveRequest(.restore(request)))
             cluster.apply(.createJob(Job(id: id, kind: kind, createdAt: loss, createdBy: "test")))
-            cluster.apply(.steerArchiveJob(id, .verified(order.slots, ArchiveCounts())))
+            cluster.apply(.steerArchiveJob(id, .verified(request.slots, ArchiveCounts())))
             cluster.apply(.steerArchiveJob(id, .beginWriting))
             let shard = StubCluster.shardIDs[1]
             let history = History(
                 shard: shard, since: view.state.shards[shard]?.primarySince ?? 0, boot: 2)
             cluster.apply(
-                .steerArchiveJob(id, .written(order.slots, StubArchive.counts, by: history)))
+                .steerArchiveJob(id, .written(request.slots, StubArchive.counts, by: history)))
             cluster.apply(.endJob(id, .succeeded, at: loss))
             view = cluster.published.view
             let rules = FindingRules(view, ClusterSummary(view), wallTime: loss)
@@ -126,10 +127,11 @@ import WireCodec
         for (number, (origin, count)) in uploads.enumerated() {
             let id = JobID(high: 0x7100 + UInt64(number), low: 1 << 63)
             let upload = ImportUpload(name: "monday", byteCount: 10, keyCount: 1, origin: origin)
-            let order = ImportRequest(
+            let request = ImportRequest(
                 from: .upload(upload), by: StubCluster.nodeIDs[0], boot: 3, merges: true)
             cluster.apply(
-                .createJob(Job(id: id, kind: .keyImport(order), createdAt: loss, createdBy: "test"))
+                .createJob(
+                    Job(id: id, kind: .keyImport(request), createdAt: loss, createdBy: "test"))
             )
             cluster.apply(.endJob(id, .succeeded, at: loss))
             let view = cluster.published.view
@@ -149,13 +151,13 @@ import WireCodec
         }
     }
 
-    @Test func `the permission to evict is part of the order`() async throws {
+    @Test func `the permission to evict is part of the request`() async throws {
         try await RunningAPI.run { api in
             Exchanges.fillArchive(api.cluster)
             api.cluster.follow { $0.hasKeys = false }
             let job = try await start(#"{"at":"latest","allow_eviction":true}"#, at: api)
-            #expect(job.order.restore?.allowsEviction == true)
-            #expect(try ArchiveRequest(wireBytes: job.order.wireBytes) == job.order)
+            #expect(job.request.restore?.allowsEviction == true)
+            #expect(try ArchiveRequest(wireBytes: job.request.wireBytes) == job.request)
         }
     }
 
@@ -163,7 +165,7 @@ import WireCodec
         try await RunningAPI.run { api in
             Exchanges.fillArchive(api.cluster)
             let job = try await start(latest, to: "/v1/archive/verify", at: api)
-            #expect(job.order.reading?.cuts.count == 2 && job.order.verifiedBackup == nil)
+            #expect(job.request.reading?.cuts.count == 2 && job.request.verifiedBackup == nil)
         }
     }
 }

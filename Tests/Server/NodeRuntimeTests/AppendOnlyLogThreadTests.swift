@@ -87,16 +87,23 @@ import WireCodec
         }
     }
 
-    @Test func `a missing keys directory is noticed, except at the first start`() async throws {
+    @Test(arguments: [false, true])
+    func `a missing keys directory is damage, unless persistence was off`(wasOff: Bool) async throws
+    {
         let folder = try TemporaryDirectory()
         let directory = try DataDirectory(folder("node"))
-        let restart = Boot(epoch: 2, nonce: 1)
-        #expect(try directory.lacksKeys(at: Boot(epoch: 1, nonce: 1)) == false)
-        #expect(try directory.lacksKeys(at: restart) == true)
-        let store = try await Store(in: directory)
-        try await store.lead(as: restart)
-        #expect(try directory.lacksKeys(at: restart) == false)
-        await store.replication.stop()
+        let first = try await Store(in: directory)
+        #expect(!first.keyDisk.isDamaged)
+        try await first.lead(as: Boot(epoch: 1, nonce: 1))
+        await first.replication.stop()
+        if wasOff {
+            _ = try directory.putKeysAside(before: Boot(epoch: 2, nonce: 1))
+        } else {
+            try FileManager.default.removeItem(atPath: folder("node/keys"))
+        }
+        let second = try await Store(in: directory)
+        #expect(second.keyDisk.isDamaged != wasOff)
+        await second.replication.stop()
     }
 
     /// Their connections would be closed when another node is the primary.

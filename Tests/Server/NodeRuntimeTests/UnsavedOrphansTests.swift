@@ -32,6 +32,7 @@ import Testing
         for hasFailed in [false, true, true] { orphans.recordAttempt(hasFailed: hasFailed) }
         #expect(tally.count == 1)
         orphans.recordAttempt(hasFailed: !areSaved)
+        #expect(orphans.hasLastAttemptFailed != areSaved)
         orphans.recordStop()
         #expect(tally.count == (areSaved ? 1 : 2))
     }

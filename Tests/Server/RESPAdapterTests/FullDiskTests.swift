@@ -158,6 +158,7 @@ import Testing
         var isDamaged: Bool { false }
         func commit() -> Bool { false }
         func requestBase() {}
+        var hasUnsavedOrphans: Bool { false }
         var knownSetAside: [SetAsideData] { [] }
         func listSetAside() async throws(ClusterError) -> [SetAsideData] { [] }
         func removeSetAside(_ id: String) async throws(ClusterError) -> Bool { false }

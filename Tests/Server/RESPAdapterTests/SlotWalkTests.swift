@@ -17,8 +17,8 @@ private final class WalkedNode {
     private(set) var time = Instant(nanoseconds: 1_000_000_000)
 
     init(_ action: KeyJobRequest.Action, type: String? = nil) {
-        let order = KeyJobRequest(action, matching: Array("*}a*".utf8), type: type)
-        walk = SlotWalk(order, over: SlotSet(keySlot(Array("t".utf8))))
+        let request = KeyJobRequest(action, matching: Array("*}a*".utf8), type: type)
+        walk = SlotWalk(request, over: SlotSet(keySlot(Array("t".utf8))))
         published.publishLease(until: .distantFuture)
         keyspace.follow(published.routing.owned, at: time)
         for number in 0..<300 { send("MSET {t}a\(number) v {t}b\(number) v") }

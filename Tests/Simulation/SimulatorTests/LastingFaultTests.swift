@@ -22,7 +22,7 @@ import WireCodec
         var plan = try smallPlan()
         plan.keepingShare = 1_000
         plan.promisingShare = 0
-        plan.schedule = try #require(Schedule.parse("0 order pause 600000\n1 \(fault)").schedule)
+        plan.schedule = try #require(Schedule.parse("0 request pause 600000\n1 \(fault)").schedule)
         let world = World(plan: plan, seed: 1)
         world.checkers = [LastingFaultChecker()]
         world.runToEnd()

@@ -8,17 +8,17 @@ extension ClusterEngine {
 
     /// An import runs in one process, which ends the job itself. When that process is gone, the
     /// leader takes the job over, or ends it.
-    mutating func watchImport(_ job: Job, _ order: ImportRequest, at now: Instant) {
-        guard let reason = endOfProcess(of: order) else { return }
+    mutating func watchImport(_ job: Job, _ request: ImportRequest, at now: Instant) {
+        guard let reason = endOfProcess(of: request) else { return }
         let time = clock.wallTime(at: now)
         if job.phase == ImportRequest.cancelPhase {
             return proposeInternally(.endJob(job.id, .cancelled, at: time), at: now)
         }
         // A new process empties the cluster first, and has none of the former one's files.
-        if order.source.isServer, !order.merges, job.hasBegun {
+        if request.source.isServer, !request.merges, job.hasBegun {
             let step = ImportStep.move(to: local.id, local.boot)
             return proposeInternally(
-                .steerImport(job.id, runner: order.node, order.boot, step), at: now)
+                .steerImport(job.id, runner: request.node, request.boot, step), at: now)
         }
         let advice =
             job.phase == ImportRequest.cutOverPhase
@@ -26,18 +26,19 @@ extension ClusterEngine {
             : ""
         let error = ClusterError.notReady(
             """
-            the import was running on node \(order.node), which \(reason); start the import \
+            the import was running on node \(request.node), which \(reason); start the import \
             again\(advice)
             """)
         proposeInternally(.endJob(job.id, .failed(error), at: time), at: now)
     }
 
     /// Nil while the process may be there.
-    private func endOfProcess(of order: ImportRequest) -> String? {
-        guard state.nodes[order.node] != nil else { return "has left the cluster" }
-        let newest = order.node == local.id ? local.boot : newestBoot(of: order.node) ?? order.boot
-        if newest != order.boot, newest.epoch >= order.boot.epoch { return "has restarted" }
-        let health = order.node == local.id ? .alive : gossip.health(of: order.node)
+    private func endOfProcess(of request: ImportRequest) -> String? {
+        guard state.nodes[request.node] != nil else { return "has left the cluster" }
+        let newest =
+            request.node == local.id ? local.boot : newestBoot(of: request.node) ?? request.boot
+        if newest != request.boot, newest.epoch >= request.boot.epoch { return "has restarted" }
+        let health = request.node == local.id ? .alive : gossip.health(of: request.node)
         return health?.isPresent == false ? "is down" : nil
     }
 }
@@ -66,8 +67,8 @@ extension ClusterEngine {
     /// Only the process that runs the job gets its password.
     mutating func accessAsked(of job: JobID, by peer: PeerIdentity) {
         guard let access = importAccess, access.job == job,
-            case .keyImport(let order)? = state.jobs[job]?.kind, order.node == peer.node,
-            order.boot == peer.boot, state.nodes[peer.node]?.address == peer.address
+            case .keyImport(let request)? = state.jobs[job]?.kind, request.node == peer.node,
+            request.boot == peer.boot, state.nodes[peer.node]?.address == peer.address
         else { return }
         outbox.ask(.shareImport(access), as: local.nextRequestID(), to: peer.address)
     }

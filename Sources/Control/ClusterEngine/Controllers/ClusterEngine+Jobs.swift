@@ -22,7 +22,7 @@ extension ClusterEngine {
             // These have controllers of their own.
             case .failover, .migration, .plan, .maintenance, .archive: continue
             case .membership(let change): watchCopy(job, change, at: now)
-            case .keyImport(let order): watchImport(job, order, at: now)
+            case .keyImport(let request): watchImport(job, request, at: now)
             case .keyJob: watchKeyJob(job, at: now)
             }
             if calls.hasEngineChange { return }

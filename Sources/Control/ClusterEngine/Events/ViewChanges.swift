@@ -124,7 +124,7 @@ extension ClusterEvent.Change {
         }
     }
 
-    /// A failover that no job has ordered is an operation that has ended when it appears.
+    /// A failover that no job has requested is an operation that has ended when it appears.
     private static func failovers(from old: EventSubjects, to new: EventSubjects) -> [Self] {
         guard old.failovers != new.failovers || old.skippedFailovers != new.skippedFailovers else {
             return []

@@ -134,24 +134,24 @@ extension ClusterEngine {
     }
 
     private mutating func endIfDone(_ job: Job, at now: Instant) {
-        guard case .failover(let order) = job.kind else { return }
+        guard case .failover(let request) = job.kind else { return }
         let status: Job.Status
         if let record = state.failovers.first(where: { $0.account.job == job.id }) {
             let reason =
                 "the primary restarted with the most recent data, so it remains the primary"
-            let isKept = record.primary == record.formerPrimary && order.successor == nil
+            let isKept = record.primary == record.formerPrimary && request.successor == nil
             status = isKept ? .failed(.notReady(reason)) : .succeeded
-        } else if let shard = state.shards[order.shard] {
-            if shard.primary == order.successor {
+        } else if let shard = state.shards[request.shard] {
+            if shard.primary == request.successor {
                 status = .succeeded
-            } else if let mismatch = order.mismatch(with: shard) {
+            } else if let mismatch = request.mismatch(with: shard) {
                 status = .failed(mismatch)
             } else {
                 guard shard.replicas.isEmpty else { return }
                 status = .failed(.notReady("the shard has no replica"))
             }
         } else {
-            status = .failed(.unknownShard(order.shard))
+            status = .failed(.unknownShard(request.shard))
         }
         take(.end(job.id, status), at: now)
     }
@@ -264,6 +264,6 @@ extension ClusterEngine {
 
 extension Job.Kind {
     func isFailover(of shard: ShardID) -> Bool {
-        if case .failover(let order) = self { order.shard == shard } else { false }
+        if case .failover(let request) = self { request.shard == shard } else { false }
     }
 }

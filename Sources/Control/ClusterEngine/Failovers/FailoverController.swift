@@ -238,10 +238,11 @@ struct FailoverController: Sendable {
 
     private mutating func begin(for view: View, at now: Instant) {
         let id = view.shard.id
-        if let job = view.job, ended[id]?.job != job.id, case .failover(let order) = job.kind,
-            order.mismatch(with: view.shard) == nil, isReady(order, of: job.id, in: view, at: now)
+        if let job = view.job, ended[id]?.job != job.id, case .failover(let request) = job.kind,
+            request.mismatch(with: view.shard) == nil,
+            isReady(request, of: job.id, in: view, at: now)
         {
-            start(view, order.mode, .requested, job: job.id, named: order.successor, now)
+            start(view, request.mode, .requested, job: job.id, named: request.successor, now)
         }
         guard attempts[id] == nil, pauses[id].map({ $0 <= now }) ?? true else { return }
         if returned[id] != nil {
@@ -256,20 +257,20 @@ struct FailoverController: Sendable {
 
     /// Whether there is somebody who could take over. Clients are not kept waiting in vain.
     private mutating func isReady(
-        _ order: FailoverRequest, of job: JobID, in view: View, at now: Instant
+        _ request: FailoverRequest, of job: JobID, in view: View, at now: Instant
     ) -> Bool {
         let id = view.shard.id
-        let isReady = order.successor.map(view.ready.contains) ?? !view.ready.isEmpty
+        let isReady = request.successor.map(view.ready.contains) ?? !view.ready.isEmpty
         let since = early[id].flatMap { $0.job == job ? $0.since : nil } ?? now
         let archivedAt = view.lastJoining.map { min($0, since).advanced(by: Self.archiveWait) }
-        let awaitsArchive = order.mode == .graceful && now < archivedAt ?? now
-        guard order.mode != .unsafe, !isReady || awaitsArchive else {
+        let awaitsArchive = request.mode == .graceful && now < archivedAt ?? now
+        guard request.mode != .unsafe, !isReady || awaitsArchive else {
             early[id] = nil
             return true
         }
         early[id] = (job, since)
         if since.advanced(by: Self.readyWait) <= now {
-            let names = (order.successor.map { [$0] } ?? view.shard.replicas).map(\.short)
+            let names = (request.successor.map { [$0] } ?? view.shard.replicas).map(\.short)
             let reason =
                 """
                 cannot fail over, because no replica is both in sync and responding (checked: \

@@ -231,7 +231,6 @@ private struct Projection {
             }
             let growth = byteCount(slots) - byteCount(view.state.slots.slots(of: shard))
             memory.byteCount += growth
-            memory.diskRoom? -= growth
         }
         return memory
     }

@@ -46,24 +46,24 @@ package struct MaintenancePlan: Hashable, Sendable {
         for maintenance: Maintenance, in view: ClusterView,
         readings: MaintenanceReadings = MaintenanceReadings()
     ) {
-        self.init(maintenance.order, maintenance.id, view, readings)
+        self.init(maintenance.request, maintenance.id, view, readings)
     }
 
     /// The plan of a request. It is the last in order, unless it repeats an open maintenance.
     package init(
-        for order: MaintenanceRequest, in view: ClusterView,
+        for request: MaintenanceRequest, in view: ClusterView,
         readings: MaintenanceReadings = MaintenanceReadings()
     ) {
-        self.init(order, view.state.openMaintenance(of: order)?.id, view, readings)
+        self.init(request, view.state.openMaintenance(of: request)?.id, view, readings)
     }
 
     private init(
-        _ order: MaintenanceRequest, _ id: JobID?, _ view: ClusterView,
+        _ request: MaintenanceRequest, _ id: JobID?, _ view: ClusterView,
         _ readings: MaintenanceReadings
     ) {
         let grant = id.flatMap { view.state.jobRecords.maintenances[$0]?.grant }
-        nodes = grant?.processes.map(\.node) ?? view.state.members(in: order.scope)
-        var assessment = Assessment(self, order, id, view, readings)
+        nodes = grant?.processes.map(\.node) ?? view.state.members(in: request.scope)
+        var assessment = Assessment(self, request, id, view, readings)
         assessment.run()
         self = assessment.plan
     }
@@ -101,17 +101,17 @@ private struct Assessment {
     private var state: ClusterState { view.state }
 
     init(
-        _ plan: MaintenancePlan, _ order: MaintenanceRequest, _ id: JobID?, _ view: ClusterView,
+        _ plan: MaintenancePlan, _ request: MaintenanceRequest, _ id: JobID?, _ view: ClusterView,
         _ readings: MaintenanceReadings
     ) {
         self.plan = plan
-        tolerance = order.tolerance
+        tolerance = request.tolerance
         self.view = view
         self.readings = readings
         let open = view.state.openMaintenances
         let position = open.firstIndex { $0.id == id } ?? open.count
         ahead =
-            open[..<position] + open[position...].filter { $0.status == .granted && $0.id != id }
+            open[..<position] + open[position...].filter { $0.state == .granted && $0.id != id }
         due = Set(open.flatMap(\.nodes))
         let shards = Set(plan.nodes.compactMap { view.state.nodes[$0]?.shard })
         // Only the primaries of these shards are asked for their links.
@@ -124,8 +124,8 @@ private struct Assessment {
                     || readings.boots.map { $0[node] != view.boot(of: node) } ?? false
             }
         var counted = ahead
-        if Mutant.otherGrantsIgnored.isPlanted { counted.removeAll { $0.status == .granted } }
-        absent = Set(silent + counted.filter { $0.status == .granted }.flatMap(\.nodes))
+        if Mutant.otherGrantsIgnored.isPlanted { counted.removeAll { $0.state == .granted } }
+        absent = Set(silent + counted.filter { $0.state == .granted }.flatMap(\.nodes))
         gone = absent.union(counted.flatMap(\.nodes) + plan.nodes)
         for grant in view.state.jobRecords.maintenances.compactMap(\.grant) {
             for node in grant.processes.map(\.node) {
@@ -199,8 +199,8 @@ private struct Assessment {
         let cause = cause(among: outcome.members.filter { !outcome.copies.contains($0) }, in: shard)
         guard let heir = best(of: heirs) else {
             if cause == .awaitsSpare, tolerance < .outage {
-                let order = FailoverRequest(shard: shard.id, successor: nil, mode: .graceful)
-                plan.steps.append(.handOver(order))
+                let request = FailoverRequest(shard: shard.id, successor: nil, mode: .graceful)
+                plan.steps.append(.handOver(request))
             }
             return addRisk(.outage, node, subject, "\(name) would be unavailable", because: cause)
         }
@@ -222,10 +222,10 @@ private struct Assessment {
             let risk = "\(name) would refuse writes, because its replicas are out of memory"
             addRisk(.refusedWrites, node, subject, risk)
         }
-        var order = FailoverRequest(
+        var request = FailoverRequest(
             shard: shard.id, successor: best(of: fitting) ?? best(of: candidates), mode: .graceful)
-        order.expectedPrimary = shard.primary
-        plan.steps.append(.handOver(order))
+        request.expectedPrimary = shard.primary
+        plan.steps.append(.handOver(request))
     }
 
     /// After a handover, the new primary gives each in-sync replica a second to connect, and with
@@ -355,7 +355,7 @@ extension Maintenance {
     /// Says that it covers the node, as a clause.
     fileprivate func claim(on node: NodeID) -> String {
         """
-        node \(node.short) \(status == .granted ? "is in" : "is waiting for") maintenance window \
+        node \(node.short) \(state == .granted ? "is in" : "is waiting for") maintenance window \
         \(id)
         """
     }

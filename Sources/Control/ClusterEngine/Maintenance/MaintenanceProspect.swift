@@ -9,9 +9,9 @@ package struct MaintenanceProspect: Hashable, Sendable {
     /// The risk that no waiting avoids, and that the client has not accepted.
     package private(set) var blockers: [Blocker] = []
 
-    package init(of order: MaintenanceRequest, in view: ClusterView) {
+    package init(of request: MaintenanceRequest, in view: ClusterView) {
         let state = view.state
-        let nodes = Set(state.members(in: order.scope))
+        let nodes = Set(state.members(in: request.scope))
         let isShaping =
             state.automation.spec?.shapeMode == .auto
             && state.pause(of: .autopilot, at: view.wallMilliseconds) == nil
@@ -25,12 +25,12 @@ package struct MaintenanceProspect: Hashable, Sendable {
             let members = ([shard.primary] + shard.replicas).compactMap { state.nodes[$0] }
             var others = members.filter { !nodes.contains($0.id) }
                 .map { $0.id == shard.primary || $0.promotion != .mustNot }
-            while spareCount > 0, order.risk(leaving: others, in: state) != nil {
+            while spareCount > 0, request.risk(leaving: others, in: state) != nil {
                 spareCount -= 1
                 others.append(true)
                 reinforced.append(shard.id)
             }
-            guard let risk = order.risk(leaving: others, in: state) else { continue }
+            guard let risk = request.risk(leaving: others, in: state) else { continue }
             let result = risk == .outage ? "be unavailable" : "refuse writes without a replica"
             let message = "shard \(shard.id.short) would \(result); \(remedy)"
             blockers.append(risk.blocker(of: "shard:\(shard.id)", message))
@@ -38,7 +38,7 @@ package struct MaintenanceProspect: Hashable, Sendable {
         let voters = view.voters
         let left = voters.count { !nodes.contains($0) }
         // A young cluster is still choosing its voters.
-        if order.tolerance < .outage, left < voters.count, left <= voters.count / 2,
+        if request.tolerance < .outage, left < voters.count, left <= voters.count / 2,
             voters.count >= view.raft.voterStatus.voterTarget
         {
             let message =

@@ -19,7 +19,7 @@ package struct MaintenanceTimers: Sendable {
             let renewal = maintenance.record.renewalRevision
             let start = known[maintenance.id].flatMap { $0.renewal == renewal ? $0.time : nil }
             starts[maintenance.id] = (renewal, start ?? now)
-            return (start ?? now).duration(to: now) >= maintenance.order.timeToLive
+            return (start ?? now).duration(to: now) >= maintenance.request.timeToLive
         }
     }
 }

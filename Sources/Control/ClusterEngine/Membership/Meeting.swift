@@ -61,6 +61,7 @@ struct Meeting: Identifiable, Sendable {
         in state: ClusterState, of own: PeerIdentity, isOnDisk: (NodeID) -> Bool
     ) -> Result<NodeID, ClusterError>? {
         guard let other = peer?.identity else { return nil }
+        if let refusal = busConflict(with: other, in: state) { return .failure(refusal) }
         if other.node == own.node {
             let refusal = JoinRefusal.memberElsewhere(own.node, address: own.address.resp)
             return other.address == own.address
@@ -76,6 +77,18 @@ struct Meeting: Identifiable, Sendable {
         // Without a leader, the members are known only from the disk. Both nodes know each other's
         // address now, so the meeting has succeeded.
         return other.cluster == own.cluster && isOnDisk(other.node) ? .success(other.node) : nil
+    }
+
+    /// Refuses a join that has reached an existing member instead of the new node, because the
+    /// request names that member's bus port. A host can have several names, so only the Redis port
+    /// shows that the request means another node.
+    private func busConflict(with other: PeerIdentity, in state: ClusterState) -> ClusterError? {
+        guard let job, case .join? = state.jobs[job]?.kind, !target.takesOverAddress,
+            let member = state.nodes[other.node], member.raftID <= begunAt,
+            state.arrivals[member.id] == nil, member.address.busPort == target.busPort,
+            other.address.respPort != target.respPort, member.tls?.resp != target.respPort
+        else { return nil }
+        return .joinRefused(.addressTaken(by: member.id, address: target.bus))
     }
 }
 

@@ -140,8 +140,8 @@ struct Layout {
             } else if groups[index].isServing, groups[index].primary.status == .up {
                 groups[index].copyCount += 1
             }
-        } else if case .failover(let order) = job.kind, let index = index(of: order.shard) {
-            handOver(index, to: order.successor)
+        } else if case .failover(let request) = job.kind, let index = index(of: request.shard) {
+            handOver(index, to: request.successor)
         }
     }
 

@@ -100,14 +100,14 @@ extension Planner {
     /// Adds the replicas without which a waiting maintenance could not be granted (DESIGN D27).
     private mutating func reinforceForMaintenances() {
         var ahead = Set(view.state.nodesUnderMaintenance.keys)
-        for maintenance in view.state.openMaintenances where maintenance.status == .waiting {
+        for maintenance in view.state.openMaintenances where maintenance.state == .waiting {
             let stopping = Set(maintenance.nodes)
             ahead.formUnion(stopping)
             func isNeedy(_ group: Layout.Group) -> Bool {
                 let others = group.staying.filter { !stopping.contains($0.id) }
                     .map { $0.id == group.primary.id || $0.node.promotion != .mustNot }
                 return group.members.contains { stopping.contains($0.id) }
-                    && maintenance.order.risk(leaving: others, in: view.state) != nil
+                    && maintenance.request.risk(leaving: others, in: view.state) != nil
             }
             let useless = layout.spares.filter { $0.node.promotion == .mustNot }.map(\.id)
             let excluded = stopping.union(useless)

@@ -155,9 +155,9 @@ extension Planner {
             && view.state.restraint(on: group.id, at: view.wallMilliseconds) == nil
         var mode: FailoverAccount.Mode = isForced ? .forced : .graceful
         if Mutant.handoverForced.isPlanted { mode = .unsafe }
-        var order = FailoverRequest(shard: group.id, successor: successor.id, mode: mode)
-        order.expectedPrimary = group.primary.id
-        step(goal, .failover(order), isReady: isReady, because: reason)
+        var request = FailoverRequest(shard: group.id, successor: successor.id, mode: mode)
+        request.expectedPrimary = group.primary.id
+        step(goal, .failover(request), isReady: isReady, because: reason)
         layout.handOver(index, to: successor.id)
         if !isReady { layout.handoverCount -= 1 }
     }
@@ -230,12 +230,15 @@ extension Planner {
 
     private func firstFullTarget(of migration: MigrationPlan) -> ShardID? {
         guard let bytes = readings.slotBytes else { return nil }
+        let shortOfDisk = migration.targetsShortOfDisk(
+            weights: bytes, memory: readings.memory, in: view.state)
+        if let first = shortOfDisk.first { return first }
         let targets = Set(migration.moves.map(\.target))
         let impact = Impact(of: .move(migration, weights: bytes), in: view, memory: readings.memory)
         return impact.shards.first { shard in
             guard targets.contains(shard.id), let memory = shard.memory else { return false }
             // Keys from other shards leave a tenth of the limit to the target's own clients.
-            return memory.room < memory.limit.byteCount / 10 || memory.diskRoom ?? 0 < 0
+            return memory.room < memory.limit.byteCount / 10
                 || shard.members.contains { replica in
                     let limit = readings.memory[replica]?.limit.byteCount ?? 0
                     return limit > 0 && limit < memory.byteCount - memory.excess

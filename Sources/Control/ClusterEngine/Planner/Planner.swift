@@ -145,7 +145,7 @@ struct Planner {
     private func repairsFault(_ job: Job.Kind) -> Bool {
         var id: ShardID?
         if case .membership(let change) = job, change.action == .add { id = change.shard }
-        if case .failover(let order) = job { id = order.shard }
+        if case .failover(let request) = job { id = request.shard }
         let state = view.state
         guard let shard = id.flatMap({ state.shards[$0] }) else { return false }
         return state.writeRefusal(of: shard) != nil

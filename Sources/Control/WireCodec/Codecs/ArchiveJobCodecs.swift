@@ -97,9 +97,9 @@ extension RestoreRequest: WireCodable {
 extension ArchiveRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch action {
-        case .backup(let order): writer.kind(0, order)
+        case .backup(let request): writer.kind(0, request)
         case .verify(let reading): writer.kind(1, reading)
-        case .restore(let order): writer.kind(2, order)
+        case .restore(let request): writer.kind(2, request)
         }
     }
 

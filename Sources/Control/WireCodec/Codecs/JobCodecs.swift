@@ -83,19 +83,19 @@ extension Job.Kind: WireCodable {
         case .join(let target):
             writer.uint8(target.takesOverAddress ? 2 : 1)
             writer.value(target)
-        case .failover(let order):
-            writer.kind(order.expectedPrimary == nil ? 3 : 10, order)
-            if let primary = order.expectedPrimary { writer.value(primary) }
+        case .failover(let request):
+            writer.kind(request.expectedPrimary == nil ? 3 : 10, request)
+            if let primary = request.expectedPrimary { writer.value(primary) }
         case .migration(let plan):
             writer.uint8(plan.drained.isEmpty ? 4 : 6)
             writer.value(plan)
             if !plan.drained.isEmpty { writer.list(plan.drained) }
-        case .keyImport(let order): writer.record(kind: 5) { $0.value(order) }
-        case .keyJob(let order): writer.record(kind: 11) { $0.value(order) }
-        case .membership(let order): writer.record(kind: 12) { $0.value(order) }
-        case .plan(let order): writer.record(kind: 13) { $0.value(order) }
-        case .maintenance(let order): writer.record(kind: 14) { $0.value(order) }
-        case .archive(let order): writer.record(kind: 15) { $0.value(order) }
+        case .keyImport(let request): writer.record(kind: 5) { $0.value(request) }
+        case .keyJob(let request): writer.record(kind: 11) { $0.value(request) }
+        case .membership(let request): writer.record(kind: 12) { $0.value(request) }
+        case .plan(let request): writer.record(kind: 13) { $0.value(request) }
+        case .maintenance(let request): writer.record(kind: 14) { $0.value(request) }
+        case .archive(let request): writer.record(kind: 15) { $0.value(request) }
         }
     }
 
@@ -112,9 +112,9 @@ extension Job.Kind: WireCodable {
             try reader.refuseDefaults("drained shards", plan.drained.isEmpty)
             self = .migration(plan)
         case 10:
-            var order: FailoverRequest = try reader.value()
-            order.expectedPrimary = try reader.value(as: NodeID.self)
-            self = .failover(order)
+            var request: FailoverRequest = try reader.value()
+            request.expectedPrimary = try reader.value(as: NodeID.self)
+            self = .failover(request)
         case 11: self = .keyJob(try reader.record("key job"))
         case 12: self = .membership(try reader.record("member change"))
         case 13: self = .plan(try reader.record("plan"))

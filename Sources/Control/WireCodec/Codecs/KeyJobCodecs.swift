@@ -1,7 +1,7 @@
 import EmberCluster
 
 // Key jobs. A later version can add fields at the end of each record:
-//   order    action, bytes pattern, text type (empty for any), varint rate limit;
+//   request  action, bytes pattern, text type (empty for any), varint rate limit;
 //            for a database, its slot as an optional
 //   action   u8 0 count | 1 analyze, options | 2 delete | 3 expire, varint ms, u8 condition
 //   result   record: varint visited, matched, changed, memory; list of bytes; optional analysis;

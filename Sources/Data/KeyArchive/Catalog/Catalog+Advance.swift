@@ -68,7 +68,7 @@ extension Catalog {
     package mutating func add(_ index: BackupIndex, of job: ArchiveJob) {
         var backup = ListedBackup(index)
         backup.manifest = job.record.manifest
-        backup.origin = job.order.backup?.origin ?? .request
+        backup.origin = job.request.backup?.origin ?? .request
         if let anchor = running.first(where: { $0.id == index.id })?.anchor, anchor >= epoch,
             !backup.isPartial, index.parts.allSatisfy({ $0.offset > 0 }),
             streams.contains(where: \.isLive)
@@ -104,11 +104,11 @@ extension Catalog {
 
     /// Notes the backups that the ended jobs of a cluster could not read. It may be another one.
     package mutating func noteDamage(foundBy state: ClusterState) {
-        for (job, order) in state.endedArchiveJobs where order.reading?.cluster == cluster {
-            guard let index = backups.firstIndex(where: { $0.id == order.reading?.backup }) else {
+        for (job, request) in state.endedArchiveJobs where request.reading?.cluster == cluster {
+            guard let index = backups.firstIndex(where: { $0.id == request.reading?.backup }) else {
                 continue
             }
-            if order.verifiedBackup != nil, job.status == .succeeded {
+            if request.verifiedBackup != nil, job.status == .succeeded {
                 backups[index].hasFailedJob = false
             } else if case .failed(let error) = job.status, isDamageOfBackup(error) {
                 backups[index].hasFailedJob = true
@@ -154,7 +154,7 @@ extension Catalog {
     /// Begins a new part of each run for a new backup. The segments of earlier manifests are older
     /// than that backup, so retention can drop them when it has become the oldest base.
     private mutating func noteBackups(in state: ClusterState) {
-        let jobs = state.archiveJobs.filter { $0.order.backup != nil }.map(\.id)
+        let jobs = state.archiveJobs.filter { $0.request.backup != nil }.map(\.id)
         running.removeAll { !jobs.contains($0.id) }
         let new = jobs.filter { id in !running.contains { $0.id == id } }
         guard !new.isEmpty else { return }

@@ -136,7 +136,7 @@ extension ImportSession {
             progress.totalKeyCount = min(
                 (progress.totalKeyCount ?? 0) + count, RDBStream.keyCountLimit)
         case .copied:
-            if let announced = upload?.order.keyCount, progress.copiedKeyCount != announced {
+            if let announced = upload?.request.keyCount, progress.copiedKeyCount != announced {
                 throw .wrongKeyCount(progress.copiedKeyCount, announced: announced)
             }
             if let bytes = sources[number].stream.acknowledgement {

@@ -43,7 +43,8 @@ extension ImportSession {
                 return position
             }
             let link = LinkState(.target(targets.count))
-            let writer = KeyWriter(to: node.id, keepsExisting: upload?.order.keepsExisting == true)
+            let writer = KeyWriter(
+                to: node.id, keepsExisting: upload?.request.keepsExisting == true)
             targets.append(Target(node: node.id, address: node.address, writer: writer, link: link))
             return targets.count - 1
         }

@@ -15,7 +15,7 @@ struct UploadState {
         var keyCount: Int?
     }
 
-    let order: ImportUpload
+    let request: ImportUpload
     let mayEvict: Bool
     /// New routes replace these, so every primary must confirm again.
     var targets: [Target] = []
@@ -39,7 +39,7 @@ extension ImportSession {
 
     /// Whether the key is to be written. That is so for every key of another source.
     func takesFromUpload(_ key: ImportedKey) -> Bool {
-        guard let slots = upload?.order.slots else { return true }
+        guard let slots = upload?.request.slots else { return true }
         guard slots.count == HashSlot.count || slots.contains(key.slot) else {
             return false
         }
@@ -59,7 +59,7 @@ extension ImportSession {
             if source.isReading, source.heardAt.duration(to: time.instant) > Self.uploadTimeout {
                 throw .interrupted(
                     "the client has sent nothing for a minute, after \(source.stream.byteCount) "
-                        + "of \(upload.order.byteCount) bytes; start the import again")
+                        + "of \(upload.request.byteCount) bytes; start the import again")
             }
             return
         }
@@ -80,7 +80,7 @@ extension ImportSession {
         }
         guard open.isEmpty else { return }
         // Beside other keys the sum proves nothing, and a cache need not keep what it has taken.
-        let isAlone = !merges && upload.order.slots.count == HashSlot.count
+        let isAlone = !merges && upload.request.slots.count == HashSlot.count
         let count = upload.targets.reduce(0) { $0 + ($1.keyCount ?? 0) }
         guard isAlone, !upload.mayEvict, count < upload.persistentKeyCount else {
             self.upload?.isConfirmed = true

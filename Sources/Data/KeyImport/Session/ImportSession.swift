@@ -141,7 +141,7 @@ package final class ImportSession {
         credentials = nil
         isPartial = false
         self.merges = merges
-        self.upload = UploadState(order: upload, mayEvict: mayEvict)
+        self.upload = UploadState(request: upload, mayEvict: mayEvict)
         progress.phase = .copying
         progress.totalKeyCount = upload.keyCount
         sources = [Source(0, nil, SourceStream(files: upload.byteCount), at: .zero)]

@@ -15,7 +15,7 @@ package struct KeyJobCursor {
     /// Whether a key has been visited since the last ``takeResult()``.
     package private(set) var hasResult = false
 
-    private let order: KeyJobRequest
+    private let request: KeyJobRequest
     private let filter: KeyFilter
     /// Nil between two slots.
     private var position: ScanCursor?
@@ -27,12 +27,12 @@ package struct KeyJobCursor {
     /// A step ends with the key that takes the matcher beyond this: a few milliseconds.
     package static let matcherStepLimit = 1 << 20
 
-    package init(_ order: KeyJobRequest) {
-        self.order = order
+    package init(_ request: KeyJobRequest) {
+        self.request = request
         filter = KeyFilter(
-            pattern: order.pattern, type: order.type.flatMap { ValueType(named: $0.utf8) },
-            in: order.database)
-        if case .analyze(let options) = order.action { analyzer = KeyAnalyzer(options) }
+            pattern: request.pattern, type: request.type.flatMap { ValueType(named: $0.utf8) },
+            in: request.database)
+        if case .analyze(let options) = request.action { analyzer = KeyAnalyzer(options) }
     }
 
     /// The slot that was visited in part; nil between two slots.
@@ -44,12 +44,12 @@ package struct KeyJobCursor {
         var taken = result
         taken.analysis = analyzer?.analysis
         hasResult = false
-        if order.database != nil, let position {
+        if request.database != nil, let position {
             taken.position = position.position
-            if order.isCumulative { return taken }
+            if request.isCumulative { return taken }
         }
         result = KeyJobResult()
-        if case .analyze(let options) = order.action { analyzer = KeyAnalyzer(options) }
+        if case .analyze(let options) = request.action { analyzer = KeyAnalyzer(options) }
         return taken
     }
 
@@ -74,11 +74,11 @@ package struct KeyJobCursor {
         let budget = KeyScan.Budget(visits: visits, steps: Self.matcherStepLimit)
         var scan = KeyScan(filter, from: position, only: slot, budget: budget, now: now)
         let stop = keyspace.withUnit(.slot(slot)) { unit -> ScanStop? in
-            if order.changesKeys, !unit.takesJobWrites(in: slot) { return .wait }
+            if request.changesKeys, !unit.takesJobWrites(in: slot) { return .wait }
             var names: [[UInt8]] = []
             let stop = unit.keyspace.advance(&scan, opening: nil) { key in
                 count(key)
-                if order.changesKeys { names.append(Array(key.name)) }
+                if request.changesKeys { names.append(Array(key.name)) }
             }
             change(names, in: slot, by: unit, now: now)
             return stop
@@ -106,17 +106,17 @@ package struct KeyJobCursor {
         _ names: [[UInt8]], in slot: HashSlot, by unit: borrowing KeyspaceUnit, now: Int64
     ) {
         guard !names.isEmpty else { return }
-        var words = order.action.command
+        var words = request.action.command
         var reply = ReplyWriter(capacity: 64)
         for name in names {
             words[1] = name
             reply.removeAll()
             withCommandFrame(words) { frame in
                 guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
-                let call = KeyspaceCall(id, frame, slot: slot, in: order.database, now: now)
+                let call = KeyspaceCall(id, frame, slot: slot, in: request.database, now: now)
                 unit.execute(call, into: &reply)
             }
-            precondition(reply.bytes.first == UInt8(ascii: ":"), "\(order.action) was refused")
+            precondition(reply.bytes.first == UInt8(ascii: ":"), "\(request.action) was refused")
             if reply.bytes[1] == UInt8(ascii: "1") { result.changedCount += 1 }
         }
     }

@@ -25,10 +25,13 @@ extension SlotKeeping {
 extension StorePartition {
     /// Empties the slot for keys from another shard.
     ///
-    /// - Returns: False if this store serves the slot, or leads no shard.
+    /// - Returns: False if this store serves the slot, leads no shard, or has to set the slot's
+    ///   keys aside first.
     mutating func beginArrival(in slot: HashSlot) -> Bool {
         let tableIndex = layout.tableIndex(of: slot)
         guard role == .primary, !keeping.isServed(tableIndex) else { return false }
+        // Emptying the slot would take its orphaned keys out of the log. The source retries.
+        guard !awaitsSetAside(tableIndex) else { return false }
         setEmpty(tableIndex, generation: SlotKeeping.arriving)
         return true
     }
@@ -107,7 +110,8 @@ extension StorePartition {
 extension EmbeddedKeyspace {
     /// Empties the slots for keys from another shard.
     ///
-    /// - Returns: False if this store serves one of them, or leads no shard.
+    /// - Returns: False if this store serves one of them, leads no shard, or has to set the keys of
+    ///   one aside first.
     package func beginArrival(in slots: SlotSet) -> Bool {
         slots.slots.allSatisfy { slot in withPartition(of: slot) { $0.beginArrival(in: slot) } }
     }

@@ -1,6 +1,7 @@
 // Keys are orphaned when their shard loses the slot and no move has brought them to the next one:
 // after an assignment, or an open slot that was closed by force. A store with a disk drops them
-// only after they are set aside (DESIGN D15).
+// only after they are set aside (DESIGN D15). Until then they stay in their slot, so the log and
+// each rewrite have them, and a restart finds them again. `displace` is the exception.
 
 import EmberCluster
 
@@ -17,7 +18,13 @@ extension StorePartition {
             layout.slot(partition: index, tableIndex: tableIndex), generation)
     }
 
-    /// Drops the keys of a slot that is needed for others at once. Orphaned ones wait in memory.
+    /// Whether the slot's keys are written to a file as soon as the disk has room.
+    func awaitsSetAside(_ tableIndex: Int) -> Bool {
+        keeping.records[tableIndex].outdatedSince != nil && isOrphaned(tableIndex)
+    }
+
+    /// Drops the keys of a slot that is needed for others at once. Orphaned ones wait in memory
+    /// only: the log records that the slot was emptied, so a restart does not bring them back.
     mutating func displace(_ tableIndex: Int) {
         if isOrphaned(tableIndex) { keeping.displaced.append(orphans(at: tableIndex)) }
         drop(tableIndex)
@@ -46,7 +53,7 @@ extension StorePartition {
         batch.byteCount = keeping.displaced.reduce(0) { $0 + $1.byteCount }
         guard keeping.hasOutdated else { return batch }
         for (tableIndex, record) in keeping.records.enumerated()
-        where batch.byteCount < byteLimit && record.outdatedSince != nil && isOrphaned(tableIndex) {
+        where batch.byteCount < byteLimit && awaitsSetAside(tableIndex) {
             let slot = layout.slot(partition: index, tableIndex: tableIndex)
             batch.slots.append((tableIndex, record.generation))
             batch.byteCount += Int(load(of: slot).memoryBytes) + 64 * keyCount(in: slot)

@@ -32,13 +32,13 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     private struct Batch {
         /// Nil for keys that a migration asks for.
         let ticket: KeyTicket?
-        /// Of the order's keys, also those that do not exist.
+        /// Of the transfer's keys, also those that do not exist.
         let count: Int
         let keys: [[UInt8]]
         let copies: Bool
     }
 
-    private struct Order {
+    private struct QueuedTransfer {
         let ticket: KeyTicket
         let transfer: KeyTransfer
         var deadline: Instant
@@ -56,7 +56,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     private let wallClock: () -> Int64
 
     private var step = Step.idle
-    private var orders: [Order] = []
+    private var queue: [QueuedTransfer] = []
     /// The callers that wait for a ``DrainReport``.
     private var drainQueries: [KeyTicket] = []
     /// Keys that may be at the target, too. They are pinned.
@@ -136,8 +136,9 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     func add(_ transfer: KeyTransfer, for ticket: KeyTicket, at now: Instant) {
-        orders.append(
-            Order(ticket: ticket, transfer: transfer, deadline: now.advanced(by: transfer.timeout)))
+        queue.append(
+            QueuedTransfer(
+                ticket: ticket, transfer: transfer, deadline: now.advanced(by: transfer.timeout)))
         if assignment.entry.isReturning {
             dismissCallers("the migration of the slot is being cancelled")
         }
@@ -210,10 +211,10 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     func tick(at now: Instant) {
-        for order in orders where order.deadline <= now {
-            actions.append(.finish(order.ticket, .interrupted(blocker)))
+        for queued in queue where queued.deadline <= now {
+            actions.append(.finish(queued.ticket, .interrupted(blocker)))
         }
-        orders.removeAll { $0.deadline <= now }
+        queue.removeAll { $0.deadline <= now }
         setStalled(waitsSince.map { $0.duration(to: now) >= settings.stallTimeout } ?? false)
     }
 
@@ -245,15 +246,15 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
             close(.returned(sourceSince: since))
         } else if assignment.entry.isReturning {
             if isLinked { fetch() }
-        } else if !orders.isEmpty {
-            advanceRequests(isLinked: isLinked, at: now)
+        } else if !queue.isEmpty {
+            advanceQueue(isLinked: isLinked, at: now)
         } else {
             drain(isLinked: isLinked, at: now)
         }
     }
 
     private var hasWork: Bool {
-        !isConfirmed || !duplicates.isEmpty || assignment.entry.isReturning || !orders.isEmpty
+        !isConfirmed || !duplicates.isEmpty || assignment.entry.isReturning || !queue.isEmpty
             || !drainQueries.isEmpty || assignment.isFinishing
     }
 
@@ -313,37 +314,37 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     // MARK: To the target
 
-    private func advanceRequests(isLinked: Bool, at now: Instant) {
+    private func advanceQueue(isLinked: Bool, at now: Instant) {
         let time = wallClock()
-        while case .idle = step, let order = orders.first {
-            let rest = order.transfer.keys[order.position...]
+        while case .idle = step, let queued = queue.first {
+            let rest = queued.transfer.keys[queued.position...]
             guard let first = rest.firstIndex(where: { keyspace.contains($0, in: slot, now: time) })
             else {
-                actions.append(.finish(orders.removeFirst().ticket, order.outcome))
+                actions.append(.finish(queue.removeFirst().ticket, queued.outcome))
                 continue
             }
             // Keys that are sent into a dead link would stay pinned until the target is back.
             guard isLinked else { return }
-            orders[0].position = first
+            queue[0].position = first
             failure = nil
-            send(rest[first...], for: order, at: now)
+            send(rest[first...], for: queued, at: now)
         }
     }
 
-    /// - Parameter order: Nil for keys that a migration asks for.
-    private func send(_ keys: ArraySlice<[UInt8]>, for order: Order?, at now: Instant) {
+    /// - Parameter queued: Nil for keys that a migration asks for.
+    private func send(_ keys: ArraySlice<[UInt8]>, for queued: QueuedTransfer?, at now: Instant) {
         let keys = keys.prefix(settings.batchKeyLimit)
         keyspace.updateRules(of: slot) { $0.pinned.formUnion(keys) }
         let (dumps, count) = keyspace.dump(
             keys, in: slot, byteLimit: settings.batchByteLimit, now: wallClock())
         let batch = Batch(
-            ticket: order?.ticket, count: count, keys: dumps.map(\.key),
-            copies: order?.transfer.copies ?? false)
+            ticket: queued?.ticket, count: count, keys: dumps.map(\.key),
+            copies: queued?.transfer.copies ?? false)
         let sent = Set(batch.keys)
         unpin(keys.filter { !sent.contains($0) })
         step = .storing(batch)
         mustRelease = true
-        requests.append(.store(dumps, replaces: order?.transfer.replaces ?? true))
+        requests.append(.store(dumps, replaces: queued?.transfer.replaces ?? true))
     }
 
     private func stored(_ batch: Batch, errors: [String], at now: Instant) {
@@ -355,10 +356,10 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
             dismissCallers("this node replied \(refusal)")
             return retry(because: refusal, at: now)
         }
-        if let index = orders.firstIndex(where: { $0.ticket == batch.ticket }) {
-            if case .refused = orders[index].outcome {
+        if let index = queue.firstIndex(where: { $0.ticket == batch.ticket }) {
+            if case .refused = queue[index].outcome {
             } else if !batch.keys.isEmpty {
-                orders[index].outcome = error.map { .refused($0) } ?? .done
+                queue[index].outcome = error.map { .refused($0) } ?? .done
             }
         } else if let error, taken.isEmpty {
             let reason = "the target replied \(error)"
@@ -379,12 +380,12 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     private func complete(_ batch: Batch, at now: Instant) {
         unpin(batch.keys)
-        guard let index = orders.firstIndex(where: { $0.ticket == batch.ticket }) else { return }
-        orders[index].position += batch.count
-        orders[index].deadline = now.advanced(by: orders[index].transfer.timeout)
-        guard orders[index].position == orders[index].transfer.keys.count else { return }
-        let order = orders.remove(at: index)
-        actions.append(.finish(order.ticket, order.outcome))
+        guard let index = queue.firstIndex(where: { $0.ticket == batch.ticket }) else { return }
+        queue[index].position += batch.count
+        queue[index].deadline = now.advanced(by: queue[index].transfer.timeout)
+        guard queue[index].position == queue[index].transfer.keys.count else { return }
+        let queued = queue.remove(at: index)
+        actions.append(.finish(queued.ticket, queued.outcome))
     }
 
     /// Clients make no key here any more. So a slot that is empty stays so.
@@ -453,8 +454,8 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     private func dismissCallers(_ reason: String) {
-        actions += orders.map { .finish($0.ticket, .interrupted(reason)) }
-        orders = []
+        actions += queue.map { .finish($0.ticket, .interrupted(reason)) }
+        queue = []
         report(.unknown)
     }
 

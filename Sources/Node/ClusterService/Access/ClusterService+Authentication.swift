@@ -92,7 +92,7 @@ extension ClusterCommand {
     var requiredRole: AccessRole {
         switch action {
         case .changeAccess, .changeFunctions, .changeArchive: return .admin
-        case .createJob(let job): return job.kind.order.requiredRole
+        case .createJob(let job): return job.kind.request.requiredRole
         case .updateJob(_, let update): return update.content.requiredRole
         case .configure(let change): return change.requiredRole
         default: return .operator

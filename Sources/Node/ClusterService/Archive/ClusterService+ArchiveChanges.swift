@@ -151,7 +151,7 @@ extension ClusterService {
     package func deleteBackup(_ id: JobID) async throws(ClusterError) -> PlannedChange<Bool> {
         let state = try await archiveView().state
         // The leader would list it again.
-        if state.archiveJob(id)?.order.backup != nil {
+        if state.archiveJob(id)?.request.backup != nil {
             return .refused(.conflictingJob(id), in: state)
         }
         guard let catalog = try await catalog(of: nil), catalog.backup(id) != nil else {

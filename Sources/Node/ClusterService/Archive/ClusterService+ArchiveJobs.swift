@@ -16,62 +16,63 @@ package struct KeyRestoreRequest: Sendable {
         self.cluster = cluster
     }
 
-    fileprivate func order(_ reading: ArchiveReading) -> RestoreRequest {
-        var order = RestoreRequest(reading)
-        order.pattern = policy.pattern
-        order.slots = policy.slots
-        order.isPerShard = moment == .latestPerShard
-        order.onConflict = policy.onConflict
-        order.allowsEviction = policy.allowsEviction
-        return order
+    fileprivate func resolved(to reading: ArchiveReading) -> RestoreRequest {
+        var request = RestoreRequest(reading)
+        request.pattern = policy.pattern
+        request.slots = policy.slots
+        request.isPerShard = moment == .latestPerShard
+        request.onConflict = policy.onConflict
+        request.allowsEviction = policy.allowsEviction
+        return request
     }
 }
 
 extension ChangePlan {
     /// The keys that a restore would write.
     package struct RestorePreview: Hashable, Sendable {
-        package let order: RestoreRequest
+        package let request: RestoreRequest
         /// Empty unless the shards are restored to different times.
         package var shards: [ShardMoment] = []
         /// All keys of these slots are counted.
         package var slots = SlotSet()
         package var counts = ArchiveCounts()
 
-        package var isComplete: Bool { order.slots.subtracting(slots).isEmpty }
+        package var isComplete: Bool { request.slots.subtracting(slots).isEmpty }
     }
 }
 
 extension ClusterService {
     /// Resolves the moment of a restore. A job that has the same key keeps its moment.
-    func order(
+    func archiveRequest(
         for request: KeyRestoreRequest, idempotencyKey key: String?
     ) async throws(ClusterError) -> ArchiveRequest {
         let state = try await archiveView().state
         if let earlier = state.archiveRequest(withKey: key)?.restore {
-            var order = request.order(earlier.reading)
-            order.database = try await mapping(of: request, order.reading, in: state).database
-            order.keptToken = earlier.keptToken
-            order.isOfPartialBackup = earlier.isOfPartialBackup
+            var restore = request.resolved(to: earlier.reading)
+            restore.database = try await mapping(of: request, restore.reading, in: state).database
+            restore.keptToken = earlier.keptToken
+            restore.isOfPartialBackup = earlier.isOfPartialBackup
             // The first request may have taken parts by default, when the cluster was empty.
             let policy = request.policy
-            order.parts = policy.added + earlier.parts.filter { !policy.skipped.contains($0) }
-            return ArchiveRequest(.restore(order))
+            restore.parts = policy.added + earlier.parts.filter { !policy.skipped.contains($0) }
+            return ArchiveRequest(.restore(restore))
         }
-        var order = request.order(try await reading(of: request.moment, in: request.cluster))
-        let mapping = try await mapping(of: request, order.reading, in: state)
-        let isForeign = order.reading.cluster != state.id
+        var restore = request.resolved(
+            to: try await reading(of: request.moment, in: request.cluster))
+        let mapping = try await mapping(of: request, restore.reading, in: state)
+        let isForeign = restore.reading.cluster != state.id
         let isEmpty = isForeign ? try await keyCount(in: .all, state) == 0 : false
-        order.database = mapping.database
-        order.isOfPartialBackup =
-            try await catalog(of: request.cluster)?.backup(order.reading.backup)?.isPartial == true
-        order.parts = request.policy.parts(by: mapping, isForeign: isForeign, isEmpty: isEmpty)
-        if order.takesUsers {
-            let saved = try await savedState(of: order.reading).state
-            order.keptToken = tokenOfCaller(replacedBy: saved, in: state)
+        restore.database = mapping.database
+        let base = try await catalog(of: request.cluster)?.backup(restore.reading.backup)
+        restore.isOfPartialBackup = base?.isPartial == true
+        restore.parts = request.policy.parts(by: mapping, isForeign: isForeign, isEmpty: isEmpty)
+        if restore.takesUsers {
+            let saved = try await savedState(of: restore.reading).state
+            restore.keptToken = tokenOfCaller(replacedBy: saved, in: state)
         } else if !request.policy.skipped.contains(.users) {
-            try await requireProtection(ofKeysIn: order.reading, in: state)
+            try await requireProtection(ofKeysIn: restore.reading, in: state)
         }
-        return ArchiveRequest(.restore(order))
+        return ArchiveRequest(.restore(restore))
     }
 
     /// Refuses to put keys into an open cluster, unless the old one is known to have been open.
@@ -97,7 +98,7 @@ extension ClusterService {
         return try request.policy.mapping(from: source, to: target)
     }
 
-    /// The order to replay a moment without writing its keys. A job that has the same idempotency
+    /// The request to replay a moment without writing its keys. A job that has the same idempotency
     /// key keeps its moment.
     package func verification(
         at moment: RestoreMoment, in cluster: ClusterID?
@@ -114,7 +115,7 @@ extension ClusterService {
         return ArchiveRequest(.verify(reading))
     }
 
-    /// The order to verify a backup; nil if the archive has none with this id.
+    /// The request to verify a backup; nil if the archive has none with this id.
     ///
     /// - Parameter cluster: The one that wrote it; nil for this one.
     package func verification(
@@ -135,38 +136,38 @@ extension ClusterService {
 
     /// The blockers of the plan also refuse the real request.
     func startArchiveJob(
-        _ order: ArchiveRequest, createdBy author: String, idempotencyKey key: String?
+        _ request: ArchiveRequest, createdBy author: String, idempotencyKey key: String?
     ) async throws(ClusterError) -> PlannedChange<Job> {
         let view = try await archiveView()
         // The first request has passed the checks, and its job may have written keys since.
         let isRepeat = view.state.archiveRequest(withKey: key) != nil
         return PlannedChange { _ throws(ClusterError) in
-            let plan = try Self.plan(.archive(order), key, in: view)
-            return isRepeat ? plan : try await check(order, in: view, adding: plan)
+            let plan = try Self.plan(.archive(request), key, in: view)
+            return isRepeat ? plan : try await check(request, in: view, adding: plan)
         } commit: { () throws(ClusterError) in
             if !isRepeat {
-                let first = try Self.plan(.archive(order), key, in: view)
+                let first = try Self.plan(.archive(request), key, in: view)
                 if let refusal = first.blockers.first { throw refusal }
-                let plan = try await check(order, in: view, adding: first)
+                let plan = try await check(request, in: view, adding: first)
                 if let refusal = plan.overriding(context?.overrides ?? []).blockers.first {
                     throw refusal
                 }
             }
-            return try await start(.archive(order), createdBy: author, idempotencyKey: key)
+            return try await start(.archive(request), createdBy: author, idempotencyKey: key)
         }
     }
 
     private func check(
-        _ order: ArchiveRequest, in view: ClusterView, adding first: ChangePlan
+        _ request: ArchiveRequest, in view: ClusterView, adding first: ChangePlan
     ) async throws(ClusterError) -> ChangePlan {
         var plan = first
         let state = view.state
-        if order.backup != nil, let refusal = state.archive.refusalOfWrites {
+        if request.backup != nil, let refusal = state.archive.refusalOfWrites {
             plan.blockers.append(refusal)
         }
-        plan.warnings += view.blockers(in: order.slots, waitsForOpenSlots: order.restore != nil)
+        plan.warnings += view.blockers(in: request.slots, waitsForOpenSlots: request.restore != nil)
             .map { .waits("\($0.reason)") }
-        switch order.action {
+        switch request.action {
         case .backup:
             plan.steps = [.change(ChangeSummary("back_up", of: "cluster:\(state.id)"))]
             if isDryRun { await checkLocation(in: view, into: &plan) }
@@ -202,10 +203,10 @@ extension ClusterService {
 extension ClusterState {
     fileprivate func archiveRequest(withKey key: String?) -> ArchiveRequest? {
         guard let key,
-            case .archive(let order)? = jobs.first(where: { $0.idempotencyKey == key })?
+            case .archive(let request)? = jobs.first(where: { $0.idempotencyKey == key })?
                 .kind
         else { return nil }
-        return order
+        return request
     }
 }
 

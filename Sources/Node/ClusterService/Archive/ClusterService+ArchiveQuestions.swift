@@ -57,9 +57,9 @@ extension ClusterService {
                         """)
                 }
                 return .cut(cut)
-            case .preview(let order):
+            case .preview(let request):
                 return await withTaskExecutorPreference(archive.executor) {
-                    await previewHere(order, in: archive)
+                    await previewHere(request, in: archive)
                 }
             }
         } catch {
@@ -134,11 +134,11 @@ extension ClusterService {
     /// - Returns: The counts of each shard that has answered, and the slots that they cover.
     /// - Throws: The first error of a primary, such as a damaged object.
     func preview(
-        _ order: RestoreRequest, in view: ClusterView
+        _ request: RestoreRequest, in view: ClusterView
     ) async throws(ClusterError) -> [(shard: ShardID, slots: SlotSet, counts: ArchiveCounts)] {
-        let shards = view.state.owners(of: order.slots)
+        let shards = view.state.owners(of: request.slots)
         let answers = await survey(
-            .archive(.preview(order)), of: shards.map(\.primary), in: view, width: .max)
+            .archive(.preview(request)), of: shards.map(\.primary), in: view, width: .max)
         var found: [(shard: ShardID, slots: SlotSet, counts: ArchiveCounts)] = []
         for shard in shards {
             switch answers[shard.primary] {
@@ -172,7 +172,7 @@ extension ClusterService {
         }
     }
 
-    private func previewHere(_ order: RestoreRequest, in archive: NodeArchive) async
+    private func previewHere(_ request: RestoreRequest, in archive: NodeArchive) async
         -> ArchiveAnswer
     {
         guard !archive.state.withLock({ exchange(&$0.isPreviewing, with: true) }) else {
@@ -186,13 +186,13 @@ extension ClusterService {
         var counted = SlotSet()
         var counts = ArchiveCounts()
         do throws(ArchiveError) {
-            let reader = try await reader(of: order.reading, for: order, in: archive)
+            let reader = try await reader(of: request.reading, for: request, in: archive)
             reader.checkpoint = { () throws(ArchiveError) in
                 if end <= now() { throw .interrupted("timed out reading the archive") }
             }
-            let slots = view.state.slots(servedBy: view.selfID).intersection(order.slots)
-            try await reader.read(slots, matching: order.pattern) { batch in
-                counts.add(await count(batch, replacing: order.onConflict == .replace))
+            let slots = view.state.slots(servedBy: view.selfID).intersection(request.slots)
+            try await reader.read(slots, matching: request.pattern) { batch in
+                counts.add(await count(batch, replacing: request.onConflict == .replace))
                 counted = counted.union(batch.finished)
                 return true
             }

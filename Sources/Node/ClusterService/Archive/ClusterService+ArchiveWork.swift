@@ -98,25 +98,25 @@ extension ClusterService {
                 primary yet
                 """)
         }
-        guard let reading = job.order.reading else {
+        guard let reading = job.request.reading else {
             return try await save(share, of: job, in: history, state, to: archive)
         }
         let reader = try await reader(
-            of: reading, for: job.order.restore, in: archive, isWriting: job.record.isWriting)
+            of: reading, for: job.request.restore, in: archive, isWriting: job.record.isWriting)
         reader.checkpoint = { () throws(ArchiveError) in try requireWork(on: job, in: history) }
         reader.isVerified = job.record.isWriting
         let memory = await ownMemory()
         // The disk has twice `diskRoom` to spare, so the two spools leave at least half of that.
         reader.spoolByteLimit = (memory?.diskRoom ?? .max) / 2
         var counts = ArchiveCounts()
-        if let order = job.order.restore, job.record.isWriting {
+        if let request = job.request.restore, job.record.isWriting {
             if memory?.isDiskTight == true { verified?.discardSpool() }
             reader.verified = verified
-            return try await restore(share.slots, by: order, of: job, from: reader, in: history)
-        } else if let order = job.order.restore {
+            return try await restore(share.slots, by: request, of: job, from: reader, in: history)
+        } else if let request = job.request.restore {
             verified = nil
-            let target = try await target(of: order, by: reader.mapping, with: memory, in: state)
-            verified = try await reader.verify(share.slots, matching: order.pattern, for: target)
+            let target = try await target(of: request, by: reader.mapping, with: memory, in: state)
+            verified = try await reader.verify(share.slots, matching: request.pattern, for: target)
         } else {
             try await reader.read(share.slots, matching: nil) { batch in
                 counts.keyCount += batch.keyCount
@@ -140,9 +140,9 @@ extension ClusterService {
         }
     }
 
-    /// - Parameter order: Nil to get the keys as the backup has them.
+    /// - Parameter request: Nil to get the keys as the backup has them.
     func reader(
-        of reading: ArchiveReading, for order: RestoreRequest? = nil, in archive: NodeArchive,
+        of reading: ArchiveReading, for request: RestoreRequest? = nil, in archive: NodeArchive,
         isWriting: Bool = false
     ) async throws(ArchiveError) -> ArchiveReader {
         guard let catalog = try await archive.location.catalog(of: reading.cluster) else {
@@ -159,8 +159,8 @@ extension ClusterService {
         return try await ArchiveReader(
             reading, in: catalog.applyingRemovals(of: view.state), at: location,
             archive.settings.reader,
-            seed: control.randomNumber(), into: order == nil ? nil : view.state.settings.keyspace,
-            database: order?.database)
+            seed: control.randomNumber(), into: request == nil ? nil : view.state.settings.keyspace,
+            database: request?.database)
     }
 
     // MARK: Backups
@@ -236,19 +236,19 @@ extension ClusterService {
     }
 
     private func target(
-        of order: RestoreRequest, by mapping: KeyMapping, with memory: NodeMemory?,
+        of request: RestoreRequest, by mapping: KeyMapping, with memory: NodeMemory?,
         in state: ClusterState
     ) async throws(ArchiveError) -> RestoreTarget {
         var target = RestoreTarget(databaseCount: state.settings.databaseCount)
-        target.isReplacing = order.onConflict == .replace
+        target.isReplacing = request.onConflict == .replace
         target.time = wallMilliseconds()
         target.diskRoom = memory?.diskRoom ?? .max
         target.logByteCount = persistence?.status.byteCount ?? 0
         var memory = memory
         // The keys are written under the `maxmemory` that the restore brings.
-        if order.takesSettings, memory != nil {
+        if request.takesSettings, memory != nil {
             do throws(ClusterError) {
-                let saved = try await savedState(of: order.reading).state.settings
+                let saved = try await savedState(of: request.reading).state.settings
                 let settings = SettingsChange(restoring: saved).changed(state.settings)
                 memory?.follow(settings.parameters, after: state.settings.parameters)
             } catch {
@@ -257,7 +257,7 @@ extension ClusterService {
             }
         }
         if let memory, memory.limit.byteCount > 0 {
-            if !order.acceptsEviction(in: memory, by: mapping) {
+            if !request.acceptsEviction(in: memory, by: mapping) {
                 target.memoryRoom = max(0, memory.limit.byteCount - memory.byteCount)
             } else if memory.limit.policy.hasPrefix("volatile") {
                 // The keys of an earlier attempt may be evicted too, so they do not count.
@@ -276,14 +276,15 @@ extension ClusterService {
 
     /// Reads the next batch while the data thread writes the one before it.
     private func restore(
-        _ slots: SlotSet, by order: RestoreRequest, of job: ArchiveJob, from reader: ArchiveReader,
+        _ slots: SlotSet, by request: RestoreRequest, of job: ArchiveJob,
+        from reader: ArchiveReader,
         in history: History
     ) async throws(ArchiveError) {
         let (batches, sink) = AsyncStream.makeStream(of: KeyBatch.self)
         let (receipts, receiptSink) = AsyncStream.makeStream(of: Void.self)
         let isRetrying = reader.mapping != .slots
         let rules = WriteRules(
-            replaces: order.onConflict == .replace, evicts: order.mayEvict(by: reader.mapping))
+            replaces: request.onConflict == .replace, evicts: request.mayEvict(by: reader.mapping))
         @Sendable func writeAll() async -> ArchiveError? {
             defer { receiptSink.finish() }
             do throws(ArchiveError) {
@@ -299,7 +300,7 @@ extension ClusterService {
         var readFailure: ArchiveError?
         var receipt = receipts.makeAsyncIterator()
         do throws(ArchiveError) {
-            try await reader.read(slots, matching: order.pattern) { batch throws(ArchiveError) in
+            try await reader.read(slots, matching: request.pattern) { batch throws(ArchiveError) in
                 sink.yield(batch)
                 guard await receipt.next() != nil else {
                     throw .interrupted("the restore was interrupted before all keys were written")
@@ -397,16 +398,16 @@ extension ClusterView {
         guard let job, let shard = ledShard else { return nil }
         var slots = job.remaining.intersection(state.slots.slots(of: shard))
         // A restore writes to an open slot when it has closed.
-        if job.order.backup != nil || job.record.isWriting {
+        if job.request.backup != nil || job.record.isWriting {
             for open in state.openSlots { slots.remove(open.slot) }
         }
         // Resharding tools open slots in ascending order, and an opening aborts the copy from that
         // slot on. So the upper half is saved first.
-        if job.order.backup != nil, state.openSlots.contains(where: { $0.source == shard }) {
+        if job.request.backup != nil, state.openSlots.contains(where: { $0.source == shard }) {
             slots = slots.subtracting(slots.first(slots.count / 2))
         }
         guard slots.isEmpty else { return ArchiveShare(shard: shard, slots: slots) }
-        guard job.order.backup != nil else { return nil }
+        guard job.request.backup != nil else { return nil }
         for open in state.openSlots where job.remaining.contains(open.slot) {
             guard let revision = state.revision(ofOpen: open.slot) else { continue }
             // Keys move from the source to the target, so the source is read first.

@@ -174,20 +174,20 @@ extension ClusterService {
     }
 
     /// The leader takes over the settings, functions and users that the restore asks for.
-    func takeOver(for order: RestoreRequest, of job: Job) async throws(ClusterError) {
-        guard order.takesUsers || order.takesFunctions || order.takesSettings else { return }
-        let (saved, wasClosed) = try await savedState(of: order.reading)
+    func takeOver(for request: RestoreRequest, of job: Job) async throws(ClusterError) {
+        guard request.takesUsers || request.takesFunctions || request.takesSettings else { return }
+        let (saved, wasClosed) = try await savedState(of: request.reading)
         let service = acting(
             for: Caller(
                 principal: Principal(name: "restore", role: .admin),
                 address: view.selfAddress.resp, action: "restore", reason: "operation \(job.id)"))
-        if order.takesSettings {
+        if request.takesSettings {
             try await service.commit(.configure(SettingsChange(restoring: saved.settings)))
         }
-        if order.takesFunctions { try await service.restoreFunctions(of: saved).commit() }
-        if order.takesUsers {
+        if request.takesFunctions { try await service.restoreFunctions(of: saved).commit() }
+        if request.takesUsers {
             try await service.restoreUsers(
-                of: saved, wasClosed: wasClosed, keeping: order.keptToken
+                of: saved, wasClosed: wasClosed, keeping: request.keptToken
             )
             .commit()
         }

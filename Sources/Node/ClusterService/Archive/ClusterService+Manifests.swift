@@ -114,8 +114,8 @@ extension ClusterService {
             archive.state.withLock { [maintenance] in $0.maintenance = maintenance }
         }
         if writer.catalog == nil, let divergence = try await open(archive, as: &writer) {
-            for job in view.state.archiveJobs where job.order.restore == nil {
-                if job.order.backup != nil {
+            for job in view.state.archiveJobs where job.request.restore == nil {
+                if job.request.backup != nil {
                     try await end(job, .failed(.unsupported(divergence.message)))
                 } else if job.remaining.isEmpty {
                     try await end(job, .succeeded)
@@ -126,7 +126,7 @@ extension ClusterService {
         // A verification must not wait for a manifest that a full location does not take, because
         // no backup can be deleted while it runs.
         for job in view.state.archiveJobs where view.state.archive.isUnavailable {
-            if case .verify = job.order.action, job.remaining.isEmpty {
+            if case .verify = job.request.action, job.remaining.isEmpty {
                 try await end(job, .succeeded)
             }
         }
@@ -135,12 +135,13 @@ extension ClusterService {
         let finished = Set(view.state.archiveJobs.filter { $0.remaining.isEmpty }.map { $0.id })
         let catalog = try await writeManifest(with: runs, to: archive, as: &writer)
         let state = view.state
-        for job in state.archiveJobs where job.remaining.isEmpty && job.order.restore == nil {
+        for job in state.archiveJobs where job.remaining.isEmpty && job.request.restore == nil {
             let isListed =
-                job.order.backup == nil ? finished.contains(job.id) : catalog.backup(job.id) != nil
+                job.request.backup == nil
+                ? finished.contains(job.id) : catalog.backup(job.id) != nil
             if isListed { try await end(job, .succeeded) }
             // An operator who has put objects back verifies them, and should not have to wait.
-            if job.order.reading != nil, let damage = catalog.damage.first {
+            if job.request.reading != nil, let damage = catalog.damage.first {
                 archive.state.withLock { $0.maintenance.suspect(damage.object) }
             }
         }
@@ -307,10 +308,10 @@ extension ClusterService {
         of state: ClusterState, to catalog: inout Catalog, at location: ArchiveLocation
     ) async throws(ArchiveError) {
         for job in state.archiveJobs where job.remaining.isEmpty {
-            if let backup = job.order.verifiedBackup {
+            if let backup = job.request.verifiedBackup {
                 catalog.noteVerified(backup, at: catalog.time)
             }
-            guard job.order.backup != nil, catalog.backup(job.id) == nil else { continue }
+            guard job.request.backup != nil, catalog.backup(job.id) == nil else { continue }
             var index = BackupIndex(job.id, of: state.id, state: saved(state))
             index.startedAt = job.job.createdAt
             index.finishedAt = catalog.time
@@ -365,31 +366,31 @@ extension ClusterService {
             schedule != nil
                 || catalog.wantsBase(in: state, interval: interval, at: time)
         else { return }
-        let order = ArchiveRequest(
+        let request = ArchiveRequest(
             .backup(BackupRequest(schedule.map { .schedule($0.id) } ?? .archive)))
-        guard order.refusal(in: state) == nil else { return }
+        guard request.refusal(in: state) == nil else { return }
         // A base that has failed or was cancelled is not begun again at once.
-        if schedule == nil, let last = state.jobs.last(where: { $0.kind == .archive(order) }),
+        if schedule == nil, let last = state.jobs.last(where: { $0.kind == .archive(request) }),
             last.status != .succeeded,
             (time - (last.endedAt ?? time)).magnitude < settings.baseBackoff.wholeMilliseconds
         {
             return
         }
         let job = makeJob(
-            .archive(order), createdBy: schedule.map { "schedule:\($0.id)" } ?? "archive")
+            .archive(request), createdBy: schedule.map { "schedule:\($0.id)" } ?? "archive")
         try await commitForArchive(.createJob(job))
     }
 
     /// A restore that has verified its objects takes users and settings over, and then writes.
     private func advanceRestores(in view: ClusterView) async {
         for job in view.state.archiveJobs where job.remaining.isEmpty {
-            guard let order = job.order.restore else { continue }
+            guard let request = job.request.restore else { continue }
             if job.record.isWriting {
                 try? await end(job, .succeeded)
                 continue
             }
             do throws(ClusterError) {
-                try await takeOver(for: order, of: job.job)
+                try await takeOver(for: request, of: job.job)
                 try? await commitForArchive(.steerArchiveJob(job.id, .beginWriting))
             } catch {
                 if !error.isRetryable { try? await end(job, .failed(error)) }
@@ -429,7 +430,7 @@ extension ClusterState {
 
     /// Whether a restore or a verification may be reading what retention would drop.
     fileprivate var hasArchiveReader: Bool {
-        archiveJobs.contains { $0.order.reading?.cluster == id }
+        archiveJobs.contains { $0.request.reading?.cluster == id }
     }
 
     /// Whether a client waits for the leader's next step.

@@ -11,38 +11,39 @@ extension ClusterService {
 
     /// Adds the steps, blockers and warnings of a restore, and in a dry run its counts.
     func check(
-        _ order: RestoreRequest, in view: ClusterView, into plan: inout ChangePlan
+        _ request: RestoreRequest, in view: ClusterView, into plan: inout ChangePlan
     ) async throws(ClusterError) {
         let state = view.state
-        let shards = state.owners(of: order.slots)
+        let shards = state.owners(of: request.slots)
         var memory = await self.memory(of: shards.map(\.primary), in: view)
-        let settings = try await planTakeover(for: order, in: view, memory: memory, into: &plan)
+        let settings = try await planTakeover(for: request, in: view, memory: memory, into: &plan)
         for shard in shards {
-            let slots = state.slots.slots(of: shard.id).intersection(order.slots)
+            let slots = state.slots.slots(of: shard.id).intersection(request.slots)
             plan.addReceiver(shard, of: slots, under: settings)
             memory[shard.primary]?.follow(settings.parameters, after: state.settings.parameters)
         }
-        let catalog = try await catalog(of: order.reading.cluster)
-        plan.warnings += catalog?.doubts(about: order, in: state).map { .risk($0) } ?? []
+        let catalog = try await catalog(of: request.reading.cluster)
+        plan.warnings += catalog?.doubts(about: request, in: state).map { .risk($0) } ?? []
         let mapping = KeyMapping(
-            from: catalog?.keyspace ?? .slots, to: state.settings.keyspace, database: order.database
+            from: catalog?.keyspace ?? .slots, to: state.settings.keyspace,
+            database: request.database
         )
-        try await checkDatabases(of: order.reading, by: mapping, in: state, into: &plan)
-        if order.onConflict == .refuse {
-            let slots = mapping.targetSlots.intersection(order.slots)
-            plan.checkKeys(try await keyCount(in: slots, state), in: slots, beside: order, state)
+        try await checkDatabases(of: request.reading, by: mapping, in: state, into: &plan)
+        if request.onConflict == .refuse {
+            let slots = mapping.targetSlots.intersection(request.slots)
+            plan.checkKeys(try await keyCount(in: slots, state), in: slots, beside: request, state)
         }
         // Counting takes seconds, so a real request does it only for a limit of memory.
         let isLimited = shards.contains { memory[$0.primary]?.limit.byteCount ?? 0 > 0 }
         let isAccepted = context?.overrides.contains(.noMemory) == true
         guard isDryRun || isLimited && !isAccepted && plan.blockers.isEmpty else { return }
         let found: [ShardCounts]
-        do { found = try await preview(order, in: view) } catch {
+        do { found = try await preview(request, in: view) } catch {
             guard case .blocked = error else { throw error }
-            if !order.reading.cuts.isEmpty, error.damagedObject != nil {
+            if !request.reading.cuts.isEmpty, error.damagedObject != nil {
                 let advice =
                     catalog?.isDamageOfBackup(error) == true
-                    ? "verify backup \(order.reading.backup); if the verification fails, "
+                    ? "verify backup \(request.reading.backup); if the verification fails, "
                         + "restores to this time will start from an earlier backup, if the "
                         + "archive contains one"
                     : "the damaged archive object also prevents restores to any later time "
@@ -51,27 +52,27 @@ extension ClusterService {
             }
             return plan.blockers.append(error)
         }
-        Self.add(found, of: order, by: mapping, memory: memory, in: state, to: &plan)
-        if order.isPerShard { plan.restore?.shards = catalog?.moments(of: order.reading) ?? [] }
+        Self.add(found, of: request, by: mapping, memory: memory, in: state, to: &plan)
+        if request.isPerShard { plan.restore?.shards = catalog?.moments(of: request.reading) ?? [] }
     }
 
     /// Adds the counts of the primaries, and says if the keys do not fit or if there are none.
     private static func add(
-        _ found: [ShardCounts], of order: RestoreRequest, by mapping: KeyMapping,
+        _ found: [ShardCounts], of request: RestoreRequest, by mapping: KeyMapping,
         memory: [NodeID: NodeMemory], in state: ClusterState, to plan: inout ChangePlan
     ) {
-        var whole = ChangePlan.RestorePreview(order: order)
-        for shard in state.owners(of: order.slots) {
+        var whole = ChangePlan.RestorePreview(request: request)
+        for shard in state.owners(of: request.slots) {
             let share = found.first { $0.shard == shard.id }
             whole.slots = whole.slots.union(share?.slots ?? SlotSet())
             whole.counts.add(share?.counts ?? ArchiveCounts())
             // Only hashed slots are samples of each other.
-            let owned = state.slots.slots(of: shard.id).intersection(order.slots)
+            let owned = state.slots.slots(of: shard.id).intersection(request.slots)
             let isKnown = mapping == .slots ? share?.slots.isEmpty == false : share?.slots == owned
             if let share, let memory = memory[shard.primary], isKnown || mapping != .slots {
                 let scale = mapping == .slots ? Double(owned.count) / Double(share.slots.count) : 1
                 if let shortage = Shortage(of: share.counts, times: scale, at: shard.id, memory) {
-                    plan.add(order.risk(of: shortage, by: mapping, in: state))
+                    plan.add(request.risk(of: shortage, by: mapping, in: state))
                 }
             }
             if memory[shard.primary].map({ !isKnown && $0.limit.byteCount != 0 }) ?? true {
@@ -127,29 +128,29 @@ extension ClusterService {
     ///
     /// - Returns: The settings under which the keys are written.
     private func planTakeover(
-        for order: RestoreRequest, in view: ClusterView, memory: [NodeID: NodeMemory],
+        for request: RestoreRequest, in view: ClusterView, memory: [NodeID: NodeMemory],
         into plan: inout ChangePlan
     ) async throws(ClusterError) -> ClusterSettings {
         var settings = view.state.settings
-        if isDryRun, !order.takesUsers {
-            plan.warnings += await warningsAboutAccess(to: order.reading, in: view.state)
+        if isDryRun, !request.takesUsers {
+            plan.warnings += await warningsAboutAccess(to: request.reading, in: view.state)
         }
-        guard order.takesUsers || order.takesFunctions || order.takesSettings else {
+        guard request.takesUsers || request.takesFunctions || request.takesSettings else {
             return settings
         }
-        let (saved, wasClosed) = try await savedState(of: order.reading)
-        if order.takesSettings {
+        let (saved, wasClosed) = try await savedState(of: request.reading)
+        if request.takesSettings {
             let change = SettingsChange(restoring: saved.settings)
             plan.add(try Self.plan(.configure(change), as: .configure(view.state.id), in: view))
             plan.addRisk(of: .apply(.configure(change)), in: view, memory: memory)
             settings = change.changed(settings)
         }
-        if order.takesFunctions,
+        if request.takesFunctions,
             let show = try await unconditional.restoreFunctions(of: saved).plan
         {
             plan.add(try await show(view))
         }
-        if order.takesUsers,
+        if request.takesUsers,
             let show = try await unconditional.restoreUsers(of: saved, wasClosed: wasClosed).plan
         {
             plan.add(try await show(view))
@@ -295,8 +296,8 @@ extension Catalog {
     }
 
     /// Clauses that say why the restore may not bring the keys that its client wants.
-    fileprivate func doubts(about order: RestoreRequest, in state: ClusterState) -> [String] {
-        let reading = order.reading
+    fileprivate func doubts(about request: RestoreRequest, in state: ClusterState) -> [String] {
+        let reading = request.reading
         var doubts: [String] = []
         if backup(reading.backup)?.isPartial == true {
             doubts.append(
@@ -305,7 +306,8 @@ extension Catalog {
         if backup(reading.backup)?.isDamaged == true {
             doubts.append("backup \(reading.backup) is marked as damaged")
         }
-        if !reading.cuts.isEmpty, !order.isPerShard, !damage.isEmpty, !isRestorable(reading.time) {
+        if !reading.cuts.isEmpty, !request.isPerShard, !damage.isEmpty, !isRestorable(reading.time)
+        {
             doubts.append(
                 """
                 the requested time is no longer in the restorable window, because an object in \
@@ -313,7 +315,7 @@ extension Catalog {
                 """)
         }
         if let end = window.last?.end, let recorded = recordedWindow.last?.end, end < recorded,
-            !reading.cuts.isEmpty, order.isPerShard || reading.time == end
+            !reading.cuts.isEmpty, request.isPerShard || reading.time == end
         {
             doubts.append(
                 """
@@ -329,7 +331,7 @@ extension Catalog {
                 instead
                 """)
         }
-        if let flush = recentFlush(ofKeysIn: order, state) {
+        if let flush = recentFlush(ofKeysIn: request, state) {
             doubts.append(
                 """
                 shard \(flush.shard.short) was flushed \(reading.time - flush.time) ms before \
@@ -337,7 +339,7 @@ extension Catalog {
                 flush instead
                 """)
         }
-        if !order.isPerShard, order.slots == .all, !reading.cuts.isEmpty,
+        if !request.isPerShard, request.slots == .all, !reading.cuts.isEmpty,
             reading.time == window.last?.end,
             case let lead = latestPerShard(after: reading).time - reading.time,
             lead > Self.shardLeadLimit
@@ -348,17 +350,17 @@ extension Catalog {
                 newer than the restore time; to include them, restore to latest-per-shard
                 """)
         }
-        return doubts + doubtsAboutLostShards(in: order)
+        return doubts + doubtsAboutLostShards(in: request)
     }
 
     /// A flush just before the moment, unless it has removed only keys that the restore leaves out.
     private func recentFlush(
-        ofKeysIn order: RestoreRequest, _ state: ClusterState
+        ofKeysIn request: RestoreRequest, _ state: ClusterState
     ) -> (shard: ShardID, time: Int64)? {
-        guard !order.reading.cuts.isEmpty else { return nil }
-        let before = (order.reading.time - Self.flushSpread)..<order.reading.time
-        let otherShards = moments(of: order.reading)
-            .filter { $0.slots.intersection(order.slots).isEmpty }.map(\.shard)
+        guard !request.reading.cuts.isEmpty else { return nil }
+        let before = (request.reading.time - Self.flushSpread)..<request.reading.time
+        let otherShards = moments(of: request.reading)
+            .filter { $0.slots.intersection(request.slots).isEmpty }.map(\.shard)
         // A manifest does not say which database was flushed, but the log does for recent flushes.
         // The flushes of one transaction have the same time.
         let logged = state.archive.flushes.flatMap(\.flushes)
@@ -368,20 +370,20 @@ extension Catalog {
             }
             let databases = logged.filter { $0.shard == flush.shard && $0.time == flush.time }.map(
                 \.database)
-            return order.database == nil || databases.isEmpty
-                || databases.contains { $0 == nil || $0 == order.database }
+            return request.database == nil || databases.isEmpty
+                || databases.contains { $0 == nil || $0 == request.database }
         }
         return flush.map { ($0.shard, $0.time) }
     }
 
     /// If shards are lost one after the other, the window ends with the first of them.
-    private func doubtsAboutLostShards(in order: RestoreRequest) -> [String] {
-        let reading = order.reading
-        guard !order.isPerShard, window.contains(where: { $0.end == reading.time }) else {
+    private func doubtsAboutLostShards(in request: RestoreRequest) -> [String] {
+        let reading = request.reading
+        guard !request.isPerShard, window.contains(where: { $0.end == reading.time }) else {
             return []
         }
         return moments(of: reading).compactMap { moment in
-            guard !moment.slots.intersection(order.slots).isEmpty,
+            guard !moment.slots.intersection(request.slots).isEmpty,
                 let stream = streams[moment.shard], stream.head == nil,
                 let lastWrite = stream.runs.last?.run.last.time,
                 lastWrite - reading.time > Self.shardLeadLimit

@@ -6,7 +6,7 @@ import KeyArchive
 
 extension Job {
     fileprivate var restoreRequest: RestoreRequest? {
-        if case .archive(let order) = kind { order.restore } else { nil }
+        if case .archive(let request) = kind { request.restore } else { nil }
     }
 
     /// Nil unless the job is a restore.
@@ -21,15 +21,15 @@ extension Job {
     func covers(_ other: Job) -> Bool {
         guard let slots = restoredSlots, other.restoredSlots?.subtracting(slots).isEmpty == true
         else { return false }
-        guard let order = restoreRequest else {
+        guard let request = restoreRequest else {
             // The client filters an upload, and appends each filter to the name of its backup.
             guard let name = importRequest?.upload?.name else { return false }
             return other.importRequest?.upload?.name.hasPrefix(name) == true
         }
         guard let earlier = other.restoreRequest else { return false }
-        return order.reading.cluster == earlier.reading.cluster
-            && (order.pattern == nil || order.pattern == earlier.pattern)
-            && (order.database == nil || order.database == earlier.database)
+        return request.reading.cluster == earlier.reading.cluster
+            && (request.pattern == nil || request.pattern == earlier.pattern)
+            && (request.database == nil || request.database == earlier.database)
     }
 }
 
@@ -63,14 +63,17 @@ extension ClusterState {
             guard origin.cluster == id, origin.time < time else { return SlotSet() }
             return origin.completeSlots.intersection(upload.slots)
         }
-        guard let order = job.restoreRequest, order.reading.cluster == id, order.reading.time < time
+        guard let request = job.restoreRequest, request.reading.cluster == id,
+            request.reading.time < time
         else { return SlotSet() }
         // A backup that has waited for the lost shard has read the slots from their new owner.
-        if order.reading.cuts.isEmpty, let end = jobs[order.reading.backup]?.endedAt, end > time {
+        if request.reading.cuts.isEmpty, let end = jobs[request.reading.backup]?.endedAt, end > time
+        {
             return SlotSet()
         }
-        let isFiltered = order.pattern != nil || order.database != nil && hasDatabases
-        return isFiltered || order.isPerShard || order.isOfPartialBackup ? SlotSet() : order.slots
+        let isFiltered = request.pattern != nil || request.database != nil && hasDatabases
+        return isFiltered || request.isPerShard || request.isOfPartialBackup
+            ? SlotSet() : request.slots
     }
 
     /// The shards that have some of these slots.
@@ -103,14 +106,15 @@ extension RestoreRequest {
 extension ChangePlan {
     /// The slots must be empty, unless an unfinished run of the same restore has found them empty.
     mutating func checkKeys(
-        _ count: UInt64, in slots: SlotSet, beside order: RestoreRequest, _ state: ClusterState
+        _ count: UInt64, in slots: SlotSet, beside request: RestoreRequest, _ state: ClusterState
     ) {
         guard count > 0 else { return }
         let earlier = state.unfinishedRestores.filter {
             state.jobRecords.archiveJobs[$0.id]?.isWriting == true
                 && $0.restoreRequest?.onConflict == .refuse
         }
-        if let same = earlier.first(where: { $0.restoreRequest?.hasSameKeys(as: order) == true }) {
+        if let same = earlier.first(where: { $0.restoreRequest?.hasSameKeys(as: request) == true })
+        {
             return warnings.append(.repeatsRestore(same.id, keyCount: count))
         }
         let note = earlier.first.map {
@@ -121,7 +125,7 @@ extension ChangePlan {
         }
         var advice =
             "set on_conflict to keep or replace to choose what happens to keys that already exist"
-        if order.reading.cluster != state.id, order.slots == .all, order.parts.isEmpty {
+        if request.reading.cluster != state.id, request.slots == .all, request.parts.isEmpty {
             advice += """
                 ; with that option, the backup's users, functions and settings are restored only \
                 if you request them (emberctl: --with)

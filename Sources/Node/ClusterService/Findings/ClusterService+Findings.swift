@@ -86,6 +86,7 @@ extension ClusterService {
             failing += FindingRules.failures(of: plan, in: view.state)
         }
         failing += FindingRules.failures(of: persistence?.knownSetAside ?? [])
+        if persistence?.hasUnsavedOrphans == true { failing.append(FindingRules.unsavedOrphans) }
         return published.findings.report(failing, release: release, at: wallMilliseconds())
     }
 }

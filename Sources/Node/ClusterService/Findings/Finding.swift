@@ -100,7 +100,8 @@ package struct Finding: Hashable, Sendable {
         /// it, or after a day.
         case slotsEmptied = "slots_emptied"
         /// A node has set aside keys or writes that no other node is known to hold. It ends when
-        /// the entry is removed. At most four entries of a node are shown at a time.
+        /// the entry is removed. At most four entries of a node are shown at a time. It also
+        /// appears while a full or failing disk keeps a node from setting orphaned keys aside.
         case dataSetAside = "data_set_aside"
         /// Automatic failovers are turned off in the cluster's settings.
         case failoverDisabled = "failover_disabled"

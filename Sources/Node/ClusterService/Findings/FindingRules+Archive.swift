@@ -129,7 +129,7 @@ extension FindingRules {
                 "assign all slots; point-in-time recovery requires a backup that covers every slot"
             )
         }
-        if let backup = state.archiveJobs.first(where: { $0.order.backup != nil }) {
+        if let backup = state.archiveJobs.first(where: { $0.request.backup != nil }) {
             return ("backup \(backup.id) has not finished", "wait for the backup to finish")
         }
         return state.runningMigration.map {
@@ -149,25 +149,25 @@ extension FindingRules {
         var verified: [JobID] = []
         var replayed: [ArchiveReading?] = []
         var hasNewBase = false
-        for (job, order) in state.endedArchiveJobs.reversed() {
-            guard order.reading?.cluster ?? state.id == state.id,
-                order.restore == nil || job.damagedObject != nil
+        for (job, request) in state.endedArchiveJobs.reversed() {
+            guard request.reading?.cluster ?? state.id == state.id,
+                request.restore == nil || job.damagedObject != nil
             else { continue }
-            let backup = order.reading?.backup
+            let backup = request.reading?.backup
             if job.status == .succeeded {
-                if order.backup?.origin == .archive {
+                if request.backup?.origin == .archive {
                     hasNewBase = true
                 } else if let backup {
-                    if order.verifiedBackup != nil { verified.append(backup) }
-                    replayed.append(order.reading)
+                    if request.verifiedBackup != nil { verified.append(backup) }
+                    replayed.append(request.reading)
                 } else {
                     return nil
                 }
             } else if case .failed(let error) = job.status, !verified.contains(backup ?? job.id),
-                !replayed.contains(order.reading), !hasNewBase || job.damagedObject != nil
+                !replayed.contains(request.reading), !hasNewBase || job.damagedObject != nil
             {
                 let reading = backup.map { "the verification of backup \($0)" }
-                let work = order.restore != nil ? "a restore" : reading ?? "the last backup"
+                let work = request.restore != nil ? "a restore" : reading ?? "the last backup"
                 return Finding(
                     .backupFailed, of: "operation:\(job.id)", since: job.endedAt,
                     "\(work) has failed: \(error.clause)",
@@ -185,7 +185,7 @@ extension FindingRules {
         }
         let fact =
             "the backup of schedule \(schedule.id) is \((wallTime &- due) / 60_000) minutes late"
-        let running = state.archiveJobs.first { $0.order.backup != nil }
+        let running = state.archiveJobs.first { $0.request.backup != nil }
         let refusal = ArchiveRequest(.backup(BackupRequest(.archive))).refusal(in: state)
         let cause = running.flatMap { view.trouble(of: $0.job) } ?? refusal?.description
         let path = running.map { "/v1/operations/\($0.id)" } ?? "/v1/backup_schedules"
@@ -227,7 +227,7 @@ extension ClusterState {
 
     /// A clause about a backup that is over 30 s old, and whose last attempt has failed.
     fileprivate func stalledBackup(at now: Int64) -> String? {
-        for backup in archiveJobs where backup.order.backup != nil {
+        for backup in archiveJobs where backup.request.backup != nil {
             guard let blocker = backup.job.blockers.first, now &- backup.job.createdAt > 30_000
             else { continue }
             return """
@@ -253,7 +253,7 @@ extension ClusterView {
     /// When the schedule's next backup is due, in Unix milliseconds. A backup that has started and
     /// does not go on is still due.
     package func dueTime(of schedule: BackupSchedule) -> Int64? {
-        let own = state.archiveJobs.first { $0.order.backup?.origin == .schedule(schedule.id) }
+        let own = state.archiveJobs.first { $0.request.backup?.origin == .schedule(schedule.id) }
         guard let job = own?.job, !blockers(of: job).isEmpty else { return schedule.dueAt }
         return job.createdAt
     }

@@ -8,7 +8,7 @@ import GossipProtocol
 extension FindingRules {
     /// One finding for each granted maintenance that has a node down, or catching up.
     var underMaintenance: [Finding] {
-        state.openMaintenances.filter { $0.status == .granted }.compactMap { maintenance in
+        state.openMaintenances.filter { $0.state == .granted }.compactMap { maintenance in
             let absent = maintenance.nodes.filter {
                 state.nodes[$0] != nil
                     && (view.health(of: $0) != .alive || summary.replicasBehind.contains($0))
@@ -24,7 +24,7 @@ extension FindingRules {
     }
 
     var maintenancesExpired: [Finding] {
-        downtimes.filter { $0.maintenance.status == .expired }.map { maintenance, nodes in
+        downtimes.filter { $0.maintenance.state == .expired }.map { maintenance, nodes in
             Finding(
                 .maintenanceExpired, of: "operation:\(maintenance.id)",
                 since: maintenance.job.endedAt,
@@ -72,9 +72,9 @@ extension ClusterView {
         return grants.sorted { $0.grant.revision > $1.grant.revision }.compactMap { id, grant in
             var processes = grant.processes.filter { absent.remove($0.node) != nil }
             guard !processes.isEmpty, let maintenance = state.maintenance(id) else { return nil }
-            if maintenance.status != .granted {
+            if maintenance.state != .granted {
                 let isRecent = maintenance.job.endedAt ?? 0 > now - Self.expiryMemory
-                guard maintenance.status == .expired, isRecent else { return nil }
+                guard maintenance.state == .expired, isRecent else { return nil }
                 processes.removeAll { boot(of: $0.node) > $0.boot }
             }
             let nodes = processes.compactMap { state.nodes[$0.node] }

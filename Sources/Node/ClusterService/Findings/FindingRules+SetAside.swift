@@ -9,6 +9,15 @@ extension FindingRules {
     /// The keys of a large shard can be hundreds of entries, and a report has a limit.
     private static let setAsideLimit = 4
 
+    /// A node reports this failure while its disk does not take an entry.
+    static let unsavedOrphans = (
+        name: "unsaved_orphans",
+        message: """
+        the keys of slots that were reassigned without a migration cannot be saved to \
+        set-aside files, because the disk is full or failing
+        """
+    )
+
     static func failures(of entries: [SetAsideData]) -> [(name: String, message: String)] {
         let total =
             entries.count > setAsideLimit
@@ -26,6 +35,9 @@ extension FindingRules {
     func dataSetAside(_ check: String, at node: NodeID, since: Int64, _ evidence: String)
         -> Finding?
     {
+        if check == Self.unsavedOrphans.name {
+            return setAsideFailed(at: node, since: since, evidence)
+        }
         guard check.hasPrefix(Self.setAsideCheckPrefix) else { return nil }
         let id = check.dropFirst(Self.setAsideCheckPrefix.count)
         // It comes from another node, and goes into a command line.
@@ -43,6 +55,18 @@ extension FindingRules {
                 .request(method: "DELETE", path: "/v1/set_aside/\(id)?node_id=\(node)"),
             ])
         finding.id += ":\(id)"
+        return finding
+    }
+
+    private func setAsideFailed(at node: NodeID, since: Int64, _ evidence: String) -> Finding {
+        var finding = Finding(
+            .dataSetAside, of: "node:\(node)", since: since, evidence,
+            remedy: """
+                free up disk space on the node; if its shard has been given these slots back, do \
+                not stop the node until then, because the keys are only in its memory
+                """,
+            [Self.showChecks(of: node)])
+        finding.id += ":unsaved"
         return finding
     }
 }

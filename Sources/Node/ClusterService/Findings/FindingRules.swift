@@ -416,6 +416,17 @@ package struct FindingRules: Sendable {
             return nil
         }
         let evidence = "shard \(id.short) refuses writes, because \(refusal.reason)"
+        let members: [NodeID] = [shard.primary] + shard.replicas
+        guard members.contains(where: { view.health(of: $0).isPresent }) else {
+            // No setting helps while all nodes are down. The finding remains as a part of the
+            // outage, so that the check `writes_accepted` still fails.
+            return Finding(
+                .writesRefused, of: "shard:\(id)",
+                "shard \(id.short) cannot accept writes, because all of its nodes are down",
+                remedy: "start the nodes of the shard",
+                [.request(method: "GET", path: "/v1/nodes")]
+            ).part(of: [(.slotsUnserved, "shard:\(id)")])
+        }
         switch refusal {
         case .noReplica:
             if shard.replicas.isEmpty {

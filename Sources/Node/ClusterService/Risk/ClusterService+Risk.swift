@@ -195,7 +195,7 @@ extension ClusterError {
 extension ClusterState {
     /// A condition that any later grant breaks; nil if no maintenance waits.
     fileprivate var conditionOnGrants: Precondition? {
-        guard openMaintenances.contains(where: { $0.status == .waiting }) else { return nil }
+        guard openMaintenances.contains(where: { $0.state == .waiting }) else { return nil }
         return Precondition(cluster: id, subject: .topology, revisions: [revision])
     }
 

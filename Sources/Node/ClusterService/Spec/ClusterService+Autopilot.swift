@@ -187,8 +187,8 @@ extension ClusterState {
 
     fileprivate var outdatedPlanJob: Job? {
         jobs.first { job in
-            guard job.status == .running, case .plan(let order) = job.kind else { return false }
-            return order.specRevision != automation.specRevision
+            guard job.status == .running, case .plan(let request) = job.kind else { return false }
+            return request.specRevision != automation.specRevision
         }
     }
 }

@@ -53,7 +53,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> Bool {
         let open = view.state.openMaintenances
         if let done = open.first(where: view.isOver) {
-            try await end(done, done.status == .granted ? .succeeded : .cancelled, in: view)
+            try await end(done, done.state == .granted ? .succeeded : .cancelled, in: view)
             return true
         }
         if let late = expired.first {
@@ -67,14 +67,14 @@ extension ClusterService {
         }
         // A granted one has steps if a failover or an election has chosen one of its nodes.
         let drafts = open.map { (maintenance: $0, plan: MaintenancePlan(for: $0, in: view)) }
-            .filter { $0.maintenance.status == .waiting || !$0.plan.steps.isEmpty }
+            .filter { $0.maintenance.state == .waiting || !$0.plan.steps.isEmpty }
         var readings = await readings(for: drafts.map(\.plan).filter(\.blockers.isEmpty), in: view)
         if Mutant.nodesNotProbed.isPlanted { readings.boots = nil }
         // The answers took a while, so the steps follow from the latest view.
         let latest = self.view
         // A client may have stopped its node after that node's answer, and ended its maintenance.
         guard latest.isLeading,
-            open.allSatisfy({ latest.state.maintenance($0.id)?.status == $0.status })
+            open.allSatisfy({ latest.state.maintenance($0.id)?.state == $0.state })
         else { return false }
         var reports: [(id: JobID, blockers: [JobBlocker])] = []
         for (maintenance, draft) in drafts {
@@ -91,7 +91,7 @@ extension ClusterService {
                 }
             }
             let blockers = latest.blockers(of: plan, after: failure)
-            if maintenance.status == .waiting, blockers != maintenance.job.blockers {
+            if maintenance.state == .waiting, blockers != maintenance.job.blockers {
                 reports.append((maintenance.id, blockers))
             }
         }
@@ -106,7 +106,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> Bool {
         let condition = Precondition(
             cluster: view.state.id, subject: .topology, revisions: [view.state.revision])
-        if plan.isGrantable, maintenance.status == .waiting {
+        if plan.isGrantable, maintenance.state == .waiting {
             let processes = plan.nodes.map { InSyncMember(node: $0, boot: view.boot(of: $0)) }
             let grant = MaintenanceUpdate.grant(processes, at: wallMilliseconds())
             try await asAutopilot.commit(
@@ -115,12 +115,12 @@ extension ClusterService {
         }
         for step in plan.steps {
             switch step {
-            case .handOver(let order):
-                guard view.failedHandover(of: order.shard, within: Self.handoverBackoff) == nil,
+            case .handOver(let request):
+                guard view.failedHandover(of: request.shard, within: Self.handoverBackoff) == nil,
                     view.state.runningHandoverCount < Self.handoverLimit
                 else { continue }
                 _ = try await asAutopilot.start(
-                    .failover(order), createdBy: "maintenance:\(maintenance.id)",
+                    .failover(request), createdBy: "maintenance:\(maintenance.id)",
                     idempotencyKey: nil, expecting: condition)
             case .transferLeadership(let node):
                 // A new leader would have to begin the handovers again.
@@ -153,13 +153,13 @@ extension ClusterView {
     /// Whether a maintenance has ended by itself, or has no nodes any more.
     fileprivate func isOver(_ maintenance: Maintenance) -> Bool {
         guard let grant = maintenance.record.grant else { return maintenance.nodes.isEmpty }
-        return maintenance.order.endsOnRestart && hasRestarted(grant)
+        return maintenance.request.endsOnRestart && hasRestarted(grant)
     }
 
     /// The last handover of the shard, if it has failed so few milliseconds ago.
     fileprivate func failedHandover(of shard: ShardID, within limit: UInt64) -> Job? {
         let last = state.jobs.reversed().first { job in
-            if case .failover(let order) = job.kind { order.shard == shard } else { false }
+            if case .failover(let request) = job.kind { request.shard == shard } else { false }
         }
         guard case .failed? = last?.status, let end = last?.endedAt else { return nil }
         let age = wallMilliseconds.subtractingReportingOverflow(end).partialValue.magnitude
@@ -174,9 +174,10 @@ extension ClusterView {
     {
         var found = plan.blockers.map { (node: $0.node, error: $0.error) }
         if let failure, let node = plan.nodes.first { found.append((node, failure)) }
-        for case .handOver(let order) in plan.steps {
-            guard case .failed(let error)? = failedHandover(of: order.shard, within: .max)?.status,
-                let primary = order.expectedPrimary
+        for case .handOver(let request) in plan.steps {
+            guard
+                case .failed(let error)? = failedHandover(of: request.shard, within: .max)?.status,
+                let primary = request.expectedPrimary
             else { continue }
             found.append((primary, .notReady("the handover has failed: \(error)")))
         }

@@ -4,43 +4,43 @@ import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// The job of a maintenance. The caller's overrides add to the order's tolerance.
+    /// The job of a maintenance. The caller's overrides add to the request's tolerance.
     ///
     /// A dry run says whether the nodes could stop now. The real request is refused only for a risk
     /// that no waiting avoids.
     func requestMaintenance(
-        _ order: MaintenanceRequest, createdBy author: String, idempotencyKey key: String?
+        _ request: MaintenanceRequest, createdBy author: String, idempotencyKey key: String?
     ) throws(ClusterError) -> PlannedChange<Job> {
-        if let flaw = order.flaw { throw flaw }
-        var order = order
-        order.tolerance = max(order.tolerance, .init(overriding: context?.overrides ?? []))
-        order.isOfAdmin = caller.principal.role == .admin
-        return PlannedChange { [order] view throws(ClusterError) in
-            try await planMaintenance(order, idempotencyKey: key, in: view)
-        } commit: { [order] () throws(ClusterError) in
+        if let flaw = request.flaw { throw flaw }
+        var request = request
+        request.tolerance = max(request.tolerance, .init(overriding: context?.overrides ?? []))
+        request.isOfAdmin = caller.principal.role == .admin
+        return PlannedChange { [request] view throws(ClusterError) in
+            try await planMaintenance(request, idempotencyKey: key, in: view)
+        } commit: { [request] () throws(ClusterError) in
             let view = try await planningView()
-            let blockers = MaintenanceProspect(of: order, in: view).blockers
-            guard blockers.isEmpty || view.state.openMaintenance(of: order) != nil else {
+            let blockers = MaintenanceProspect(of: request, in: view).blockers
+            guard blockers.isEmpty || view.state.openMaintenance(of: request) != nil else {
                 throw .blocked(blockers)
             }
-            return try await start(.maintenance(order), createdBy: author, idempotencyKey: key)
+            return try await start(.maintenance(request), createdBy: author, idempotencyKey: key)
         }
     }
 
     private func planMaintenance(
-        _ order: MaintenanceRequest, idempotencyKey key: String?, in view: ClusterView
+        _ request: MaintenanceRequest, idempotencyKey key: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
-        var change = try Self.plan(.maintenance(order), key, in: view)
-        let same = view.state.openMaintenance(of: order)
-        guard change.blockers.isEmpty, same?.status != .granted else { return change }
-        let prospect = MaintenanceProspect(of: order, in: view)
+        var change = try Self.plan(.maintenance(request), key, in: view)
+        let same = view.state.openMaintenance(of: request)
+        guard change.blockers.isEmpty, same?.state != .granted else { return change }
+        let prospect = MaintenanceProspect(of: request, in: view)
         guard prospect.blockers.isEmpty else {
             change.blockers = prospect.blockers.map { .blocked([$0]) }
             return change
         }
-        let draft = MaintenancePlan(for: order, in: view)
+        let draft = MaintenancePlan(for: request, in: view)
         let readings = await readings(for: [draft], in: view)
-        let plan = MaintenancePlan(for: order, in: view, readings: readings)
+        let plan = MaintenancePlan(for: request, in: view, readings: readings)
         change.steps = prospect.reinforced.map {
             .change(ChangeSummary("add_replica", of: "shard:\($0)"))
         }
@@ -51,7 +51,7 @@ extension ClusterService {
         let steps = blockers.isEmpty ? plan.steps + plan.deferredSteps : []
         change.steps += steps.map { step in
             switch step {
-            case .handOver(let order): .failOver(order.shard)
+            case .handOver(let failover): .failOver(failover.shard)
             case .transferLeadership(let node): .change(.transfer(to: node))
             }
         }
@@ -106,7 +106,7 @@ extension ClusterService {
         _ = try await maintenance(id.description)
         if timeout > .zero {
             _ = await published.view(by: deadline(timeout)) {
-                $0.state.maintenance(id)?.status != .waiting
+                $0.state.maintenance(id)?.state != .waiting
             }
         }
         return try await maintenance(id.description)
@@ -129,11 +129,11 @@ extension ClusterService {
     ) async throws(ClusterError) -> PlannedChange<Maintenance> {
         var found = try await maintenance(text)
         // The client may have heard of the grant from another node.
-        if found.status == .waiting {
+        if found.state == .waiting {
             found = try await planningView().state.maintenance(found.id) ?? found
         }
         guard found.isOpen else { return .unchanged(found) }
-        let status: Job.Status = found.status == .granted ? .succeeded : .cancelled
+        let status: Job.Status = found.state == .granted ? .succeeded : .cancelled
         let summary = ChangeSummary("end_maintenance_window", of: "operation:\(found.id)")
         return entry(.endJob(found.id, status, at: wallMilliseconds()), as: summary)
             .then { _ throws(ClusterError) in try await maintenance(text) }

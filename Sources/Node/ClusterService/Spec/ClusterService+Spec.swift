@@ -116,16 +116,16 @@ extension ClusterService {
 
     /// The job that lets the planner take the steps which it only advises. If one runs, it is that.
     func applyPlan(
-        _ order: PlanRequest, createdBy author: String, idempotencyKey key: String?
+        _ request: PlanRequest, createdBy author: String, idempotencyKey key: String?
     ) -> PlannedChange<Job> {
         PlannedChange { view throws(ClusterError) in
-            var change = try Self.plan(.plan(order), key, in: view)
+            var change = try Self.plan(.plan(request), key, in: view)
             if let spec = view.state.automation.spec {
                 change.add(await plan(for: spec, in: view), in: view)
             }
             return change
         } commit: { () throws(ClusterError) in
-            try await start(.plan(order), createdBy: author, idempotencyKey: key)
+            try await start(.plan(request), createdBy: author, idempotencyKey: key)
         }
     }
 }

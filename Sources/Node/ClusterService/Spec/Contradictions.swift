@@ -1,4 +1,4 @@
-// An order does not fight the spec (DESIGN D26). The autopilot would undo a change that moves a
+// A request does not fight the spec (DESIGN D26). The autopilot would undo a change that moves a
 // count away from the spec, so a client is refused and learns which field to change. Its own steps
 // never come here.
 

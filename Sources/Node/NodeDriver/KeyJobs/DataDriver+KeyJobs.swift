@@ -47,16 +47,16 @@ extension DataDriver {
     }
 
     func preview(
-        _ order: KeyJobRequest, of slots: SlotSet, for origin: QueryOrigin, at now: Instant
+        _ request: KeyJobRequest, of slots: SlotSet, for origin: QueryOrigin, at now: Instant
     ) {
         guard keyJobs.previews.count < KeyJobWork.previewLimit else {
             return ports.report(.answer(.preview(KeyJobPreview()), for: origin))
         }
         let count = KeyJobRequest(
-            .count, matching: order.pattern, type: order.type, in: order.database)
+            .count, matching: request.pattern, type: request.type, in: request.database)
         keyJobs.previews.append(
             KeyJobWork.Preview(
-                walk: SlotWalk(count, over: slots.intersection(order.slots)),
+                walk: SlotWalk(count, over: slots.intersection(request.slots)),
                 deadline: now.advanced(by: KeyJobWork.previewTimeout), origin: origin))
     }
 

@@ -5,7 +5,7 @@ package struct KeyJobAssignment: Hashable, Sendable {
     /// The shard's part of one running job.
     struct Part: Hashable, Sendable {
         let job: JobID
-        let order: KeyJobRequest
+        let request: KeyJobRequest
         /// The slots of the shard that the job has not finished.
         let slots: SlotSet
         let rateLimit: UInt64
@@ -31,9 +31,9 @@ package struct KeyJobAssignment: Hashable, Sendable {
         since = shard.primarySince
         let owned = state.slots.slots(of: shard.id)
         parts = running.compactMap { record in
-            state.jobs[record.id]?.kind.keyJobRequest.map { order in
+            state.jobs[record.id]?.kind.keyJobRequest.map { request in
                 Part(
-                    job: record.id, order: order, slots: record.pending.intersection(owned),
+                    job: record.id, request: request, slots: record.pending.intersection(owned),
                     rateLimit: record.rateLimit, isPaused: record.isPaused)
             }
         }

@@ -34,7 +34,7 @@ struct KeyJobWorker {
         since = assignment.since
         reportInterval = assignment.reportInterval
         reportDue = now.advanced(by: reportInterval)
-        walk = SlotWalk(part.order, over: part.slots)
+        walk = SlotWalk(part.request, over: part.slots)
         walk.rateLimit = part.rateLimit
     }
 
@@ -72,7 +72,7 @@ struct KeyJobWorker {
         offset: () -> UInt64
     ) -> Bool {
         let now = gate.refreshedAt
-        let changesKeys = part.order.changesKeys
+        let changesKeys = part.request.changesKeys
         let isReportDue = report == nil && walk.hasProgress && reportDue <= now
         if isWalking {
             walk.run(
@@ -81,7 +81,7 @@ struct KeyJobWorker {
         }
         // The report of a count has whole slots only, unless the next one replaces it.
         guard report == nil, walk.hasProgress, isReportDue || !isWalking,
-            changesKeys || part.order.isCumulative || !walk.isWithinSlot
+            changesKeys || part.request.isCumulative || !walk.isWithinSlot
         else { return false }
         report = Report(content: takeReport(), offset: changesKeys ? offset() : 0)
         reportDue = now.advanced(by: reportInterval)

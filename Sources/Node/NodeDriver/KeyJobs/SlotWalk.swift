@@ -16,7 +16,7 @@ struct SlotWalk {
     /// The time of the next turn.
     private(set) var due = Instant.zero
 
-    let order: KeyJobRequest
+    let request: KeyJobRequest
     private var cursor: KeyJobCursor
 
     /// A turn visits at most so many keys and slots, which takes about a millisecond. The links of
@@ -27,10 +27,10 @@ struct SlotWalk {
     /// The pause after a turn that found nothing to do.
     private static let retryDelay = Duration.milliseconds(20)
 
-    init(_ order: KeyJobRequest, over slots: SlotSet) {
-        self.order = order
+    init(_ request: KeyJobRequest, over slots: SlotSet) {
+        self.request = request
         self.slots = slots
-        cursor = KeyJobCursor(order)
+        cursor = KeyJobCursor(request)
     }
 
     var isExhausted: Bool { cursor.isExhausted }
@@ -86,7 +86,7 @@ struct SlotWalk {
 
     /// Changes wait as the writes of clients do: for the lease, for links and for the disk.
     private func isAdmitted(by gate: ServingGate) -> Bool {
-        switch order.action {
+        switch request.action {
         case .count, .analyze: gate.mayRead
         case .delete: gate.isClear
         case .expire: gate.isClear && !gate.disk.refusesWrites
@@ -112,6 +112,6 @@ struct SlotWalk {
     /// twice, so it drops its result and repeats the slots of that result.
     private mutating func abandonSlot() {
         cursor.leaveSlot()
-        if !order.changesKeys { slots = slots.union(takeProgress().slots) }
+        if !request.changesKeys { slots = slots.union(takeProgress().slots) }
     }
 }

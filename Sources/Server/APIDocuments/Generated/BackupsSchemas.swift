@@ -263,7 +263,7 @@ public struct RestorePointDocument: Codable, Hashable, Sendable {
     public var name: String
     /// The time of the restore point, by the primary whose clock was furthest behind.
     public var at: String
-    /// Who created the restore point, in the same format as an operation's `created_by`.
+    /// The creator of the restore point, in the same format as an operation's `created_by`.
     public var created_by: String
 
     package init(name: String, at: String, created_by: String) {

@@ -1004,7 +1004,7 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     /// The request that started the operation. Null if the cluster started it automatically or the
     /// request was not recorded.
     @Nullable public var request: OperationRequestDocument?
-    /// Who requested the operation. A client appears as `rest:` or `resp:` and its address, with
+    /// The initiator of the operation. A client appears as `rest:` or `resp:` and its address, with
     /// `USER@` before the address unless the user is `default`. `cluster` means an automatic
     /// failover, and `autopilot` a step toward the spec. A planned failover can also come from
     /// `maintenance:WINDOW_ID`, `shutdown:NODE_ID` or `disk-full:NODE_ID`. An automatic backup
@@ -1203,7 +1203,7 @@ public struct PauseDocument: Codable, Hashable, Sendable {
     public var scope: String
     /// The reason that the operator gave.
     public var reason: String
-    /// Who requested the pause, as `rest:` followed by the client's address.
+    /// The client that requested the pause, as `rest:` followed by the client's address.
     public var created_by: String
     /// When the pause was requested, by the clock of the node that received the request.
     public var created_at: String

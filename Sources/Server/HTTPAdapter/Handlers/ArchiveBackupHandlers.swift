@@ -10,12 +10,12 @@ import KeyArchive
 
 extension ControlHandlers {
     func startBackup(_ request: HTTPRequest) async throws -> Change {
-        var order = BackupRequest()
+        var backupRequest = BackupRequest()
         if !request.body.isEmpty {
             let body = try request.json(BackupRequestDocument.self)
-            order.allowsUnassigned = body.allow_unassigned ?? false
+            backupRequest.allowsUnassigned = body.allow_unassigned ?? false
         }
-        return try await submit(.archive(ArchiveRequest(.backup(order))), by: request)
+        return try await submit(.archive(ArchiveRequest(.backup(backupRequest))), by: request)
     }
 
     func listBackups(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
@@ -51,11 +51,11 @@ extension ControlHandlers {
         let cluster = try query.cluster
         let id = try jobID(in: request)
         let wait = try wait(query)
-        guard let order = try await service.verification(of: id, in: cluster) else {
+        guard let verification = try await service.verification(of: id, in: cluster) else {
             throw missingBackup(id)
         }
         return try await service.submit(
-            .archive(order), createdBy: origin(of: request), waiting: wait
+            .archive(verification), createdBy: origin(of: request), waiting: wait
         ).replying(accepted)
     }
 

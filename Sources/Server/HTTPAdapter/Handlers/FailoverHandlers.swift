@@ -1,4 +1,4 @@
-// Failovers over REST: order one, preview one, and read or acknowledge those on record.
+// Failovers over REST: request one, preview one, and read or acknowledge those on record.
 
 import APIDocuments
 import ClusterEngine
@@ -50,22 +50,22 @@ extension ControlHandlers {
 
     private func failoverJob(in request: HTTPRequest) throws(Problem) -> JobSubmission {
         let body = try request.json(FailoverRequestDocument.self)
-        var order = FailoverRequest(
+        var failover = FailoverRequest(
             shard: try shardID(body.shard_id, at: "/shard_id"),
             successor: try nodeID(ifGiven: body.target_node_id, at: "/target_node_id"),
             mode: try body.mode?.choice(\FailoverAccount.Mode.name, at: "/mode") ?? .graceful)
-        order.expectedPrimary = try nodeID(
+        failover.expectedPrimary = try nodeID(
             ifGiven: body.expected_primary_id, at: "/expected_primary_id")
-        return .failover(order)
+        return .failover(failover)
     }
 }
 
 extension FailoverRequestDocument {
-    init(_ order: FailoverRequest) {
+    init(_ request: FailoverRequest) {
         self.init(
-            shard_id: order.shard.description, mode: order.mode.name,
-            target_node_id: order.successor?.description,
-            expected_primary_id: order.expectedPrimary?.description)
+            shard_id: request.shard.description, mode: request.mode.name,
+            target_node_id: request.successor?.description,
+            expected_primary_id: request.expectedPrimary?.description)
     }
 }
 

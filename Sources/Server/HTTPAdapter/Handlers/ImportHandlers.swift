@@ -32,21 +32,23 @@ extension ControlHandlers {
 }
 
 extension ImportRequestDocument {
-    init(_ order: ImportRequest) {
-        self.init(merge: order.merges, partial: order.isPartial, tls: order.usesTLS ? true : nil)
-        switch order.source {
-        case .server: source = order.source.description
+    init(_ request: ImportRequest) {
+        self.init(
+            merge: request.merges, partial: request.isPartial, tls: request.usesTLS ? true : nil)
+        switch request.source {
+        case .server: source = request.source.description
         case .file(let name): file = name
-        case .sentinels(let order):
+        case .sentinels(let sentinels):
             sentinel = ImportSentinelDocument(
-                addresses: order.addresses.map { NodeAddress.authority($0.host, $0.port) },
-                name: order.name, tls: order.usesTLS ? true : nil)
-        case .upload(let order):
+                addresses: sentinels.addresses.map { NodeAddress.authority($0.host, $0.port) },
+                name: sentinels.name, tls: sentinels.usesTLS ? true : nil)
+        case .upload(let uploaded):
             upload = UploadDocument(
-                name: order.name, byte_count: order.byteCount, key_count: order.keyCount,
-                slots: order.slots == .all ? nil : order.slots.ranges.map { SlotRangeInput($0) })
-            upload?.keep_existing = order.keepsExisting ? true : nil
-            upload?.origin = order.origin.map(UploadOriginDocument.init)
+                name: uploaded.name, byte_count: uploaded.byteCount, key_count: uploaded.keyCount,
+                slots: uploaded.slots == .all
+                    ? nil : uploaded.slots.ranges.map { SlotRangeInput($0) })
+            upload?.keep_existing = uploaded.keepsExisting ? true : nil
+            upload?.origin = uploaded.origin.map(UploadOriginDocument.init)
         }
     }
 
@@ -254,25 +256,25 @@ extension ImportRequest.Source {
 
 extension OperationDocument {
     fileprivate mutating func add(
-        _ status: ImportStatus, of order: ImportRequest, in view: ClusterView
+        _ status: ImportStatus, of importRequest: ImportRequest, in view: ClusterView
     ) {
-        self.`import` = ImportDocument(status, of: order, in: view)
-        blockers += status.blockers(of: order)
+        self.`import` = ImportDocument(status, of: importRequest, in: view)
+        blockers += status.blockers(of: importRequest)
     }
 }
 
 extension ImportStatus {
-    func blockers(of order: ImportRequest) -> [BlockerDocument] {
+    func blockers(of request: ImportRequest) -> [BlockerDocument] {
         guard let trouble else { return [] }
         let code = BlockerCode.importStalled.rawValue
-        return [BlockerDocument(code: code, subject: order.source.subject, message: trouble)]
+        return [BlockerDocument(code: code, subject: request.source.subject, message: trouble)]
     }
 }
 
 extension ImportDocument {
-    init(_ status: ImportStatus, of order: ImportRequest, in view: ClusterView) {
+    init(_ status: ImportStatus, of request: ImportRequest, in view: ClusterView) {
         self.init(
-            node_id: order.node.description, node_url: view.state.nodes[order.node]?.baseURL,
+            node_id: request.node.description, node_url: view.state.nodes[request.node]?.baseURL,
             keys_copied: status.keysCopied, keys_total: status.keysTotal, percent: status.percent,
             bytes_copied: status.bytesCopied, keys_per_second: status.keysPerSecond,
             eta_ms: status.millisecondsLeft, keys_behind: status.keysBehind,

@@ -10,10 +10,10 @@ import HTTPServer
 extension ControlHandlers {
     func startKeyOperation(_ request: HTTPRequest) async throws -> Change {
         let body = try request.json(KeyOperationRequestDocument.self)
-        var order = try body.checked()
-        order.database = try service.view.state.settings.database(
+        var keyJob = try body.checked()
+        keyJob.database = try service.view.state.settings.database(
             numbered: body.database, at: "/database")
-        return try await submit(.keyJob(order), by: request)
+        return try await submit(.keyJob(keyJob), by: request)
     }
 
     /// The part of `PATCH /v1/operations/{id}` that applies to key operations.
@@ -52,13 +52,13 @@ private func checkedRate(_ rate: UInt64) throws(Problem) -> UInt64 {
 // MARK: Requests
 
 extension KeyOperationRequestDocument {
-    fileprivate init(_ order: KeyJobRequest, showing pattern: KeyPattern) {
-        self.init(action: order.action.name, pattern: pattern.text, type: order.type)
+    fileprivate init(_ request: KeyJobRequest, showing pattern: KeyPattern) {
+        self.init(action: request.action.name, pattern: pattern.text, type: request.type)
         pattern_encoding = pattern.encoding
-        database = order.database?.index
-        if order.changesKeys, order.matchesAnyName { all_keys = true }
-        keys_per_second = order.rateLimit
-        switch order.action {
+        database = request.database?.index
+        if request.changesKeys, request.matchesAnyName { all_keys = true }
+        keys_per_second = request.rateLimit
+        switch request.action {
         case .count, .delete: break
         case .analyze(let options):
             analysis = AnalysisOptionsDocument(
@@ -71,7 +71,7 @@ extension KeyOperationRequestDocument {
     }
 
     fileprivate func checked() throws(Problem) -> KeyJobRequest {
-        var order = KeyJobRequest(
+        var request = KeyJobRequest(
             try checkedAction(),
             matching: try KeyPattern(text: pattern, encoding: pattern_encoding).bytes ?? [],
             type: type,
@@ -81,12 +81,12 @@ extension KeyOperationRequestDocument {
             throw Problem(fault: "must be one of \(names)", at: "/type")
         }
         if pattern == nil {
-            guard !order.changesKeys else {
+            guard !request.changesKeys else {
                 throw Problem(fault: "is required to select the keys to \(action)", at: "/pattern")
             }
-            order.pattern = Array("*".utf8)
+            request.pattern = Array("*".utf8)
         }
-        guard !order.changesKeys || !order.matchesAnyName || all_keys == true else {
+        guard !request.changesKeys || !request.matchesAnyName || all_keys == true else {
             throw Problem(
                 fault: """
                     contains only wildcards, which can match every key; to confirm that you want \
@@ -94,7 +94,7 @@ extension KeyOperationRequestDocument {
                     """,
                 at: "/pattern")
         }
-        return order
+        return request
     }
 
     private func checkedAction() throws(Problem) -> KeyJobRequest.Action {

@@ -12,11 +12,12 @@ extension ControlHandlers {
     func startMaintenanceWindow(_ request: HTTPRequest) async throws -> Change {
         let wait = try wait(request.query("wait"))
         let change = try await service.submit(
-            .maintenance(order(in: request)), createdBy: origin(of: request), waiting: .zero)
+            .maintenance(maintenanceRequest(in: request)), createdBy: origin(of: request),
+            waiting: .zero)
         return change.then { job throws(ClusterError) in
             try await service.waitForGrant(of: job.id, within: wait)
         }.replying { maintenance in
-            switch maintenance.status {
+            switch maintenance.state {
             case .granted: return try reply(maintenance, status: 201, from: localReading)
             case .waiting: return try reply(maintenance, status: 202, from: localReading)
             case .ended, .expired, .cancelled:
@@ -45,7 +46,7 @@ extension ControlHandlers {
     {
         let wait = try wait(request.query("consistency", "wait"))
         let id = try jobID(in: request)
-        if let known = reading.view.state.maintenance(id), known.status != .waiting || wait == .zero
+        if let known = reading.view.state.maintenance(id), known.state != .waiting || wait == .zero
         {
             return .ready(try reply(known, from: reading))
         }
@@ -78,18 +79,18 @@ extension ControlHandlers {
     }
 
     /// The service checks the limits of the fields.
-    private func order(in request: HTTPRequest) throws(Problem) -> MaintenanceRequest {
+    private func maintenanceRequest(in request: HTTPRequest) throws(Problem) -> MaintenanceRequest {
         let body = try request.json(MaintenanceWindowRequestDocument.self)
-        var order: MaintenanceRequest
+        var wanted: MaintenanceRequest
         switch (body.nodes, body.host, body.zone) {
         case (let names?, nil, nil):
             var ids: [NodeID] = []
             for (position, name) in names.enumerated() {
                 ids.append(try nodeID(name, at: "/nodes/\(position)"))
             }
-            order = MaintenanceRequest(.nodes(ids))
-        case (nil, let host?, nil): order = MaintenanceRequest(.host(host))
-        case (nil, nil, let zone?): order = MaintenanceRequest(.zone(zone))
+            wanted = MaintenanceRequest(.nodes(ids))
+        case (nil, let host?, nil): wanted = MaintenanceRequest(.host(host))
+        case (nil, nil, let zone?): wanted = MaintenanceRequest(.zone(zone))
         default:
             throw Problem(
                 fault:
@@ -99,23 +100,23 @@ extension ControlHandlers {
         guard body.owner != "" else {
             throw Problem(fault: "must not be empty; omit it to use the default", at: "/owner")
         }
-        order.owner = body.owner ?? ""
-        order.timeToLive = body.ttl_ms.map { .milliseconds($0) } ?? order.timeToLive
-        order.endsOnRestart = body.end_on_restart ?? order.endsOnRestart
-        return order
+        wanted.owner = body.owner ?? ""
+        wanted.timeToLive = body.ttl_ms.map { .milliseconds($0) } ?? wanted.timeToLive
+        wanted.endsOnRestart = body.end_on_restart ?? wanted.endsOnRestart
+        return wanted
     }
 }
 
 extension MaintenanceWindowDocument {
     fileprivate init(_ maintenance: Maintenance, in state: ClusterState) {
         let job = maintenance.job
-        let order = maintenance.order
-        let accepted = MaintenanceRequest.Tolerance.allCases.filter { $0 <= order.tolerance }
+        let request = maintenance.request
+        let accepted = MaintenanceRequest.Tolerance.allCases.filter { $0 <= request.tolerance }
         self.init(
-            id: job.id.description, state: maintenance.status.rawValue, owner: maintenance.owner,
-            scope: MaintenanceScopeDocument(order.scope),
+            id: job.id.description, state: maintenance.state.rawValue, owner: maintenance.owner,
+            scope: MaintenanceScopeDocument(request.scope),
             nodes: maintenance.nodes.filter { state.nodes[$0] != nil }.map(\.description),
-            ttl_ms: order.timeToLive.wholeMilliseconds, end_on_restart: order.endsOnRestart,
+            ttl_ms: request.timeToLive.wholeMilliseconds, end_on_restart: request.endsOnRestart,
             overrides: accepted.compactMap { $0.override?.rawValue },
             created_at: RFC3339.string(milliseconds: job.createdAt))
         granted_at = maintenance.record.grant.map { RFC3339.string(milliseconds: $0.time) }
@@ -139,7 +140,7 @@ extension MaintenanceScopeDocument {
 
 extension Maintenance {
     fileprivate var blockers: [(address: String, message: String)] {
-        guard status == .waiting else { return [] }
+        guard state == .waiting else { return [] }
         return job.blockers.map { blocker in
             // The record keeps a clause as `notReady`, whose own text would blame the node.
             if case .notReady(let clause) = blocker.reason { return (blocker.address, clause) }

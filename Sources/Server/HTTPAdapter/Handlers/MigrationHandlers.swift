@@ -14,15 +14,15 @@ extension ControlHandlers {
     }
 
     private func migrationJob(in request: HTTPRequest) throws(Problem) -> JobSubmission {
-        let order = try request.json(MigrationRequestDocument.self)
-        guard !order.slots.isEmpty else {
+        let body = try request.json(MigrationRequestDocument.self)
+        guard !body.slots.isEmpty else {
             throw Problem(fault: "must contain at least one slot range", at: "/slots")
         }
-        let slots = SlotSet(order.slots.map(\.range))
+        let slots = SlotSet(body.slots.map(\.range))
         let goal = MigrationGoal.move(
-            slots, from: try shardID(ifGiven: order.source_shard_id, at: "/source_shard_id"),
-            to: try shardID(order.target_shard_id, at: "/target_shard_id"))
-        return try migration(to: goal, order.options)
+            slots, from: try shardID(ifGiven: body.source_shard_id, at: "/source_shard_id"),
+            to: try shardID(body.target_shard_id, at: "/target_shard_id"))
+        return try migration(to: goal, body.options)
     }
 
     /// Adds the options to the goal of a migration or a rebalance.

@@ -29,7 +29,7 @@ extension ControlHandlers {
         let shard = try shardID(ifGiven: query.text("shard_id"), at: "shard_id", from: reading)
         let jobs = reading.view.state.operations.filter { job in
             kind.admits(job.kindName) && state.admits(job.status.name)
-                && shard.map(job.kind.order.involves) ?? true
+                && shard.map(job.kind.request.involves) ?? true
         }
         // Ids order by the time of creation.
         let page = try request.page(of: jobs, descending: true) { PageKey($0.id.high, $0.id.low) }

@@ -12,11 +12,11 @@ extension ControlHandlers {
     }
 
     private func rebalanceJob(in request: HTTPRequest) throws(Problem) -> JobSubmission {
-        let order = try request.json(RebalanceRequestDocument.self)
-        let goal = try order.goal(shard: { text, location throws(Problem) in
+        let body = try request.json(RebalanceRequestDocument.self)
+        let goal = try body.goal(shard: { text, location throws(Problem) in
             try shardID(text, at: location)
         })
-        return try migration(to: goal, order.options)
+        return try migration(to: goal, body.options)
     }
 }
 

@@ -26,8 +26,8 @@ extension ControlHandlers {
             at: body.at, point: body.point, cluster_id: body.cluster_id
         ).checked()
         return try await namingNearestTimes(to: keys) {
-            let order = try await service.verification(at: keys.moment, in: keys.cluster)
-            return try await submit(.archive(order), by: request)
+            let verification = try await service.verification(at: keys.moment, in: keys.cluster)
+            return try await submit(.archive(verification), by: request)
         }
     }
 
@@ -107,22 +107,23 @@ extension RestoreRequestDocument {
         }
     }
 
-    fileprivate init(_ order: RestoreRequest, for reader: OperationReader) {
-        let reading = order.reading
-        let taken = order.parts.map(\.rawValue)
-        self.init(on_conflict: order.onConflict.name, with: taken.isEmpty ? nil : taken)
+    fileprivate init(_ request: RestoreRequest, for reader: OperationReader) {
+        let reading = request.reading
+        let taken = request.parts.map(\.rawValue)
+        self.init(on_conflict: request.onConflict.name, with: taken.isEmpty ? nil : taken)
         if reading.cuts.isEmpty {
             backup_id = "\(reading.backup)"
         } else {
-            at = order.isPerShard ? "latest-per-shard" : RFC3339.string(milliseconds: reading.time)
+            at =
+                request.isPerShard ? "latest-per-shard" : RFC3339.string(milliseconds: reading.time)
         }
         if reading.cluster != reader.view.state.id { cluster_id = "\(reading.cluster)" }
-        let shown = order.pattern.map { reader.role == .admin ? KeyPattern($0) : .redacted }
+        let shown = request.pattern.map { reader.role == .admin ? KeyPattern($0) : .redacted }
         pattern = shown?.text
         pattern_encoding = shown?.encoding
-        database = order.database?.index
-        if order.allowsEviction { allow_eviction = true }
-        if order.slots != .all { slots = order.slots.ranges.map { SlotRangeInput($0) } }
+        database = request.database?.index
+        if request.allowsEviction { allow_eviction = true }
+        if request.slots != .all { slots = request.slots.ranges.map { SlotRangeInput($0) } }
     }
 }
 
@@ -141,11 +142,11 @@ extension RestoreRequest.Conflict {
 extension RestorePreviewDocument {
     init(_ preview: ChangePlan.RestorePreview) {
         self.init(
-            at: RFC3339.string(milliseconds: preview.order.reading.time),
-            backup_id: "\(preview.order.reading.backup)", is_complete: preview.isComplete,
+            at: RFC3339.string(milliseconds: preview.request.reading.time),
+            backup_id: "\(preview.request.reading.backup)", is_complete: preview.isComplete,
             slots_counted: preview.slots.count)
-        if !preview.order.parts.isEmpty { with = preview.order.parts.map(\.rawValue) }
-        if preview.order.isPerShard {
+        if !preview.request.parts.isEmpty { with = preview.request.parts.map(\.rawValue) }
+        if preview.request.isPerShard {
             shards = preview.shards.map {
                 RestoredShardDocument(
                     shard_id: "\($0.shard)", slots: $0.slots.ranges.map(SlotRangeDocument.init),
@@ -193,18 +194,18 @@ extension ArchiveRequest: DocumentedJob {
             backup: reading?.backup ?? job.id, in: state)
         details.source_cluster_id = reading.map { "\($0.cluster)" }
         switch action {
-        case .backup(let order):
-            details.origin = order.origin.name
+        case .backup(let backup):
+            details.origin = backup.origin.name
             document.request?.backup = BackupRequestDocument(
-                allow_unassigned: order.allowsUnassigned ? true : nil)
-            if order.origin != .request { document.request = nil }
+                allow_unassigned: backup.allowsUnassigned ? true : nil)
+            if backup.origin != .request { document.request = nil }
         case .verify(let reading):
             document.subject = "backup:\(reading.backup)"
             if verifiedBackup == nil { details.at = RFC3339.string(milliseconds: reading.time) }
-        case .restore(let order):
-            let request = RestoreRequestDocument(order, for: reader)
+        case .restore(let restore):
+            let request = RestoreRequestDocument(restore, for: reader)
             document.request?.restore = request
-            details.at = RFC3339.string(milliseconds: order.reading.time)
+            details.at = RFC3339.string(milliseconds: restore.reading.time)
             if slots != .all { details.slot_count = slots.count }
             details.pattern = request.pattern
             details.on_conflict = request.on_conflict

@@ -155,7 +155,7 @@ extension SpecStepDocument {
         switch step.job {
         case .membership(let change):
             self = document(Action(change.action), change.node, change.shard)
-        case .failover(let order): self = document(.handOver, order.successor, order.shard)
+        case .failover(let request): self = document(.handOver, request.successor, request.shard)
         case .migration(let plan):
             let targets = Set(plan.moves.map(\.target))
             self = document(.moveSlots, nil, targets.count == 1 ? targets.first : nil)

@@ -28,14 +28,14 @@ extension ControlHandlers {
         _ = try request.query()
         let body = try request.json(TokenRequestDocument.self)
         let secret = Secrets.newToken()
-        let order = TokenRequest(
+        let tokenRequest = TokenRequest(
             name: body.name, user: body.user,
             role: try body.role?.choice(\AccessRole.name, at: "/role"),
             expiresAt: try body.expiry, hash: SecretHash(hashing: secret.utf8))
-        return try await service.createToken(order).replying { outcome in
+        return try await service.createToken(tokenRequest).replying { outcome in
             let reading = localReading
             let token = try token(named: body.name, in: reading)
-            let isNew = token.hash == order.hash
+            let isNew = token.hash == tokenRequest.hash
             let created = TokenResultDocument(
                 token: document(of: token), secret: isNew ? secret : nil,
                 pending_node_ids: outcome.pendingIDs)

@@ -53,29 +53,30 @@ struct ImportAttempt {
         self.run = run
         self.loop = loop
         self.client = client
-        let order = run.order
+        let request = run.request
         let credentials = run.credentials.source
         let window = run.window
         let disk = run.disk
         let routes = run.service.importRoutes(run.service.view.state)
         var file: SourceFile?
-        if case .file(let name) = order.source { file = try SourceFile(name, on: disk) }
-        let mayEvict = order.upload == nil ? false : await run.targets(on: loop).hasCache()
+        if case .file(let name) = request.source { file = try SourceFile(name, on: disk) }
+        let mayEvict = request.upload == nil ? false : await run.targets(on: loop).hasCache()
         let copy = try? await loop.submit {
             [file, buffer = run.upload, security = run.security] in
             let copy: ImportLoop
             if let topology {
                 let session = ImportSession(
-                    from: topology, credentials, isPartial: order.isPartial, merges: order.merges)
+                    from: topology, credentials, isPartial: request.isPartial,
+                    merges: request.merges)
                 copy = ImportLoop(session, security, on: loop, showing: window)
-            } else if let upload = order.upload, let buffer {
-                let session = ImportSession(of: upload, merges: order.merges, mayEvict: mayEvict)
+            } else if let upload = request.upload, let buffer {
+                let session = ImportSession(of: upload, merges: request.merges, mayEvict: mayEvict)
                 copy = ImportLoop(session, security, on: loop, showing: window) {
                     ImportFile(buffer, on: loop, report: $0)
                 }
             } else {
                 guard let file else { preconditionFailure("an import without a source") }
-                let session = ImportSession(fileOf: file.byteCount, isPartial: order.isPartial)
+                let session = ImportSession(fileOf: file.byteCount, isPartial: request.isPartial)
                 copy = ImportLoop(session, security, on: loop, showing: window) {
                     ImportFile(file, on: loop, report: $0)
                 }
@@ -298,7 +299,7 @@ struct ImportAttempt {
 
     private func finalKeyCount(_ progress: ImportProgress) async -> Int {
         if run.upload != nil { return progress.keyCount }
-        let count = run.order.merges ? nil : try? await run.targets(on: loop).keyCount()
+        let count = run.request.merges ? nil : try? await run.targets(on: loop).keyCount()
         return count ?? progress.copiedKeyCount
     }
 

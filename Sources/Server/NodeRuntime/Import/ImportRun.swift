@@ -11,7 +11,7 @@ import NIOPosix
 /// somebody has cancelled the job or wants to cut over.
 struct ImportRun: Sendable {
     let job: JobID
-    let order: ImportRequest
+    let request: ImportRequest
     var credentials: ImportCredentials
     let service: ClusterService
     let disk: FileDisk
@@ -38,7 +38,7 @@ struct ImportRun: Sendable {
     func run() async {
         log.info(
             isResumed ? "import resumed" : "import started",
-            metadata: ["source": "\(order.source)"])
+            metadata: ["source": "\(request.source)"])
         await withImportThread { loop in
             var run = self
             do throws(ImportError) {
@@ -94,7 +94,7 @@ struct ImportRun: Sendable {
             credentials.sentinels = SourceCredentials(
                 username: access?.sentinelUsername, password: password)
         }
-        return SourceTopology(of: order, access)
+        return SourceTopology(of: request, access)
     }
 
     /// Lets other members go on if this process stops.
@@ -150,7 +150,7 @@ struct ImportRun: Sendable {
             if state?.phase == ImportRequest.cutOverPhase { advice = Self.cutOverAdvice }
             await noteBlocker("\(reason)")
             // Keys that the source has removed meanwhile would stay.
-            guard !order.merges || upload != nil else {
+            guard !request.merges || upload != nil else {
                 throw .interrupted("\(reason); start the import again")
             }
             if window.value.progress.copiedKeyCount > 0 || isSteady {
@@ -188,7 +188,7 @@ struct ImportRun: Sendable {
             await noteBlocker(nil)
             return true
         }
-        if isFirst, !order.merges {
+        if isFirst, !request.merges {
             await fence(on: loop)
             let count = try await targets(on: loop).keyCount()
             guard count == 0 else { throw .notEmpty(count) }
@@ -245,7 +245,7 @@ struct ImportRun: Sendable {
     /// Whether the leader has given the job to another process.
     var hasMoved: Bool {
         guard case .keyImport(let present)? = state?.kind else { return false }
-        return present.node != order.node || present.boot != order.boot
+        return present.node != request.node || present.boot != request.boot
     }
 
     func pause(_ time: Duration = checkInterval) async { try? await Task.sleep(for: time) }
@@ -295,7 +295,7 @@ struct ImportRun: Sendable {
     /// - Parameter text: Nil if there is none.
     func noteBlocker(_ text: String?) async {
         let blockers = text.map {
-            [JobBlocker(address: "\(order.source)", reason: .notReady($0))]
+            [JobBlocker(address: "\(request.source)", reason: .notReady($0))]
         }
         guard !hasMoved, state?.blockers != blockers ?? [] else { return }
         try? await service.noteBlockers(blockers ?? [], of: job)
@@ -306,13 +306,13 @@ extension SourceTopology {
     /// Where to begin. Nil for files.
     ///
     /// - Parameter access: What a former process has shared.
-    init?(of order: ImportRequest, _ access: ImportAccess?) {
-        guard order.source.isServer else { return nil }
+    init?(of request: ImportRequest, _ access: ImportAccess?) {
+        guard request.source.isServer else { return nil }
         var seeds: [ImportAddress] = []
-        for case .server(let host, let port) in (access?.nodes ?? []) + [order.source] {
+        for case .server(let host, let port) in (access?.nodes ?? []) + [request.source] {
             seeds.append(ImportAddress(host: host, port: port))
         }
-        if let sentinels = order.sentinels {
+        if let sentinels = request.sentinels {
             self.init(sentinelCount: sentinels.addresses.count, nodes: seeds)
         } else {
             self.init(seeds: seeds, history: access?.history)

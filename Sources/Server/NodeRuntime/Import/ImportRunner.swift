@@ -32,22 +32,22 @@ final class ImportRunner: KeyImports {
     }
 
     func begin(
-        _ job: JobID, _ order: ImportRequest, _ credentials: ImportCredentials,
+        _ job: JobID, _ request: ImportRequest, _ credentials: ImportCredentials,
         reportingTo service: ClusterService
     ) {
-        start(job, order, credentials, service, isResumed: false)
+        start(job, request, credentials, service, isResumed: false)
     }
 
-    func resume(_ job: JobID, _ order: ImportRequest, reportingTo service: ClusterService) {
-        start(job, order, ImportCredentials(), service, isResumed: true)
+    func resume(_ job: JobID, _ request: ImportRequest, reportingTo service: ClusterService) {
+        start(job, request, ImportCredentials(), service, isResumed: true)
     }
 
     private func start(
-        _ job: JobID, _ order: ImportRequest, _ credentials: ImportCredentials,
+        _ job: JobID, _ request: ImportRequest, _ credentials: ImportCredentials,
         _ service: ClusterService, isResumed: Bool
     ) {
         let window = ImportLoop.Window()
-        let upload = order.upload.map { _ in UploadBuffer() }
+        let upload = request.upload.map { _ in UploadBuffer() }
         let isNew = current.withLock { latest in
             guard latest?.job != job else { return false }
             latest = Latest(job: job, window: window, upload: upload)
@@ -57,8 +57,9 @@ final class ImportRunner: KeyImports {
         var log = log
         log[metadataKey: "job"] = "\(job)"
         let run = ImportRun(
-            job: job, order: order, credentials: credentials, service: service, disk: disk,
-            security: ImportSecurity(context: tls, order: order), window: window, upload: upload,
+            job: job, request: request, credentials: credentials, service: service, disk: disk,
+            security: ImportSecurity(context: tls, request: request), window: window,
+            upload: upload,
             log: log, isResumed: isResumed)
         Task {
             await run.run()
@@ -89,15 +90,15 @@ final class ImportRunner: KeyImports {
     }
 
     func survey(
-        _ order: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
+        _ request: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey {
-        let security = ImportSecurity(context: tls, order: order)
+        let security = ImportSecurity(context: tls, request: request)
         return await withImportThread { loop in
-            var survey = ImportSurvey(sources: ["\(order.source)"])
+            var survey = ImportSurvey(sources: ["\(request.source)"])
             do throws(ImportError) {
-                switch order.source {
+                switch request.source {
                 case .server, .sentinels:
-                    guard let topology = SourceTopology(of: order, nil) else { break }
+                    guard let topology = SourceTopology(of: request, nil) else { break }
                     survey = try await SourceClient(credentials, security, on: loop)
                         .survey(topology, databaseCount: routes.databaseCount)
                 case .file(let name):

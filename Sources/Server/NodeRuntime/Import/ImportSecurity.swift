@@ -7,7 +7,7 @@ import TransportSecurity
 struct ImportSecurity: Sendable {
     let context: TLSContext
     /// Nil if there is no source.
-    var order: ImportRequest?
+    var request: ImportRequest?
 
     /// For a member of this cluster, or a target of `MIGRATE`. Nil for a plain connection.
     func toTarget(_ address: ImportAddress) -> OutgoingTLS? {
@@ -17,15 +17,15 @@ struct ImportSecurity: Sendable {
     /// A Redis Cluster names its nodes by address, and their certificates seldom do. So the host
     /// that the operator has named counts for all of them. The same holds for sentinels.
     func toSource(_ address: ImportAddress) -> OutgoingTLS? {
-        guard let order, order.usesTLS else { return nil }
-        var named = order.sentinels?.addresses.map(\.host) ?? []
-        if case .server(let host, _) = order.source { named = [host] }
+        guard let request, request.usesTLS else { return nil }
+        var named = request.sentinels?.addresses.map(\.host) ?? []
+        if case .server(let host, _) = request.source { named = [host] }
         return OutgoingTLS(
             context: context, hosts: [address.host] + named.filter { $0 != address.host })
     }
 
     func toSentinel(_ address: ImportAddress) -> OutgoingTLS? {
-        order?.sentinels?.usesTLS == true
+        request?.sentinels?.usesTLS == true
             ? OutgoingTLS(context: context, hosts: [address.host]) : nil
     }
 }

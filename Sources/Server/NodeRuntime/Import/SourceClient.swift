@@ -51,11 +51,11 @@ final class SourceClient: Sendable {
         return round
     }
 
-    /// Asks all sentinels at once. Empty if the order names none.
+    /// Asks all sentinels at once. Empty if the import request names none.
     func pollSentinels(timeout: Duration = pollTimeout) async -> [Result<
         SentinelReport, ImportError
     >] {
-        guard let sentinels = security.order?.sentinels else { return [] }
+        guard let sentinels = security.request?.sentinels else { return [] }
         let tasks = sentinels.addresses.map { sentinel in
             Task { () -> Result<SentinelReport, ImportError> in
                 let address = ImportAddress(host: sentinel.host, port: sentinel.port)

@@ -314,6 +314,7 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
     }
 
     var knownSetAside: [SetAsideData] { lastSetAside.withLock { $0 } }
+    var hasUnsavedOrphans: Bool { unsavedOrphans.hasLastAttemptFailed }
 
     /// It runs every second, so only the first of several failures in a row is logged.
     private func refreshSetAside() {

@@ -27,6 +27,14 @@ extension ReplicationService {
         _ settings: AppendOnlyLogSettings = AppendOnlyLogSettings(), acceptsLoss: Bool = false
     ) throws -> any KeyPersistence {
         let disk = try directory.root.directory(DataDirectory.keysName)
+        if try AppendOnlyLogMarker.reconcile(in: directory.root, withLogOn: disk) {
+            log.warning(
+                """
+                the keys directory is missing or empty, so the append-only log counts as damaged; \
+                if its volume is not mounted, stop the node, mount it and start the node again
+                """,
+                metadata: ["directory": "\(directory.path)/\(DataDirectory.keysName)"])
+        }
         let place = directory.place(ofFilesIn: disk)
         return keep(on: disk, at: place, flushing, settings, acceptsLoss: acceptsLoss)
     }
@@ -177,6 +185,7 @@ private final class KeysOnDisk: KeyPersistence {
     func commit() -> Bool { loaded.load()?.keyDisk.commit() ?? true }
     var isDamaged: Bool { loaded.load()?.keyDisk.isDamaged ?? false }
     var knownSetAside: [SetAsideData] { loaded.load()?.keyDisk.knownSetAside ?? [] }
+    var hasUnsavedOrphans: Bool { loaded.load()?.keyDisk.hasUnsavedOrphans ?? false }
     var status: PersistenceStatus { loaded.load()?.keyDisk.status ?? PersistenceStatus(flushing) }
 
     func requestBase() throws(ClusterError) { try loadedKeyDisk().requestBase() }
@@ -201,17 +210,12 @@ private final class KeysOnDisk: KeyPersistence {
 extension DataDirectory {
     static let keysName = "keys"
 
-    /// Whether the node has run before, and has no directory of keys.
-    func lacksKeys(at boot: Boot) throws -> Bool {
-        guard boot.epoch > 1 else { return false }
-        return try root.byteCount(of: Self.keysName) == nil
-    }
-
     /// Puts the keys of earlier processes aside, because this one does not keep its own. Otherwise
     /// a later process would bring old values back.
     ///
     /// - Returns: The new name; nil when there are none.
     package func putKeysAside(before boot: Boot) throws -> String? {
+        try AppendOnlyLogMarker.remove(from: root)
         guard try root.byteCount(of: Self.keysName) != nil else { return nil }
         let name = "\(Self.keysName)-until-\(boot)"
         try root.rename(Self.keysName, to: name)

@@ -102,9 +102,10 @@ enum ReplicationCommands {
         guard let node = view.selfNode, view.state.role(of: node.id) == .replica else {
             throw .line("ERR You should send CLUSTER FAILOVER to a replica")
         }
-        let order = FailoverRequest(shard: node.shard, successor: node.id, mode: mode)
+        let failoverRequest = FailoverRequest(shard: node.shard, successor: node.id, mode: mode)
         return .ok { service throws(ClusterError) in
-            _ = try await service.startFailover(order, createdBy: author, idempotencyKey: nil)
+            _ = try await service.startFailover(
+                failoverRequest, createdBy: author, idempotencyKey: nil)
         }
     }
 

@@ -14,28 +14,28 @@ enum MigrateCommand {
     static func migrate(
         _ request: Request, _ client: Client, into reply: inout ReplyWriter
     ) throws(CommandError) {
-        let order = try MigrateRequest(request)
-        let slots = Set(order.keys.map { keySlot($0, in: client.database) })
+        let migration = try MigrateRequest(request)
+        let slots = Set(migration.keys.map { keySlot($0, in: client.database) })
         guard let slot = slots.first, slots.count == 1 else { return reply.refuse(.crossSlot) }
         var removal = ServingGate.Request(.slot(slot), isWrite: true)
         removal.write = WriteSize(byteCount: request.frame.byteCount, .deletes)
         switch client.gate.admit(removal) {
         case .serve:
             let shipment = KeyShipment(
-                order: order, slot: slot, thread: client.thread, server: request.server)
+                request: migration, slot: slot, thread: client.thread, server: request.server)
             client.answerLater(
                 PendingReply { service throws(ClusterError) in
-                    try order.authorize(by: service, isSlotOpen: false)
+                    try migration.authorize(by: service, isSlotOpen: false)
                     return await shipment.send()
                 })
         case .openSlot(let route, isDiskFull: false):
-            let hasKeys = order.keys.contains {
+            let hasKeys = migration.keys.contains {
                 client.keyspace.contains($0, in: slot, now: client.wallMilliseconds)
             }
             client.answerLater(
                 PendingReply { service throws(ClusterError) in
-                    try order.authorize(by: service, isSlotOpen: true)
-                    return await hasKeys ? transfer(order, by: route, service) : .text("NOKEY")
+                    try migration.authorize(by: service, isSlotOpen: true)
+                    return await hasKeys ? transfer(migration, by: route, service) : .text("NOKEY")
                 })
         case .openSlot: reply.refuse(.diskFull)
         case .wait(let reason): client.wait(for: reason)
@@ -46,17 +46,20 @@ enum MigrateCommand {
 
     /// At a primary of an open slot. Keys go from the source to the target only.
     private static func transfer(
-        _ order: MigrateRequest, by route: OpenRoute, _ service: ClusterService
+        _ request: MigrateRequest, by route: OpenRoute, _ service: ClusterService
     ) async -> LateReply {
         do throws(ImportError) {
-            if let refusal = try await order.refusal(by: route, service) { return .error(refusal) }
+            if let refusal = try await request.refusal(by: route, service) {
+                return .error(refusal)
+            }
         } catch {
             return .error(KeyShipment.line(for: error))
         }
         var transfer = KeyTransfer(
-            of: order.keys, in: route.id, opening: route.opening, timeout: order.delivery.timeout)
-        transfer.copies = order.copies
-        transfer.replaces = order.replaces
+            of: request.keys, in: route.id, opening: route.opening,
+            timeout: request.delivery.timeout)
+        transfer.copies = request.copies
+        transfer.replaces = request.replaces
         return switch await service.replicas.transfer(transfer) {
         case .done: .ok
         case .noKey: .text("NOKEY")
@@ -72,7 +75,7 @@ enum MigrateCommand {
 /// Redis executes nothing else meanwhile. Here only the clients of the slot wait, so that they
 /// never find a key in two places. They get a turn between the keys.
 struct KeyShipment: Sendable {
-    let order: MigrateRequest
+    let request: MigrateRequest
     let slot: HashSlot
     let thread: IOThread
     let server: ServerContext
@@ -89,7 +92,7 @@ struct KeyShipment: Sendable {
         var lastTurn = NodeClock.now()
         defer { target?.close() }
         do throws(ImportError) {
-            for key in order.keys where try contains(key) {
+            for key in request.keys where try contains(key) {
                 let target = try await connected(&target)
                 if lastTurn.advanced(by: Self.turnInterval) <= NodeClock.now() {
                     try? await Task.sleep(for: Self.turnLength)
@@ -118,7 +121,7 @@ struct KeyShipment: Sendable {
         _ target: inout (any KeyTarget)?
     ) async throws(ImportError) -> any KeyTarget {
         if let target { return target }
-        let new = try await server.service.imports.connect(by: order.delivery)
+        let new = try await server.service.imports.connect(by: request.delivery)
         target = new
         return new
     }
@@ -136,8 +139,8 @@ struct KeyShipment: Sendable {
         }
         guard let parcel = server.keyspace.pack(key, in: slot, now: now) else { return nil }
         guard !parcel.payload.isEmpty else { throw .interrupted(DumpedKey.tooLarge) }
-        try await target.send(KeyDelivery.request(for: parcel, replaces: order.replaces))
-        if order.copies { return nil }
+        try await target.send(KeyDelivery.request(for: parcel, replaces: request.replaces))
+        if request.copies { return nil }
         switch try remove(parcel) {
         case .done: return nil
         case .changed: return "another node served the slot during the transfer"

@@ -103,15 +103,15 @@ extension MigrateRequest {
         try service.authorize(isSlotOpen && isPortOfMember ? .operator : .admin)
     }
 
-    /// The member that announces the address of the order.
+    /// The member that announces the address of the request.
     private func member(in service: ClusterService) -> NodeID? {
         let address = delivery.address
         return service.view.state.nodes.first { $0.listens(at: address.host, port: address.port) }?
             .id
     }
 
-    /// Why the keys of an open slot cannot go where the order says; nil if they can. Members refuse
-    /// as they would refuse `RESTORE-ASKING`.
+    /// Why the keys of an open slot cannot go where the request says; nil if they can. Members
+    /// refuse as they would refuse `RESTORE-ASKING`.
     func refusal(
         by route: OpenRoute, _ service: ClusterService
     ) async throws(ImportError) -> String? {
@@ -139,8 +139,8 @@ extension MigrateRequest {
         return KeyShipment.line(for: .refused(line))
     }
 
-    /// The member that the order names; nil for a non-member. Scripts may know a member by another
-    /// host name than it announces, so the server is asked then.
+    /// The member that the request names; nil for a non-member. Scripts may know a member by
+    /// another host name than it announces, so the server is asked then.
     private func receiver(in service: ClusterService) async throws(ImportError) -> NodeID? {
         if let named = member(in: service) { return named }
         let nodes = service.view.state.nodes

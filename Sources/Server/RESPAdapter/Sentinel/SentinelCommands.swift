@@ -206,11 +206,12 @@ enum SentinelCommands {
             throw .syntax
         }
         let shard = try request.namedView().requiredPrimary().shard
-        let order = FailoverRequest(shard: shard.id, mode: .graceful)
+        let failover = FailoverRequest(shard: shard.id, mode: .graceful)
         let author = request.author
         return .ok { service throws(ClusterError) in
             do throws(ClusterError) {
-                _ = try await service.startFailover(order, createdBy: author, idempotencyKey: nil)
+                _ = try await service.startFailover(
+                    failover, createdBy: author, idempotencyKey: nil)
             } catch {
                 // The usual line would recommend `CLUSTER FAILOVER FORCE`.
                 guard case .blocked(let blockers) = error else { throw error }

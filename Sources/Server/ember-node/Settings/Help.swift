@@ -32,7 +32,8 @@ enum Help {
             "      then exit; never run this on more than one node of a cluster",
             "  --repair-keys",
             "      if the append-only log is damaged, start with the data before the damage",
-            "      and save the rest to set-aside files; use for one start only",
+            "      and save the rest to set-aside files; if the log is missing, start empty;",
+            "      use for one start only",
         ]
         lines += [
             "  --version", "      print the version", "  --help", "      print this help", "",

@@ -122,11 +122,11 @@ extension World {
             guard let reading = try? await api.service.reading(of: moment, in: nil) else {
                 return nil
             }
-            var order = RestoreRequest(reading)
-            order.onConflict = number.isMultiple(of: 2) ? .keep : .replace
+            var wanted = RestoreRequest(reading)
+            wanted.onConflict = number.isMultiple(of: 2) ? .keep : .replace
             // Other checkers follow the keys of clients, and know of no restore.
-            if plan.clients.data + plan.clients.openSlots > 0 { order.pattern = SavedKeys.pattern }
-            return .restore(order)
+            if plan.clients.data + plan.clients.openSlots > 0 { wanted.pattern = SavedKeys.pattern }
+            return .restore(wanted)
         }
     }
 }

@@ -44,8 +44,8 @@ extension Plan {
             if random.chance(400) {
                 plan.schedule.add(Fault(at: at, .kill(random.below(all)), for: time(3_000)))
             }
-            let order = Fault.Action.order(.shards, 1 + random.below(4))
-            plan.schedule.add(Fault(at: at + time(300), order))
+            let request = Fault.Action.request(.shards, 1 + random.below(4))
+            plan.schedule.add(Fault(at: at + time(300), request))
             if random.chance(200) {
                 let cancel = Fault.Action.cancel(random.below(all))
                 plan.schedule.add(Fault(at: at + time(300 + random.below(500)), cancel))
@@ -128,14 +128,14 @@ extension Plan {
     private mutating func addRequests(_ random: inout SplitMix64) {
         for _ in 0..<random.below(6) {
             var at = drawMoment(&random)
-            func add(_ order: OperatorRequest, _ value: Int, after milliseconds: Int = 0) {
+            func add(_ request: OperatorRequest, _ value: Int, after milliseconds: Int = 0) {
                 at += Self.time(milliseconds)
-                schedule.add(Fault(at: at, .order(order, value)))
+                schedule.add(Fault(at: at, .request(request, value)))
             }
             switch random.below(8) {
             case 0: add(.replicas, random.below(3))
             case 1:
-                // The second order meets the step that the first has caused.
+                // The second request meets the step that the first has caused.
                 add(.replicas, random.below(3))
                 add(.replicas, random.below(3), after: 1 + random.below(15))
             case 2: add(.zones, random.below(1 << AutopilotPlan.zoneNames.count))

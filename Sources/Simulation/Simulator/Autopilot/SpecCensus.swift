@@ -70,13 +70,13 @@ struct SpecCensus {
             return state.isCut(node, from: primary)
         }
         switch step {
-        case .failover(let order):
+        case .failover(let request):
             // "if the primary accepts no writes, it may hand over to any in-sync replica that it
             // reaches."
-            if state.shards[order.shard].flatMap(state.outage) != nil {
-                return isCut(order.successor, from: order.shard)
+            if state.shards[request.shard].flatMap(state.outage) != nil {
+                return isCut(request.successor, from: request.shard)
             }
-            return order.successor.map(isCutOff) ?? false
+            return request.successor.map(isCutOff) ?? false
         case .membership(let change):
             return change.action == .add && isCut(change.node, from: change.shard)
         case .migration(let plan):
@@ -150,7 +150,7 @@ struct SpecCensus {
     func lacksCopyForMaintenance(_ shard: Shard) -> Bool {
         state.openMaintenances.contains { maintenance in
             let left = staying(in: shard).count { !maintenance.nodes.contains($0.id) }
-            return maintenance.status == .waiting
+            return maintenance.state == .waiting
                 && members(of: shard).contains { maintenance.nodes.contains($0.id) }
                 && left < (state.settings.requiresReplicas ? 2 : 1)
         }

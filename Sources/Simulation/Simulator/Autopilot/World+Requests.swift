@@ -25,22 +25,22 @@ extension World {
     /// The ``Job/createdBy`` of operators. The planner leaves alone only what clients have moved.
     var operatorName: String { plan.autopilot == nil ? "simulator" : "rest:simulator" }
 
-    /// Sends the order to any member that runs.
-    func give(_ order: OperatorRequest, _ value: Int) {
+    /// Sends the request to any member that runs.
+    func give(_ request: OperatorRequest, _ value: Int) {
         let contacts = members.filter { !$0.isPaused }
         guard !contacts.isEmpty else { return }
         let contact = faultRandom.pick(contacts)
-        if let command = command(for: order, value, at: contact) { propose(command, at: contact) }
+        if let command = command(for: request, value, at: contact) { propose(command, at: contact) }
     }
 
     private func command(
-        for order: OperatorRequest, _ value: Int, at contact: SimNode
+        for request: OperatorRequest, _ value: Int, at contact: SimNode
     ) -> ClusterCommand? {
         guard let automation = contact.process?.engine.state.automation,
             var spec = automation.spec ?? plan.autopilot?.spec
         else { return nil }
         let raw = UInt8(clamping: value)
-        switch order {
+        switch request {
         case .replicas: spec.replicasPerShard = value
         case .shards: spec.shardCount = value
         case .zones:
@@ -51,7 +51,7 @@ extension World {
         case .primaries: spec.primariesMode = .init(rawValue: raw) ?? .auto
         case .leaving, .staying:
             var description = NodeDescription()
-            description.isLeaving = order == .leaving
+            description.isLeaving = request == .leaving
             return nodes[value].identity.map { .describeNode($0.node, description) }
         case .pause:
             let now = contact.clock.wallMilliseconds(at: time)
@@ -61,8 +61,8 @@ extension World {
             return .automate(.pause(pause))
         case .resume: return .automate(.resume(.autopilot))
         case .apply:
-            let order = PlanRequest(specRevision: automation.specRevision)
-            return .createJob(makeJob(.plan(order), at: contact, using: &jobRandom))
+            let planRequest = PlanRequest(specRevision: automation.specRevision)
+            return .createJob(makeJob(.plan(planRequest), at: contact, using: &jobRandom))
         }
         return .automate(.specify(spec))
     }
@@ -89,9 +89,9 @@ extension World {
         switch job.kind {
         case .membership(let change):
             action = "\(change.action) \(describe(change.node)) in shard \(change.shard.short)"
-        case .failover(let order):
-            let successor = order.successor.map { describe($0) } ?? "anybody"
-            action = "hand shard \(order.shard.short) to \(successor), \(order.mode)"
+        case .failover(let request):
+            let successor = request.successor.map { describe($0) } ?? "anybody"
+            action = "hand shard \(request.shard.short) to \(successor), \(request.mode)"
         case .migration(let migration):
             action = migration.moves.map {
                 "move \($0.slots.count) slots from shard \($0.source.short) to \($0.target.short)"

@@ -30,7 +30,7 @@ final class KeyJobChecker: Checker {
             guard let job = state.jobs[record.id], job.status == .succeeded,
                 state.shards.allSatisfy({ $0.primarySince < job.revision }),
                 let keys = JobKeys.allCases.first(where: {
-                    $0.order.pattern == job.kind.keyJobRequest?.pattern
+                    $0.request.pattern == job.kind.keyJobRequest?.pattern
                 }), checked.insert(Check(job: job.id, node: node.index)).inserted
             else { continue }
             let names = keys.names(in: world.plan).filter {

@@ -203,8 +203,8 @@ final class LastingFaultChecker: Checker {
     }
 
     private func checkLinks(of step: Job, by node: SimNode, in world: World) {
-        guard case .failover(let order) = step.kind, let successor = order.successor,
-            let view = node.process?.published.view, let shard = view.state.shards[order.shard]
+        guard case .failover(let request) = step.kind, let successor = request.successor,
+            let view = node.process?.published.view, let shard = view.state.shards[request.shard]
         else { return }
         // "if the primary accepts no writes, it may hand over to any in-sync replica that it
         // reaches" (`autopilot.md`).
@@ -234,9 +234,10 @@ final class LastingFaultChecker: Checker {
         guard world.plan.lasting == .judged, let census = FaultCensus(of: world) else { return }
         let text = world.describe(step: step)
         if census.isWidespread { fail("H7", "all nodes are equally slow, yet: \(text)", census) }
-        guard case .failover(let order) = step.kind, let shard = census.state.shards[order.shard]
+        guard case .failover(let request) = step.kind,
+            let shard = census.state.shards[request.shard]
         else { return }
-        if let successor = order.successor, deposed.contains(successor),
+        if let successor = request.successor, deposed.contains(successor),
             !census.isHealthy(successor), census.isHealthy(shard.primary)
         {
             fail("H5", "a faulty node gets its shard back: \(text)", census)

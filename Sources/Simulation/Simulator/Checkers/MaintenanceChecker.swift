@@ -84,8 +84,8 @@ final class MaintenanceChecker: Checker {
     func ended(_ node: SimNode, in world: World) { checkService(in: world) }
 
     /// A script has heard that waiting cannot help.
-    func refused(_ order: MaintenanceRequest, _ blockers: [Blocker], in world: World) {
-        guard world.autopilotRun.hasOnlyMaintenances, case .nodes(let ids) = order.scope,
+    func refused(_ request: MaintenanceRequest, _ blockers: [Blocker], in world: World) {
+        guard world.autopilotRun.hasOnlyMaintenances, case .nodes(let ids) = request.scope,
             ids.count == 1, let spec = world.plan.autopilot?.spec,
             spec.replicasPerShard >= (world.storage.hasPromises ? 2 : 1)
         else { return }
@@ -103,9 +103,9 @@ final class MaintenanceChecker: Checker {
             }
         }
         for maintenance in entry.before.openMaintenances
-        where entry.after.maintenance(maintenance.id)?.status == .expired {
+        where entry.after.maintenance(maintenance.id)?.state == .expired {
             let age = world.time - renewals[maintenance.id, default: 0]
-            if age * Self.clockRateLimit / 100 < maintenance.order.timeToLive.wholeNanoseconds {
+            if age * Self.clockRateLimit / 100 < maintenance.request.timeToLive.wholeNanoseconds {
                 world.fail("N4", "maintenance \(maintenance.id) expires after \(seconds(age)) s")
             }
         }
@@ -119,7 +119,7 @@ final class MaintenanceChecker: Checker {
     private func judge(grantOf maintenance: Maintenance, _ entry: LogReplay.Entry, in world: World)
     {
         let state = entry.after
-        let tolerance = maintenance.order.tolerance
+        let tolerance = maintenance.request.tolerance
         let covered = state.nodesUnderMaintenance
         let wallTime = maintenance.record.grant?.time ?? 0
         let reliable = reliableReplicas[Proposal(maintenance: maintenance.id, wallTime: wallTime)]

@@ -115,8 +115,8 @@ final class MoveChecker: Checker {
         in world: World
     ) {
         let end = histories.former.last { $0.history == claim.history }?.end ?? 0
-        // The manual: "A node without replicas whose `keys/` is missing starts empty", and a
-        // replica "never serves a partial copy".
+        // The manual says of `--repair-keys` after the loss of `keys/`: "The shard then starts
+        // empty". It also says that a replica "never serves a partial copy".
         let record = process.engine.state.failovers[histories.current.since]
         let candidates = record?.account.candidates ?? []
         let startsEmpty =

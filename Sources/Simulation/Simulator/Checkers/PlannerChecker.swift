@@ -145,20 +145,21 @@ final class PlannerChecker: Checker {
             let listed = state.shards[change.shard]?.inSync ?? []
             let count = listed.count { $0.node != change.node && census.isPresent($0.node) }
             return count < census.copyCount ? ("P1", "leaves \(count) copies in the log") : nil
-        case .failover(let order) where order.mode != .graceful:
+        case .failover(let request) where request.mode != .graceful:
             // "After two failed handovers the autopilot uses a `forced` failover" (`spec.md`).
             let failedCount = state.jobs.count { job in
                 guard case .failover(let tried) = job.kind, case .failed = job.status else {
                     return false
                 }
-                return tried.expectedPrimary == order.expectedPrimary
+                return tried.expectedPrimary == request.expectedPrimary
             }
-            let isAllowed = order.mode == .forced && failedCount >= 2 && isRelief(order, in: state)
+            let isAllowed =
+                request.mode == .forced && failedCount >= 2 && isRelief(request, in: state)
             return isAllowed ? nil : ("P1", "may lose writes")
-        case .failover(let order) where goal == .primaries:
+        case .failover(let request) where goal == .primaries:
             // "An impaired primary immediately hands its shard over to a healthy replica that is in
             // sync" (`spec.md`).
-            if isRelief(order, in: state) { return nil }
+            if isRelief(request, in: state) { return nil }
             // The manual: "A hold is measured by the clocks of the nodes, so it can end early if
             // the leader's clock is wrong at its start, or jumps later."
             guard world.nodes.allSatisfy({ $0.clock.wallError == 0 }) else { return nil }
@@ -168,15 +169,15 @@ final class PlannerChecker: Checker {
                     return false
                 }
                 return job.createdBy == world.operatorName && job.status == .succeeded
-                    && chosen.shard == order.shard && abs(step.createdAt - end) < hold
+                    && chosen.shard == request.shard && abs(step.createdAt - end) < hold
             }
             return choice.map { ("P4", "overrules operation \($0.id) within its hold") }
         default: return nil
         }
     }
 
-    private func isRelief(_ order: FailoverRequest, in state: ClusterState) -> Bool {
-        order.expectedPrimary.flatMap { state.impairments[$0] } != nil
+    private func isRelief(_ request: FailoverRequest, in state: ClusterState) -> Bool {
+        request.expectedPrimary.flatMap { state.impairments[$0] } != nil
     }
 
     // MARK: The leader's knowledge

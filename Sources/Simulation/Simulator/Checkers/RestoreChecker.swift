@@ -19,7 +19,7 @@ final class RestoreChecker: Checker {
 
     private var log = LogReplay()
     /// The restore that has succeeded; nil before.
-    private var restored: (order: RestoreRequest, revision: Revision)?
+    private var restored: (request: RestoreRequest, revision: Revision)?
     /// The slots whose restored keys a failover may have lost since.
     private var lostSlots: Set<HashSlot> = []
     private var checked: Set<Check> = []
@@ -46,7 +46,7 @@ final class RestoreChecker: Checker {
         else { return }
         for entry in log.advance(to: process) ?? [] { note(entry, in: world) }
         let state = process.published.view.state
-        guard let (order, revision) = restored, state.revision >= revision,
+        guard let (request, revision) = restored, state.revision >= revision,
             process.replicator.assignment?.isPrimary == true,
             let history = process.replicator.store.histories?.current,
             state.shards[history.shard]?.primarySince == history.since,
@@ -57,7 +57,7 @@ final class RestoreChecker: Checker {
             && log.state?.revision == state.revision && !lostSlots.contains(slot)
             && checked.insert(Check(history: history, slot: slot)).inserted
         {
-            check(process.keyspace.dump(slot), of: index, after: order, at: node, in: world)
+            check(process.keyspace.dump(slot), of: index, after: request, at: node, in: world)
         }
     }
 
@@ -75,13 +75,13 @@ final class RestoreChecker: Checker {
         for former in entry.before.archiveJobs {
             switch entry.after.jobs[former.id]?.status {
             case .succeeded?:
-                guard let order = former.order.restore else { continue }
-                restored = (order, entry.after.revision)
+                guard let request = former.request.restore else { continue }
+                restored = (request, entry.after.revision)
                 lostSlots = []
             case .failed(let error)?:
                 // The manual: a backup stays until "you delete it", or until neither its schedule
                 // nor the window needs it. That may happen just after the operator has chosen it.
-                if case .verify(let reading) = former.order.action,
+                if case .verify(let reading) = former.request.action,
                     world.checker(WindowChecker.self)?.droppedBackups.contains(reading.backup)
                         == true,
                     case .unsupported(let message) = error, message.contains("\(reading.backup)")
@@ -99,14 +99,14 @@ final class RestoreChecker: Checker {
     }
 
     private func check(
-        _ keys: [DumpedKey], of index: Int, after order: RestoreRequest, at node: SimNode,
+        _ keys: [DumpedKey], of index: Int, after request: RestoreRequest, at node: SimNode,
         in world: World
     ) {
         let (saved, mistaken) = versions[index]
         let keyspace = world.plan.keyspace
         let other = SavedKeys.other.names(in: keyspace)[index]
-        let matching = saved.filter { order.pattern == nil || $0.key != other }
-        let halves = order.onConflict == .replace ? [matching, mistaken] : [mistaken, matching]
+        let matching = saved.filter { request.pattern == nil || $0.key != other }
+        let halves = request.onConflict == .replace ? [matching, mistaken] : [mistaken, matching]
         // Clients write only keys with their own tags.
         let tag = DataClient.key("", at: index, in: keyspace)
         let names = SavedKeys.allCases.map { $0.names(in: keyspace)[index] }

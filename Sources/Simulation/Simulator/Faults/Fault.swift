@@ -118,7 +118,7 @@ package struct Fault: Hashable, Sendable {
         /// is down for the duration.
         case install(Int, level: Int)
         /// An operator changes the spec, or steers the planner.
-        case order(OperatorRequest, Int)
+        case request(OperatorRequest, Int)
         /// A script asks for a maintenance. The nodes that it kills are down for the duration.
         case maintain(Int, ScriptScope, ScriptEnding)
         /// The location of the archive does not work well for the duration.
@@ -174,7 +174,7 @@ extension Fault.Action: CustomStringConvertible {
         case .crash(let node): "crash n\(node)"
         case .destroy(let node): "destroy n\(node)"
         case .loseShard(let node): "loseshard n\(node)"
-        case .order(let order, let value): "order \(order.rawValue) \(value)"
+        case .request(let request, let value): "request \(request.rawValue) \(value)"
         case .maintain(let node, let scope, let ending): "maintain n\(node) \(scope) \(ending)"
         case .bucket(let failure): "bucket \(failure.rawValue)"
         case .object(let fault, let number): "object \(fault.rawValue) \(number)"
@@ -253,9 +253,9 @@ extension Fault.Action: CustomStringConvertible {
         case ("interrupt", 1, 0, 0):
             guard let failure = CopyFailure(rawValue: arguments[0]) else { return nil }
             self = .interrupt(failure)
-        case ("order", 2, 0, 1):
-            guard let order = OperatorRequest(rawValue: arguments[0]) else { return nil }
-            self = .order(order, numbers[0])
+        case ("request", 2, 0, 1):
+            guard let request = OperatorRequest(rawValue: arguments[0]) else { return nil }
+            self = .request(request, numbers[0])
         case ("bucket", 1, 0, 0):
             guard let failure = BucketFailure(rawValue: arguments[0]) else { return nil }
             self = .bucket(failure)

@@ -34,7 +34,7 @@ final class MaintenanceScript: @unchecked Sendable {
     private static let attemptLimit = 20
 
     private unowned let world: World
-    private let order: MaintenanceRequest
+    private let request: MaintenanceRequest
     private let ending: ScriptEnding
     /// For how long the nodes stay down.
     private let absence: Int64
@@ -46,15 +46,15 @@ final class MaintenanceScript: @unchecked Sendable {
         in world: World
     ) {
         var random = world.streams.stream("script \(number)")
-        var order = MaintenanceRequest(scope)
-        order.owner = "script \(number)"
-        order.timeToLive = .milliseconds([.expire, .abandon].contains(ending) ? 1_500 : 6_000)
-        order.endsOnRestart = ending == .restart || random.chance(300)
+        var request = MaintenanceRequest(scope)
+        request.owner = "script \(number)"
+        request.timeToLive = .milliseconds([.expire, .abandon].contains(ending) ? 1_500 : 6_000)
+        request.endsOnRestart = ending == .restart || random.chance(300)
         if !world.autopilotRun.hasOnlyMaintenances, random.chance(250) {
-            order.tolerance = random.pick([.refusedWrites, .outage])
+            request.tolerance = random.pick([.refusedWrites, .outage])
         }
         self.world = world
-        self.order = order
+        self.request = request
         self.ending = ending
         self.absence = absence
         self.random = random
@@ -63,7 +63,7 @@ final class MaintenanceScript: @unchecked Sendable {
     private var isStopped: Bool { world.autopilotRun.areScriptsStopped || world.isOver }
 
     func run() async {
-        guard let id = await request(), ending != .abandon else { return }
+        guard let id = await submit(), ending != .abandon else { return }
         if ending == .cancel {
             await renew(id, for: absence)
             return await end(id)
@@ -92,18 +92,18 @@ final class MaintenanceScript: @unchecked Sendable {
     }
 
     /// Repeats the request until it has an answer. Nil if it is refused.
-    private func request() async -> JobID? {
+    private func submit() async -> JobID? {
         for _ in 0..<Self.attemptLimit where !isStopped {
             do {
                 renewedAt = world.time
                 let change = try await drawContact()?.submit(
-                    .maintenance(order), createdBy: world.operatorName, waiting: .zero)
+                    .maintenance(request), createdBy: world.operatorName, waiting: .zero)
                 if let job = try await change?.commit() { return job.id }
             } catch ClusterError.blocked(let blockers) {
-                world.checker(MaintenanceChecker.self)?.refused(order, blockers, in: world)
+                world.checker(MaintenanceChecker.self)?.refused(request, blockers, in: world)
                 return nil
             } catch {
-                world.log.add(.client, node: 0, at: world.time, 0) { "\(order.owner): \(error)" }
+                world.log.add(.client, node: 0, at: world.time, 0) { "\(request.owner): \(error)" }
             }
             await world.sleep(5 * Self.pollInterval)
         }
@@ -120,10 +120,10 @@ final class MaintenanceScript: @unchecked Sendable {
         while !isStopped {
             let service = drawContact()
             if let known = service?.view.state.maintenance(id) {
-                guard known.isOpen, isNeeded(known.status) else { return }
+                guard known.isOpen, isNeeded(known.state) else { return }
             }
             let begin = world.time
-            if begin - renewedAt > order.timeToLive.wholeNanoseconds / 4,
+            if begin - renewedAt > request.timeToLive.wholeNanoseconds / 4,
                 (try? await service?.renewMaintenance(id.description).commit()) != nil
             {
                 renewedAt = begin
@@ -146,10 +146,10 @@ final class MaintenanceScript: @unchecked Sendable {
     ///
     /// - Returns: Whether it still had the grant.
     private func kill(_ id: JobID) -> Bool {
-        guard !isStopped, let held = world.reference?.state.maintenance(id), held.status == .granted
+        guard !isStopped, let held = world.reference?.state.maintenance(id), held.state == .granted
         else { return false }
         for node in world.nodes where held.nodes.contains(where: { $0 == node.identity?.node }) {
-            world.trace(.fault, node, id.low) { "\(order.owner) kills it under \(id)" }
+            world.trace(.fault, node, id.low) { "\(request.owner) kills it under \(id)" }
             world.counters.maintainedNodes += 1
             world.end(node, random.chance(600) ? .killed : .powerLost)
             world.scheduleStart(of: node, after: absence)

@@ -53,8 +53,8 @@ extension Plan {
         plan.autopilot?.maintenances = hasSpec ? .alone : .aloneWithoutSpec
         plan.addScripts(count: 5 + random.below(8), &random)
         if changesShards {
-            let order = Fault.Action.order(.shards, shardCount + random.pick([-1, 1]))
-            plan.schedule.add(Fault(at: plan.drawMoment(&random), order))
+            let request = Fault.Action.request(.shards, shardCount + random.pick([-1, 1]))
+            plan.schedule.add(Fault(at: plan.drawMoment(&random), request))
         }
         return plan
     }

@@ -62,15 +62,15 @@ extension World {
             let view = leader?.process?.published.view
             let open = view?.state.openMaintenances ?? queue
             if view != nil, open.isEmpty, nodes.allSatisfy(\.isUp) { return }
-            if !open.elementsEqual(queue, by: { $0.id == $1.id && $0.status == $1.status }) {
+            if !open.elementsEqual(queue, by: { $0.id == $1.id && $0.state == $1.state }) {
                 changedAt = time
             }
             queue = open
             if time - changedAt > Self.queueTimeout {
-                let all = open.map { "\($0.status) \($0.nodes.map { describe($0) })" }
+                let all = open.map { "\($0.state) \($0.nodes.map { describe($0) })" }
                 fail("N8", "for 30 s the queue has been \(all): \(open.first?.job.blockers ?? [])")
             } else if time - changedAt > 3_000_000_000, let first = open.first, let leader,
-                first.status == .waiting, view?.couldGrant(first) == false
+                first.state == .waiting, view?.couldGrant(first) == false
             {
                 spawn(on: leader) { api in
                     _ = try? await api.service.endMaintenance(first.id.description).commit()

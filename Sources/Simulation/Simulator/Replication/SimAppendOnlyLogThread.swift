@@ -63,6 +63,7 @@ final class SimAppendOnlyLogThread: AppendOnlyLogHost, KeyDiskPort {
         flushedTime = world.time
         signature = JournalWriter(place: node.place, flushesFirst: flushing == .always)
         store.keyspace.takeRecovered(in: nil)
+        _ = try AppendOnlyLogMarker.reconcile(in: node.volume.root, withLogOn: disk)
         let log = try Self.recover(store, from: disk, as: signature, node.acceptsKeyLoss)
         writer = AppendOnlyLogWriter(
             log, at: store.offset, on: disk, flushesFirst: flushing == .always, Self.settings)

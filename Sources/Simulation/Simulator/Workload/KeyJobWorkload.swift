@@ -16,7 +16,7 @@ enum JobKeys: String, CaseIterable {
         plan.keyspace == .databases ? (Database(3), Database(7)) : (nil, nil)
     }
 
-    var order: KeyJobRequest {
+    var request: KeyJobRequest {
         let action: KeyJobRequest.Action =
             switch self {
             case .deleted: .delete
@@ -54,18 +54,18 @@ extension World {
             write(names, in: visited, at: node)
         }
         for keys in JobKeys.allCases {
-            var order = keys.order
-            order.database = visited
-            order.rateLimit = random.pick([0, 25, 25, 80])
+            var request = keys.request
+            request.database = visited
+            request.rateLimit = random.pick([0, 25, 25, 80])
             var delay = Int64(random.below(Int(plan.faultDuration / 1_500_000))) * 1_000_000
             // A slow deletion is half done when the primary dies.
             if keys == .deleted, let takeOver = plan.takeOverTime {
-                order.rateLimit = 25
+                request.rateLimit = 25
                 delay = max(0, takeOver - 4_500_000_000)
             }
             let job = Job(
                 id: JobID(at: nodes[0].clock.wallMilliseconds(at: time), using: &random),
-                kind: .keyJob(order), createdAt: 0, createdBy: "simulator")
+                kind: .keyJob(request), createdAt: 0, createdBy: "simulator")
             spawn { [self, delay] in
                 await sleep(delay)
                 await create(job)

@@ -79,8 +79,8 @@ final class SurveyClient: @unchecked Sendable {
         var random = world.streams.stream("import")
         let runner = world.nodes[random.below(world.plan.nodeCount)]
         guard let view = runner.process?.published.view else { return }
-        let order = ImportRequest(from: .file("dump.rdb"), by: view.selfID, boot: view.boot)
-        let wanted = world.makeJob(.keyImport(order), at: runner, using: &random)
+        let request = ImportRequest(from: .file("dump.rdb"), by: view.selfID, boot: view.boot)
+        let wanted = world.makeJob(.keyImport(request), at: runner, using: &random)
         await poll(for: .importStatus) { node, api in
             let state = api.service.view.state
             let begin = world.time
@@ -92,7 +92,7 @@ final class SurveyClient: @unchecked Sendable {
                 world.propose(
                     .endJob(job.id, .cancelled, at: api.control.wallMilliseconds()), at: node)
             }
-            guard let status = await api.service.status(ofImport: job, order, in: state)
+            guard let status = await api.service.status(ofImport: job, request, in: state)
             else { return false }
             checker.received(status, from: runner, since: begin, in: world)
             return job.status.isEnded && node !== runner

@@ -32,7 +32,7 @@ extension World {
         case .crash(let index): end(nodes[index], .powerLost)
         case .destroy(let index): destroy(nodes[index])
         case .loseShard(let index): loseShard(of: nodes[index], pausing: fault.duration)
-        case .order(let order, let value): give(order, value)
+        case .request(let request, let value): give(request, value)
         case .maintain(let index, let scope, let ending):
             startScript(at: nodes[index], scope, ending, absence: fault.duration, number: number)
         case .bucket(let failure): storage.archive?.bucket.failures.append(failure)
@@ -133,7 +133,7 @@ extension World {
             start(nodes[index])
         case .restart, .drift, .jump, .failFlush, .reset, .copy, .join, .remove, .voting, .transfer,
             .meet, .gather, .handOver, .takeOver, .migrate, .cancel, .steer, .ambush, .stall,
-            .stallData, .hangKeys, .interrupt, .setLease, .setVoters, .destroy, .order, .maintain,
+            .stallData, .hangKeys, .interrupt, .setLease, .setVoters, .destroy, .request, .maintain,
             .archive,
             .loseShard, .object, .longCommand:
             break
@@ -293,10 +293,10 @@ extension World {
         spawn(on: contact) { [operatorName] api in
             let state = api.service.view.state
             guard let shard = state.nodes[id]?.shard else { return }
-            let order = FailoverRequest(
+            let request = FailoverRequest(
                 shard: shard, successor: state.role(of: id) == .replica ? id : nil, mode: mode)
             _ = try? await api.service.startFailover(
-                order, createdBy: operatorName, idempotencyKey: nil)
+                request, createdBy: operatorName, idempotencyKey: nil)
         }
     }
 

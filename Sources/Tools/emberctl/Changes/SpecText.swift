@@ -3,7 +3,7 @@
 import APIDocuments
 
 extension SpecDocument {
-    /// Whether the autopilot keeps the counts, and refuses orders against them.
+    /// Whether the autopilot keeps the counts, and refuses requests against them.
     var shapesByItself: Bool { modes?.shape == "auto" }
 
     /// By the names of their options. A field that is left to its default has no value.
@@ -101,7 +101,7 @@ extension MembershipDocument {
     }
 }
 
-/// A step as an order. An action of a later version is shown by its name.
+/// A step as an instruction. An action of a later version is shown by its name.
 private func stepText(
     _ action: String, node: String?, shard: String?, slotCount: Int? = nil
 ) -> String {

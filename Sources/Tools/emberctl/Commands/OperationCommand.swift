@@ -108,7 +108,7 @@ struct OperationCommand: ParsableCommand {
             let (request, text) = try step(client.operation(named: id))
             var steering = Change(request)
             steering.describe = { _, _ in [text] }
-            // An operation changes with each of its steps. The order holds whatever its progress.
+            // An operation changes with each of its steps. The request holds whatever its progress.
             steering.bind = { _, _ in }
             return try steering.apply(with: client, change, output: output)?.decode()
         }

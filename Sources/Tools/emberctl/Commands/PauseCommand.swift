@@ -58,13 +58,13 @@ struct PauseCommand: ParsableCommand {
             guard let reason = change.reason else {
                 throw CommandError("--reason is required", status: .usage)
             }
-            let order = { PauseRequestDocument(reason: reason, expires_at: length.timeFromNow) }
-            var start = Change(try APIRequest("PUT", scope.path, json: order()))
+            let body = { PauseRequestDocument(reason: reason, expires_at: length.timeFromNow) }
+            var start = Change(try APIRequest("PUT", scope.path, json: body()))
             start.describe = { _, _ in
                 ["pause \(scope.noun) for \(Format.duration(length.duration))"]
             }
             // The time counts from the answer to the question.
-            start.bind = { request, _ in try request.setBody(order()) }
+            start.bind = { request, _ in try request.setBody(body()) }
             let reply = try start.apply(with: options.client(), change, output: options.output)
             guard let pause = try reply?.decode(PauseDocument.self) else { return }
             try options.output.print(pause) {

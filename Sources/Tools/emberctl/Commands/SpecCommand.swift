@@ -106,13 +106,13 @@ struct SpecCommand: ParsableCommand {
         func run() throws {
             let client = try options.client()
             let plan = try client.specPlan()
-            var order = Change(APIRequest("POST", SpecCommand.planPath))
-            order.whenEmpty = "Nothing to do: the cluster is converged."
+            var operation = Change(APIRequest("POST", SpecCommand.planPath))
+            operation.whenEmpty = "Nothing to do: the cluster is converged."
             // The operation waits for what passes by itself, and fails with any other blocker.
             if !plan.differences.isEmpty {
-                order.unplannedSteps = ["run the autopilot's steps until the spec is met"]
+                operation.unplannedSteps = ["run the autopilot's steps until the spec is met"]
             }
-            try order.start(with: client, change, follow, output: options.output)
+            try operation.start(with: client, change, follow, output: options.output)
         }
     }
 }

@@ -60,9 +60,9 @@ struct TokenCommand: ParsableCommand {
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
-            let order = TokenRequestDocument(
+            let request = TokenRequestDocument(
                 name: name, user: user, role: role, expires_at: expiresIn?.timeFromNow)
-            var creation = Change(try APIRequest("POST", "/v1/tokens", json: order))
+            var creation = Change(try APIRequest("POST", "/v1/tokens", json: request))
             let limit = role.map { ", with the role \($0)" } ?? ""
             let expiry = expiresIn.map { ", valid for \(Format.duration($0.duration))" } ?? ""
             var lines: [StyledText] = ["create the token \(name) for \(user)\(limit)\(expiry)"]

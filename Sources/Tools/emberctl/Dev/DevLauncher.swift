@@ -111,9 +111,9 @@ struct DevLauncher {
             guard spec?.modes?.shape != "auto", own.slot_count == 0, own.replica_ids.isEmpty,
                 let wanted = shards.first(where: lacksReplica)
             else { continue }
-            let order = ReplicationRequestDocument(primary_id: wanted.primary_id)
+            let request = ReplicationRequestDocument(primary_id: wanted.primary_id)
             try client.send(
-                APIRequest("PUT", "/v1/nodes/\(own.primary_id)/replication", json: order))
+                APIRequest("PUT", "/v1/nodes/\(own.primary_id)/replication", json: request))
             return "node \(node.number) is becoming a replica"
         }
         return nil

@@ -48,11 +48,11 @@ struct KeyChangeOptions: ParsableArguments {
     func start(_ body: KeyOperationRequestDocument, _ options: GlobalOptions) throws {
         var operation = Change(try APIRequest("POST", "/v1/key_operations", json: body))
         operation.describe = { plan, _ in
-            var order = body
-            order.database = plan.matches?.database
+            var request = body
+            request.database = plan.matches?.database
             let shards =
-                order.database == nil ? ", in \(Format.count(plan.plan.count, "shard"))" : ""
-            let step: StyledText = "\(order.summary)\(shards)"
+                request.database == nil ? ", in \(Format.count(plan.plan.count, "shard"))" : ""
+            let step: StyledText = "\(request.summary)\(shards)"
             guard let matches = plan.matches else { return [step] }
             let hint: StyledText = "more keys may match; 'emberctl keys count' gives the full count"
             return [step] + matches.lines + (matches.is_complete ? [] : [hint])
@@ -170,7 +170,7 @@ extension KeyOperationRequestDocument {
         return try client.keyResult(of: operation)
     }
 
-    /// The order as a clause.
+    /// The request as a clause.
     var summary: String {
         let scope = database.map { " of database \($0)" } ?? ""
         let keys = "the \(type.map { $0 + " " } ?? "")keys\(scope) that match '\(pattern ?? "*")'"
@@ -216,7 +216,7 @@ extension KeyOperationDocument: OperationText {
     }
 
     func fields(of operation: OperationDocument, in topology: TopologyDocument) -> [Field] {
-        operation.request?.key_operation.map { [("Order", "\($0.summary)")] } ?? []
+        operation.request?.key_operation.map { [("Request", "\($0.summary)")] } ?? []
     }
 
     func advice(after operation: OperationDocument) -> [StyledText] {

@@ -284,7 +284,7 @@ struct MaintenanceCommand: ParsableCommand {
                 ["end the maintenance window for \(maintenance.scope.text(in: topology))"]
             }
             end.whenEmpty = "Nothing to do: the maintenance window has already ended."
-            // Its grant and its renewals change it. The order holds all the same.
+            // Its grant and its renewals change it. The request holds all the same.
             end.bind = { _, _ in }
             guard let reply = try end.apply(with: client, change, output: options.output)
             else { return }

@@ -139,10 +139,10 @@ struct Restore: ParsableCommand {
             throw CommandError(refusal)
         }
         let parts = policy.parts(by: mapping, isForeign: isForeign, isEmpty: try isEmpty(client))
-        var order = ImportRequestDocument(upload: upload.document, merge: merges)
-        order.upload?.keep_existing = onConflict != .replace
-        order.allow_eviction = allowEviction ? true : nil
-        var plan = try RestorePlan(order, client: client)
+        var request = ImportRequestDocument(upload: upload.document, merge: merges)
+        request.upload?.keep_existing = onConflict != .replace
+        request.allow_eviction = allowEviction ? true : nil
+        var plan = try RestorePlan(request, client: client)
         if parts.contains(.users) {
             try plan.addUsers(of: backup.manifest)
         } else if isForeign, backup.manifest.wasProtected {

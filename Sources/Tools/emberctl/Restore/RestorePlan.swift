@@ -10,7 +10,7 @@ import KeyArchive
 struct RestorePlan {
     private let client: APIClient
     private let topology: TopologyDocument
-    private let order: ImportRequestDocument
+    private let importRequest: ImportRequestDocument
     private let start: APIRequest
     /// In the order in which they are sent, before ``start``.
     private var changes: [APIRequest] = []
@@ -21,11 +21,11 @@ struct RestorePlan {
     private var warnings: [String] = []
     private var lines: [StyledText] = []
 
-    init(_ order: ImportRequestDocument, client: APIClient) throws {
+    init(_ importRequest: ImportRequestDocument, client: APIClient) throws {
         self.client = client
-        self.order = order
+        self.importRequest = importRequest
         topology = try client.topology()
-        start = try APIRequest("POST", "/v1/imports", json: order)
+        start = try APIRequest("POST", "/v1/imports", json: importRequest)
     }
 
     /// For the keys of a closed cluster that come without its users.
@@ -124,9 +124,9 @@ struct RestorePlan {
     }
 
     private func planKeys(under settings: ClusterConfigChangeDocument?) throws -> PlanDocument {
-        var order = order
-        order.settings = settings
-        var request = try APIRequest("POST", "/v1/imports", json: order)
+        var body = importRequest
+        body.settings = settings
+        var request = try APIRequest("POST", "/v1/imports", json: body)
         // The node waits for a primary that does not answer.
         request.timeout = .seconds(60)
         return try client.dryRun(request)

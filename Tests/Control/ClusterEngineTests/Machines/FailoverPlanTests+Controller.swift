@@ -14,7 +14,7 @@ extension FailoverPlanTests {
             isAppended: false, fork: nil, wallClock: 0)
     }
 
-    private func order(_ mode: FailoverAccount.Mode, to successor: NodeID? = nil) -> Job {
+    private func failoverJob(_ mode: FailoverAccount.Mode, to successor: NodeID? = nil) -> Job {
         Job(
             id: JobID(high: 1, low: 1),
             kind: .failover(FailoverRequest(shard: shard.id, successor: successor, mode: mode)),
@@ -23,7 +23,7 @@ extension FailoverPlanTests {
 
     @Test func `a primary serves on while nobody could take over`() {
         var controller = FailoverController(restartWait: .seconds(10))
-        let job = order(.graceful, to: Self.node(3))
+        let job = failoverJob(.graceful, to: Self.node(3))
         var now = Instant(nanoseconds: 1_000_000_000)
         #expect(
             controller.nextSteps(for: view(shard, job: job, ready: [Self.node(2)]), at: now) == [])
@@ -43,7 +43,7 @@ extension FailoverPlanTests {
         for (mode, ready) in [(FailoverAccount.Mode.graceful, [Self.node(2)]), (.unsafe, [])] {
             var controller = FailoverController(restartWait: .seconds(10))
             let steps = controller.nextSteps(
-                for: view(shard, job: order(mode), ready: ready), at: now)
+                for: view(shard, job: failoverJob(mode), ready: ready), at: now)
             #expect(steps.count == 1)
             #expect(controller.isDeciding(shard.id, since: 20))
         }
@@ -54,7 +54,7 @@ extension FailoverPlanTests {
     func `a handover fails without its primary, and the replica with the most data takes over`(
         hasEnded: Bool
     ) {
-        let job = order(.graceful, to: Self.node(2))
+        let job = failoverJob(.graceful, to: Self.node(2))
         let view = view(shard, leaseEnd: .zero, hasEnded: hasEnded, job: job, ready: [Self.node(2)])
         let steps = self.steps(in: view, answers: [answer(2, 5), answer(3, 9), answer(4, 1)])
         let error = ClusterError.notReady(
@@ -72,7 +72,7 @@ extension FailoverPlanTests {
 
     @Test(arguments: [FailoverAccount.Mode.graceful, .forced])
     func `a primary that has restarted does not hand over`(mode: FailoverAccount.Mode) {
-        let job = order(mode, to: Self.node(2))
+        let job = failoverJob(mode, to: Self.node(2))
         var view = view(shard, job: job, ready: [Self.node(2)])
         view.state = ClusterState(id: ClusterID(high: 1, middle: 1, low: 1))
         view.state?.processes[Self.node(1)] = answer(1, 5).process
@@ -107,7 +107,7 @@ extension FailoverPlanTests {
         let end = start.advanced(by: FailoverController.archiveWait)
         for mode in [FailoverAccount.Mode.graceful, .forced] {
             var controller = FailoverController(restartWait: .seconds(10))
-            var view = view(shard, job: order(mode), ready: [Self.node(2)])
+            var view = view(shard, job: failoverJob(mode), ready: [Self.node(2)])
             view.lastJoining = start
             #expect(controller.nextSteps(for: view, at: start).isEmpty == (mode == .graceful))
             // Replicas that come and go do not put it off for ever.
@@ -195,13 +195,13 @@ extension FailoverPlanTests {
 
     @Test func `an unsafe failover waits a second for each replica that it could promote`() {
         for (named, milliseconds) in [(nil, 1_000), (Self.node(4), 1_000), (Self.node(2), 100)] {
-            let view = view(shard, leaseEnd: .zero, job: order(.unsafe, to: named))
+            let view = view(shard, leaseEnd: .zero, job: failoverJob(.unsafe, to: named))
             #expect(wait(in: view, answers: [answer(2, 5)]) == .milliseconds(milliseconds))
         }
     }
 
     @Test func `a handover waits a second only for a replica that is in sync`() {
-        let view = view(shard, job: order(.graceful), ready: [2, 3].map(Self.node))
+        let view = view(shard, job: failoverJob(.graceful), ready: [2, 3].map(Self.node))
         // The primary answers after 50 ms. Node 3 is in sync, and node 4 is not.
         #expect(wait(in: view, answers: [1, 2, 4].map { answer($0, 5) }) == .milliseconds(1_050))
         #expect(wait(in: view, answers: [1, 2, 3].map { answer($0, 5) }) == .milliseconds(150))

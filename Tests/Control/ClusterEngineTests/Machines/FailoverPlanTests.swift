@@ -84,7 +84,7 @@ import WireCodec
         #expect(plan([lost], mode: .unsafe, hasReturned: true).successor == lost)
     }
 
-    @Test func `a member with damaged files leads only by an operator's order`() {
+    @Test func `a member with damaged files leads only by an operator's request`() {
         let damaged = answer(1, 50, isComplete: false, boot: 2, isRecovered: true)
         let alone = plan([damaged], hasReturned: true, isLate: true)
         #expect(alone.successor == nil)

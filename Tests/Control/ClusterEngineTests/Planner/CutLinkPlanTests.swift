@@ -92,21 +92,21 @@ import Testing
     @Test func `a maintenance chooses a successor that the leader reaches, or waits`() {
         var cluster = cluster("abc", spares: "a", replicas: 2)
         cluster.voters = [3]
-        let order = MaintenanceRequest(.nodes([PlannedCluster.id(0)]))
+        let request = MaintenanceRequest(.nodes([PlannedCluster.id(0)]))
         var handover = FailoverRequest(
             shard: cluster.shard(of: 0).id, successor: PlannedCluster.id(2), mode: .graceful)
         handover.expectedPrimary = PlannedCluster.id(0)
         cluster.cut(1, from: 3)
-        #expect(MaintenancePlan(for: order, in: cluster.view).steps == [.handOver(handover)])
+        #expect(MaintenancePlan(for: request, in: cluster.view).steps == [.handOver(handover)])
         cluster.cut(2, from: 3)
-        let plan = MaintenancePlan(for: order, in: cluster.view)
+        let plan = MaintenancePlan(for: request, in: cluster.view)
         #expect(plan.steps.isEmpty)
         #expect(plan.blockers.contains { "\($0.error)".contains("link between") })
     }
 
     private func blockers(toStopping node: Int, in cluster: PlannedCluster) -> [String] {
-        let order = MaintenanceRequest(.nodes([PlannedCluster.id(node)]))
-        return MaintenancePlan(for: order, in: cluster.view).blockers.map { "\($0.error)" }
+        let request = MaintenanceRequest(.nodes([PlannedCluster.id(node)]))
+        return MaintenancePlan(for: request, in: cluster.view).blockers.map { "\($0.error)" }
     }
 
     @Test func `the only relay of a primary must not stop`() {

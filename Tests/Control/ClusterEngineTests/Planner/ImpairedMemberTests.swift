@@ -46,9 +46,9 @@ import Testing
         var cluster = cluster("ab")
         cluster.spec.preferredZones = ["a"]
         if isHold {
-            let order = FailoverRequest(
+            let request = FailoverRequest(
                 shard: cluster.shard(of: 0).id, successor: PlannedCluster.id(1), mode: .graceful)
-            cluster.start(.failover(order))
+            cluster.start(.failover(request))
             cluster.finish()
         } else {
             cluster.kill(0)
@@ -232,7 +232,7 @@ import Testing
             cluster.finish(as: .failed(.overloaded))
         }
         let modes = cluster.taken.map { step -> FailoverAccount.Mode? in
-            if case .failover(let order) = step.job { order.mode } else { nil }
+            if case .failover(let request) = step.job { request.mode } else { nil }
         }
         #expect(modes == [.graceful, .graceful, mode] && cluster.blockers == [.stepFailed])
     }

@@ -76,22 +76,22 @@ import Testing
 
     @Test func `an owner who asks again gets the same maintenance`() {
         var cluster = cluster("abc")
-        var order = MaintenanceRequest.of(1)
-        order.owner = "ansible"
-        let first = cluster.ask(order)
-        #expect(cluster.ask(order) == first)
+        var request = MaintenanceRequest.of(1)
+        request.owner = "ansible"
+        let first = cluster.ask(request)
+        #expect(cluster.ask(request) == first)
         cluster.end(first)
-        #expect(cluster.ask(order) != first)
+        #expect(cluster.ask(request) != first)
     }
 
     @Test func `a repeat is refused if its zone has got another node since the grant`() {
         var cluster = cluster("ab")
-        var order = MaintenanceRequest(.zone("b"))
-        order.owner = "ansible"
-        let id = cluster.ask(order)
+        var request = MaintenanceRequest(.zone("b"))
+        request.owner = "ansible"
+        let id = cluster.ask(request)
         cluster.serve()
         cluster.addSpare(in: "b")
-        #expect(cluster.start(.maintenance(order)) == .refused(.conflictingJob(id)))
+        #expect(cluster.start(.maintenance(request)) == .refused(.conflictingJob(id)))
     }
 
     @Test func `a node counts as gone if it is down, silent or another process`() {
@@ -142,10 +142,10 @@ import Testing
         let full = NodeMemory(byteCount: 200, limit: NodeMemory.Limit(byteCount: 100))
         var readings = MaintenanceReadings()
         readings.memory[PlannedCluster.id(1)] = full
-        var order = FailoverRequest(
+        var request = FailoverRequest(
             shard: cluster.shard(of: 0).id, successor: PlannedCluster.id(2), mode: .graceful)
-        order.expectedPrimary = PlannedCluster.id(0)
-        #expect(cluster.plan(of: id, readings).steps == [.handOver(order)])
+        request.expectedPrimary = PlannedCluster.id(0)
+        #expect(cluster.plan(of: id, readings).steps == [.handOver(request)])
         readings.memory[PlannedCluster.id(2)] = full
         #expect(cluster.plan(of: id, readings).blockers.count == 1)
     }
@@ -153,8 +153,8 @@ import Testing
     @Test func `the node that runs an import waits for its end`() {
         var cluster = cluster("ab")
         let id = cluster.ask(.of(1))
-        let order = ImportRequest(from: .file("dump.rdb"), by: PlannedCluster.id(1), boot: 1)
-        guard case .job(let job) = cluster.start(.keyImport(order)) else {
+        let request = ImportRequest(from: .file("dump.rdb"), by: PlannedCluster.id(1), boot: 1)
+        guard case .job(let job) = cluster.start(.keyImport(request)) else {
             Issue.record("no import has begun")
             return
         }
@@ -301,10 +301,10 @@ import Testing
         var cluster = cluster("ab")
         let id = cluster.ask(.of(1))
         cluster.serve()
-        let order = FailoverRequest(shard: cluster.shard(of: 0).id, mode: .graceful)
-        #expect(cluster.start(.failover(order)) == .refused(.conflictingJob(id)))
-        cluster.start(.failover(order), by: Job.shutdownPrefix + "0")
-        #expect(cluster.state.runningFailover(of: order.shard) != nil)
+        let request = FailoverRequest(shard: cluster.shard(of: 0).id, mode: .graceful)
+        #expect(cluster.start(.failover(request)) == .refused(.conflictingJob(id)))
+        cluster.start(.failover(request), by: Job.shutdownPrefix + "0")
+        #expect(cluster.state.runningFailover(of: request.shard) != nil)
     }
 
     @Test func `a failover prefers another replica, and its choice is handed over again`() {
@@ -328,8 +328,8 @@ import Testing
         let failure = ClusterError.preconditionFailed(
             expected: seen, actual: cluster.state.revision)
         #expect(cluster.grant(second, at: seen) == .refused(failure))
-        let order = FailoverRequest(shard: cluster.shard(of: 0).id, mode: .graceful)
-        guard case .job(let job) = cluster.start(.failover(order)) else {
+        let request = FailoverRequest(shard: cluster.shard(of: 0).id, mode: .graceful)
+        guard case .job(let job) = cluster.start(.failover(request)) else {
             Issue.record("no handover has begun")
             return
         }
@@ -376,15 +376,15 @@ import Testing
 
 extension MaintenanceRequest {
     fileprivate static func of(_ numbers: Int..., accepting tolerance: Tolerance = .none) -> Self {
-        var order = Self(.nodes(numbers.map(PlannedCluster.id)))
-        order.tolerance = tolerance
-        return order
+        var request = Self(.nodes(numbers.map(PlannedCluster.id)))
+        request.tolerance = tolerance
+        return request
     }
 }
 
 extension PlannedCluster {
     /// Of the open maintenances, in order.
-    fileprivate var statuses: [Maintenance.State] { state.openMaintenances.map(\.status) }
+    fileprivate var statuses: [Maintenance.State] { state.openMaintenances.map(\.state) }
 
     fileprivate func plan(
         of id: JobID, _ readings: MaintenanceReadings = MaintenanceReadings()
@@ -396,8 +396,8 @@ extension PlannedCluster {
         plan(of: id).blockers.map { "\($0.error)" }
     }
 
-    fileprivate func refusals(of order: MaintenanceRequest) -> [Blocker.Code] {
-        MaintenanceProspect(of: order, in: view).blockers.map(\.code)
+    fileprivate func refusals(of request: MaintenanceRequest) -> [Blocker.Code] {
+        MaintenanceProspect(of: request, in: view).blockers.map(\.code)
     }
 
     fileprivate mutating func useSync() {
@@ -405,8 +405,8 @@ extension PlannedCluster {
     }
 
     @discardableResult
-    fileprivate mutating func ask(_ order: MaintenanceRequest) -> JobID {
-        let outcome = start(.maintenance(order))
+    fileprivate mutating func ask(_ request: MaintenanceRequest) -> JobID {
+        let outcome = start(.maintenance(request))
         guard case .job(let id) = outcome else { preconditionFailure("the log answers \(outcome)") }
         return id
     }
@@ -422,9 +422,9 @@ extension PlannedCluster {
 
     /// Makes the handovers of each maintenance that waits, and grants it if it may be.
     fileprivate mutating func serve() {
-        for id in state.openMaintenances.filter({ $0.status == .waiting }).map(\.id) {
-            for case .handOver(let order) in plan(of: id).steps {
-                start(.failover(order), by: "maintenance")
+        for id in state.openMaintenances.filter({ $0.state == .waiting }).map(\.id) {
+            for case .handOver(let request) in plan(of: id).steps {
+                start(.failover(request), by: "maintenance")
                 finish()
             }
             if plan(of: id).isGrantable { #expect(grant(id, at: state.revision) == .changed) }

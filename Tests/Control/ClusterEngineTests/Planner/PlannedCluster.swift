@@ -84,7 +84,7 @@ struct PlannedCluster {
         taken.map { step in
             switch step.job {
             case .membership(let change): "\(change.action) \(change.node.high)"
-            case .failover(let order): "hand over \(order.successor?.high ?? 0)"
+            case .failover(let request): "hand over \(request.successor?.high ?? 0)"
             default: "move"
             }
         }
@@ -205,9 +205,9 @@ struct PlannedCluster {
         for job in state.jobs where job.status == .running {
             switch job.kind {
             case .plan, .maintenance, .archive: continue
-            case .failover(let order) where status == .succeeded:
-                if let successor = order.successor {
-                    failOver(order.shard, to: successor, .requested)
+            case .failover(let request) where status == .succeeded:
+                if let successor = request.successor {
+                    failOver(request.shard, to: successor, .requested)
                 }
             case .migration(let plan) where status == .succeeded:
                 for move in plan.moves { state.slots.assign(move.slots, to: move.target) }

@@ -130,12 +130,13 @@ import Testing
     @Test func `a long resharding ends no hold, and pushes no other kind of operation out`() {
         var cluster = cluster("ab ba")
         let shard = cluster.shard(of: 0).id
-        let order = FailoverRequest(shard: shard, successor: PlannedCluster.id(1), mode: .graceful)
-        cluster.start(.failover(order))
+        let request = FailoverRequest(
+            shard: shard, successor: PlannedCluster.id(1), mode: .graceful)
+        cluster.start(.failover(request))
         cluster.finish()
         let count = ClusterState.endedJobLimit + 10
         for slot in 0..<count { cluster.reshard(slot: slot, to: 2) }
-        #expect(cluster.state.jobs.contains { $0.kind == .failover(order) })
+        #expect(cluster.state.jobs.contains { $0.kind == .failover(request) })
         cluster.state.jobs = OrderedTable()
         let restraints = Restraints(in: cluster.view, cluster.spec)
         #expect(restraints.heldShards[shard] != nil && restraints.heldSlots.count == count)

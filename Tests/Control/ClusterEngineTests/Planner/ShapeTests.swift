@@ -65,6 +65,19 @@ import Testing
         #expect(cluster.plan.steps.isEmpty && cluster.blockers == [.noRoom])
     }
 
+    @Test func `no shard is emptied into a shard whose replica lacks the disk space`() {
+        var cluster = PlannedCluster("ab ba", spec(1, 1))
+        var bytes = SlotWeights()
+        for slot in SlotSet.all.slots { bytes[slot] = 1 }
+        cluster.readings.slotBytes = bytes
+        for node in cluster.state.nodes {
+            var memory = NodeMemory(byteCount: 8_192, limit: .init())
+            memory.diskRoom = cluster.state.role(of: node.id) == .replica ? 100 : 100_000
+            cluster.readings.memory[node.id] = memory
+        }
+        #expect(cluster.plan.steps.isEmpty && cluster.blockers == [.noRoom])
+    }
+
     @Test func `without a number of shards, one that an operator prepares is left alone`() {
         var cluster = PlannedCluster("ab ba", spares: "ab", spec(nil, 1))
         cluster.apply(.replicate(PlannedCluster.id(5), cluster.shard(of: 4).id, expecting: nil))
@@ -135,12 +148,12 @@ import Testing
     @Test func `a primary that an operator has chosen stays for an hour`() {
         var cluster = PlannedCluster("ab bc", spec(2, 1))
         cluster.describe(3) { $0.promotion = .mustNot }
-        let order = FailoverRequest(
+        let request = FailoverRequest(
             shard: cluster.shard(of: 0).id, successor: PlannedCluster.id(1), mode: .graceful)
-        cluster.start(.failover(order))
+        cluster.start(.failover(request))
         cluster.run()
         #expect(cluster.primaryZones == "bb" && cluster.plan.isConverged)
-        #expect(OperatorHold.all(in: cluster.view).map(\.subject) == [.primary(order.shard)])
+        #expect(OperatorHold.all(in: cluster.view).map(\.subject) == [.primary(request.shard)])
         cluster.wait(seconds: 3_600)
         #expect(OperatorHold.all(in: cluster.view) == [])
         cluster.run()

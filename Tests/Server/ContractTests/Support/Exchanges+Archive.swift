@@ -64,12 +64,12 @@ extension Exchanges {
 
     @Sendable static func runRestore(_ cluster: StubCluster) {
         fillArchive(cluster)
-        var order = RestoreRequest(
+        var request = RestoreRequest(
             ArchiveReading(
                 StubArchive.backups[0], of: StubCluster.initialState.id, at: StubArchive.windowStart
             )
         )
-        order.pattern = Array("secret".utf8)
-        start(.archive(ArchiveRequest(.restore(order))), cluster)
+        request.pattern = Array("secret".utf8)
+        start(.archive(ArchiveRequest(.restore(request))), cluster)
     }
 }

@@ -44,12 +44,12 @@ extension Exchanges {
     @Sendable private static func run(_ cluster: StubCluster, _ phase: String) {
         prepare(cluster)
         cluster.follow { $0.holdsJobs = true }
-        let order = ImportRequest(
+        let request = ImportRequest(
             from: .server(host: "10.0.0.5", port: 6379), by: StubCluster.nodeIDs[0], boot: 3)
         cluster.apply(
             .createJob(
                 Job(
-                    id: job, kind: .keyImport(order), createdAt: StubCluster.created,
+                    id: job, kind: .keyImport(request), createdAt: StubCluster.created,
                     createdBy: "rest:127.0.0.1")))
         cluster.apply(.advanceJob(job, phase: phase))
     }

@@ -44,11 +44,11 @@ extension Exchanges {
     /// An analysis, of which the first shard has reported one slot.
     @Sendable private static func runKeyJob(_ cluster: StubCluster) {
         allowKeyJobs(cluster)
-        let order = KeyJobRequest(.analyze(AnalysisOptions()), matching: [0xFF, 0x2A])
+        let request = KeyJobRequest(.analyze(AnalysisOptions()), matching: [0xFF, 0x2A])
         cluster.apply(
             .createJob(
                 Job(
-                    id: job, kind: .keyJob(order), createdAt: StubCluster.created,
+                    id: job, kind: .keyJob(request), createdAt: StubCluster.created,
                     createdBy: "rest:127.0.0.1")))
         var found = StubCluster.preview
         found.result.analysis = KeyAnalysis(AnalysisOptions())

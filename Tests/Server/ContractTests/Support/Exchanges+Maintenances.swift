@@ -51,10 +51,10 @@ extension Exchanges {
 
     /// A maintenance of the last node waits.
     static func askForMaintenance(_ cluster: StubCluster) {
-        var order = MaintenanceRequest(.nodes([StubCluster.nodeIDs[3]]))
-        order.owner = "ann"
-        order.isOfAdmin = true
-        start(.maintenance(order), cluster)
+        var request = MaintenanceRequest(.nodes([StubCluster.nodeIDs[3]]))
+        request.owner = "ann"
+        request.isOfAdmin = true
+        start(.maintenance(request), cluster)
     }
 
     /// The same, granted a second later.

@@ -25,13 +25,13 @@ extension Exchanges {
     static func startUpload(in cluster: StubCluster, at position: Int = 0, merges: Bool = false) {
         prepare(cluster)
         cluster.follow { $0.holdsJobs = true }
-        let order = ImportRequest(
+        let request = ImportRequest(
             from: .upload(ImportUpload(name: "monday", byteCount: 10, keyCount: 100)),
             by: StubCluster.nodeIDs[position], boot: 3, merges: merges)
         cluster.apply(
             .createJob(
                 Job(
-                    id: job, kind: .keyImport(order), createdAt: StubCluster.created,
+                    id: job, kind: .keyImport(request), createdAt: StubCluster.created,
                     createdBy: "rest:127.0.0.1")))
     }
 

@@ -100,7 +100,7 @@ enum Exchanges {
 
     private static let failovers: [Exchange] = {
         let path = "/v1/failovers"
-        let order = "{\"shard_id\":\"\(shard)\"}"
+        let request = "{\"shard_id\":\"\(shard)\"}"
         let running: @Sendable (StubCluster) -> Void = { cluster in
             replicate(cluster)
             start(
@@ -109,24 +109,26 @@ enum Exchanges {
         let successor =
             "{\"shard_id\":\"\(shard)\",\"target_node_id\":\"\(emptyNode)\",\"mode\":\"forced\"}"
         return readsOfJob("Failover", path, running) + [
-            Exchange("startFailover", 202, .post(path, order)) {
+            Exchange("startFailover", 202, .post(path, request)) {
                 replicate($0)
                 $0.follow { $0.holdsJobs = true }
             },
             Exchange("startFailover", 200, .post(path + "?wait=10s", successor)) { replicate($0) },
-            Exchange("startFailover", 200, .post(path + "?dry_run=true", order)) { replicate($0) },
+            Exchange("startFailover", 200, .post(path + "?dry_run=true", request)) {
+                replicate($0)
+            },
             Exchange("startFailover", 404, .post(path, "{\"shard_id\":\"\(unknown)\"}")) {
                 replicate($0)
             },
-            Exchange("startFailover", 409, .post(path, order)) {
+            Exchange("startFailover", 409, .post(path, request)) {
                 replicate($0)
                 $0.follow { $0.refusal = .conflictingJob(job) }
             },
-            Exchange("startFailover", 422, .post(path, order)) {
+            Exchange("startFailover", 422, .post(path, request)) {
                 replicate($0)
                 $0.follow { $0.refusal = .idempotencyKeyReused("k") }
             },
-            Exchange("startFailover", 422, .post(path, order)) { cluster in
+            Exchange("startFailover", 422, .post(path, request)) { cluster in
                 replicate(cluster)
                 cluster.publish { $0.losing(StubCluster.nodeIDs[3]) }
             },

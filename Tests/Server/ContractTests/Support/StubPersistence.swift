@@ -12,6 +12,7 @@ final class StubPersistence: KeyPersistence {
     var removalCount: Int { removals.load(ordering: .relaxed) }
     var status: PersistenceStatus { PersistenceStatus(.everysec) }
     var isDamaged: Bool { false }
+    var hasUnsavedOrphans: Bool { false }
     var knownSetAside: [SetAsideData] {
         isReported.load(ordering: .relaxed) && removalCount == 0 ? entries : []
     }

@@ -24,15 +24,15 @@ final class StubUploads: KeyImports {
     }
 
     func begin(
-        _ job: JobID, _ order: ImportRequest, _ credentials: ImportCredentials,
+        _ job: JobID, _ request: ImportRequest, _ credentials: ImportCredentials,
         reportingTo service: ClusterService
     ) {}
-    func resume(_ job: JobID, _ order: ImportRequest, reportingTo service: ClusterService) {}
+    func resume(_ job: JobID, _ request: ImportRequest, reportingTo service: ClusterService) {}
     func fence(_ routes: ImportRoutes) async {}
     func survey(
-        _ order: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
+        _ request: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey {
-        var survey = await NoImports().survey(order, credentials, routes)
+        var survey = await NoImports().survey(request, credentials, routes)
         for address in routes.addresses {
             if let info = info.withLock({ $0 }) {
                 survey.targets.append(ImportTarget(address, keyCount: 0, info: info))

@@ -10,10 +10,10 @@ enum MaintenanceMetrics {
     static func write(_ view: ClusterView, at now: Int64, to page: inout MetricsText) {
         let all = view.state.maintenances
         page.family("ember_maintenance_windows", .gauge, "Recorded maintenance windows by state.")
-        for status in Maintenance.State.allCases {
-            page.sample(["state": status.rawValue], all.count { $0.status == status })
+        for state in Maintenance.State.allCases {
+            page.sample(["state": state.rawValue], all.count { $0.state == state })
         }
-        let start = all.filter { $0.status == .waiting }.map(\.job.createdAt).min() ?? now
+        let start = all.filter { $0.state == .waiting }.map(\.job.createdAt).min() ?? now
         page.gauge(
             "ember_maintenance_longest_wait_seconds",
             """
@@ -30,7 +30,7 @@ enum MaintenanceMetrics {
                     [
                         "node_id": "\(node.id)", "shard_id": "\(node.shard)",
                         "health": view.health(of: node.id).name,
-                        "state": maintenance.status.rawValue,
+                        "state": maintenance.state.rawValue,
                     ], 1)
             }
         }
