@@ -16,18 +16,18 @@ package enum AppendOnlyLogMarker {
         in root: some Disk, withLogOn disk: some Disk
     ) throws(AppendOnlyLogError) -> Bool {
         let names = try onDisk { () throws(DiskError) in try disk.list() }
-        let hasSegments = names.contains { KeySegment.firstNumber(ofName: $0) != nil }
+        let segments = names.filter { KeySegment.firstNumber(ofName: $0) != nil }
         let checkpoint = try KeyCheckpoint.read(from: disk)
         let markerSize = try onDisk { () throws(DiskError) in try root.byteCount(of: name) }
         if markerSize != nil {
-            guard !hasSegments, checkpoint == nil else { return false }
+            guard checkpoint == nil, try !hasRecords(segments, on: disk) else { return false }
             // This checkpoint proves that records are lost, also to later processes. The node may
             // have peers, so it starts. A lone primary stops when it learns its role.
             try KeyCheckpoint(flushed: 1, hasPeers: true).write(to: disk, flushing: true)
             return true
         }
         do throws(AppendOnlyLogError) {
-            if !hasSegments {
+            if segments.isEmpty {
                 // A killed process may have left a checkpoint that only the kernel has.
                 let first = checkpoint ?? KeyCheckpoint(flushed: 0, hasPeers: false)
                 try first.write(to: disk, flushing: true)
@@ -40,6 +40,17 @@ package enum AppendOnlyLogMarker {
         } catch {
             // A node with a full disk must still start. The next start creates the marker.
             guard error.isRetryable else { throw error }
+        }
+        return false
+    }
+
+    /// Whether any segment begins with an intact record. Emptied files count as missing.
+    private static func hasRecords(
+        _ segments: [String], on disk: some Disk
+    ) throws(AppendOnlyLogError) -> Bool {
+        for name in segments {
+            var reader = try KeySegmentReader(name, on: disk)
+            if try reader.hasPreamble(), try reader.next({ _, _ in }) { return true }
         }
         return false
     }

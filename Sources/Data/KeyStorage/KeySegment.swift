@@ -124,6 +124,8 @@ struct KeySegmentReader<Storage: Disk> {
     /// Whether an intact record behind the position says that record `number` was flushed. Tries
     /// every offset: the length of a damaged record is not to be trusted.
     func proves(flushOf number: UInt64) throws(AppendOnlyLogError) -> Bool {
+        // A crash can leave a new file that is shorter than the preamble.
+        guard !isAtEnd else { return false }
         let bytes = try onDisk { () throws(DiskError) in
             try disk.read(name, from: position, count: byteCount - position)
         }

@@ -30,6 +30,26 @@ import Testing
         #expect(!next.store.isDamaged)
     }
 
+    @Test(arguments: [0, 7, 16])
+    func `files without their content count as missing`(byteCount: Int) throws {
+        let volume = SimVolume()
+        try start(on: volume).flush()
+        for name in try volume.root.list() {
+            let size = try volume.root.byteCount(of: name) ?? 0
+            try volume.root.truncate(name, to: min(size, byteCount))
+        }
+        let next = try start(on: volume)
+        #expect(next.store.isDamaged)
+    }
+
+    @Test func `an empty segment that a crash has left is no damage`() throws {
+        let volume = SimVolume()
+        try start(on: volume).flush()
+        try volume.root.create("keys-0000000000000100")
+        let next = try start(on: volume)
+        #expect(!next.store.isDamaged)
+    }
+
     @Test(arguments: 0..<30)
     func `a power cut neither invents a loss nor hides one`(operations: Int) throws {
         var generator = SplitMix64(seed: UInt64(operations))

@@ -52,6 +52,7 @@ package final class SimDisk: Disk {
     }
 
     package func read(_ name: String, from offset: Int, count: Int) throws(DiskError) -> [UInt8] {
+        precondition(offset >= 0 && count >= 0, "\(count) bytes at \(offset) of \(name)")
         let bytes = try file(name, .read).cached
         return Array(bytes[min(offset, bytes.count)..<min(offset + count, bytes.count)])
     }
