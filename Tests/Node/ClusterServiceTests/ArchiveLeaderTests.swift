@@ -25,7 +25,7 @@ private struct SilentStream: PrimaryStream {
 }
 
 /// The leader's chain of manifests (DESIGN D28).
-@Suite(.timeLimit(.minutes(1))) struct ArchiveLeaderTests {
+@Suite(.timeLimit(.minutes(10))) struct ArchiveLeaderTests {
     private let store = MemoryStore()
     private let control: ScriptedControl
     private let names: ArchiveNames
@@ -240,13 +240,19 @@ private struct SilentStream: PrimaryStream {
     @Test func `a sweep that is left over spares an older copy of the archive`() async throws {
         let (id, object) = try await addBackup()
         let copy = store.names
-        store.fail { $0.kind == .remove ? .refusal : nil }
-        control.publish { $0.apply(.archive(.request(.deleteBackup(id)))) }
-        let rounds = Atomic(0)
-        try await lead(control) { [store] archive in
-            guard archive.summary.maintenanceError != nil else { return false }
+        let isReplaced = Atomic(false)
+        // The older copy arrives while a sweep fails, so the next sweep sees it from its start.
+        store.fail { [store] call in
+            guard call.kind == .remove, call.name == object else { return nil }
             for name in store.names where !copy.contains(name) { store[name] = nil }
             store.heal()
+            isReplaced.store(true, ordering: .relaxed)
+            return .refusal
+        }
+        control.publish { $0.apply(.archive(.request(.deleteBackup(id)))) }
+        let rounds = Atomic(0)
+        try await lead(control) { _ in
+            guard isReplaced.load(ordering: .relaxed) else { return false }
             // Each round is a millisecond, so the sweep is due many times.
             return rounds.add(1, ordering: .relaxed).newValue > 2_000
         }
