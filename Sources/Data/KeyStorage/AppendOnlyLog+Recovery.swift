@@ -14,8 +14,8 @@ package struct RecoveredAppendOnlyLog<Storage: Disk> {
     package let repair: String?
     /// What the log lacks.
     package let loss: JournalLoss
-    /// A description of the damage, and the name of the files that it has made useless.
-    package let damage: (reason: String, setAside: SetAsideID)?
+    /// A description of the damage, and the name of the files that it has made useless, if any.
+    package let damage: (reason: String, setAside: SetAsideID?)?
 }
 
 extension RecoveredAppendOnlyLog: Sendable where Storage: Sendable {}
@@ -44,12 +44,22 @@ extension AppendOnlyLog {
         try repair(scan, settingAside: id, on: disk)
         try replay(scan, on: disk, take, endFile)
         let hasCheckpoint = try id == nil ? ensureCheckpoint(for: scan, on: disk) : true
+        let setAside = try hasFiles(of: id, on: disk) ? id : nil
         return RecoveredAppendOnlyLog(
             log: AppendOnlyLog(disk, settings, scan, hasCheckpoint: hasCheckpoint),
             recordCount: scan.nextNumber - scan.bases.start.number,
             byteCount: scan.position - scan.bases.start.position,
             repair: id == nil ? scan.repair : nil, loss: scan.loss,
-            damage: id.map { (scan.damage?.fault ?? "", $0) })
+            damage: scan.damage.map { (reason: $0.fault, setAside: setAside) })
+    }
+
+    /// Records that have vanished leave nothing to set aside.
+    private static func hasFiles(
+        of id: SetAsideID?, on disk: Storage
+    ) throws(AppendOnlyLogError) -> Bool {
+        guard let id else { return false }
+        let entries = try onDisk { () throws(DiskError) in try SetAsideFiles.list(on: disk) }
+        return entries.contains { $0.id == id }
     }
 
     /// Gives a new log, or one of an older version, its first checkpoint. One that no record

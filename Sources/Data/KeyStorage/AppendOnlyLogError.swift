@@ -6,8 +6,8 @@ package enum AppendOnlyLogError: Error, Hashable, Sendable {
     case disk(LogError)
     /// A file is not as it was written and flushed.
     case damaged(file: String, offset: Int, why: String)
-    /// The beginning is not there.
-    case missing(before: String)
+    /// The beginning is not there. `before` is the first file that is left, if there is one.
+    case missing(before: String?)
     /// Only a later version of this software can read the file.
     case unknownFormat(file: String, offset: Int)
     /// The records are intact and make no sense together.
@@ -35,7 +35,8 @@ extension AppendOnlyLogError: CustomStringConvertible {
         switch self {
         case .disk(let error): "\(error)"
         case .damaged(let file, let offset, let why): "\(file) is damaged at byte \(offset): \(why)"
-        case .missing(let file): "the append-only log files before \(file) are missing"
+        case .missing(.none): "all append-only log files are missing"
+        case .missing(let file?): "the append-only log files before \(file) are missing"
         case .unknownFormat(let file, let offset):
             "\(file) uses a format at byte \(offset) that this version cannot read"
         case .contradictory(let file, let offset, let why):

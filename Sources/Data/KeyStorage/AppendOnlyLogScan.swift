@@ -148,12 +148,12 @@ struct AppendOnlyLogScan {
         let isProven = try isFlushed(nextNumber, by: rest, on: disk)
         guard isProven || isCheckpointLost && isTorn else { return nil }
         guard let number = rest.first, number <= nextNumber else {
+            guard let last = segments.last else { return .missing(before: nil) }
             return .damaged(
-                file: segments.last?.name ?? KeySegment.name(nextNumber),
-                offset: segments.last?.byteCount ?? 0,
+                file: last.name, offset: last.byteCount,
                 why: """
-                    the file is truncated, and fsynced records from \(nextNumber) onward are \
-                    missing
+                    the file is truncated or the next file is gone, so fsynced records from \
+                    \(nextNumber) onward are missing
                     """)
         }
         let faultOffset = segments.last.flatMap { $0.firstNumber == number ? $0.byteCount : nil }

@@ -10,6 +10,8 @@ enum KeySegment {
     static let preambleByteCount = 16
     private static let version: UInt32 = 1
     static let namePrefix = "keys-"
+    /// No log has other record numbers. Recovery would overflow when it counts from one of them.
+    private static let recordNumbers: ClosedRange<UInt64> = 1...UInt64(Int64.max)
 
     static var preamble: [UInt8] {
         Array("EMBRKEYS".utf8) + withUnsafeBytes(of: version.littleEndian) { Array($0) }
@@ -22,7 +24,8 @@ enum KeySegment {
     static func firstNumber(ofName name: String) -> UInt64? {
         guard name.hasPrefix(namePrefix) else { return nil }
         let digits = name.dropFirst(namePrefix.count)
-        return UInt64(hexadecimal: digits).flatMap { $0.hexadecimal == digits ? $0 : nil }
+        guard let number = UInt64(hexadecimal: digits), recordNumbers ~= number else { return nil }
+        return number.hexadecimal == digits ? number : nil
     }
 }
 

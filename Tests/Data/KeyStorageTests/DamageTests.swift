@@ -44,7 +44,8 @@ import Testing
         try apply(corruption, to: primary())
         let before = try contents()
         let error = #expect(throws: AppendOnlyLogError.self) { try KeptStore(volume) }
-        #expect(error?.description.hasPrefix("keys-0") == true)
+        let start = corruption == .allFiles ? "all append-only log files are missing" : "keys-0"
+        #expect(error?.description.hasPrefix(start) == true)
         #expect(error?.description.contains("--repair-keys") == true)
         #expect(try contents() == before)
     }

@@ -50,6 +50,27 @@ import Testing
         #expect(!next.store.isDamaged)
     }
 
+    @Test func `a missing log is reported as missing, with nothing set aside`() throws {
+        _ = try start(on: SimVolume())
+        let empty = SimVolume()
+        _ = try AppendOnlyLogMarker.reconcile(in: dataDirectory.root, withLogOn: empty.root)
+        let damage = try AppendOnlyLog.recover(on: empty.root) { _, _ in }.damage
+        let reason = damage?.reason
+        let setAside = damage?.setAside
+        #expect(reason == "all append-only log files are missing")
+        #expect(setAside == nil)
+    }
+
+    @Test(arguments: ["keys-0000000000000000", "keys-ffffffffffffffff"])
+    func `a file with an impossible record number is ignored`(name: String) throws {
+        let volume = SimVolume()
+        try start(on: volume).flush()
+        try volume.root.create(name)
+        try volume.root.write([UInt8](repeating: 1, count: 100), to: name, at: 0)
+        let next = try start(on: volume)
+        #expect(!next.store.isDamaged)
+    }
+
     @Test(arguments: 0..<30)
     func `a power cut neither invents a loss nor hides one`(operations: Int) throws {
         var generator = SplitMix64(seed: UInt64(operations))

@@ -106,6 +106,15 @@ import WireCodec
         await second.replication.stop()
     }
 
+    @Test func `a dangling link to the keys directory is explained`() throws {
+        let folder = try TemporaryDirectory()
+        let directory = try DataDirectory(folder("node"))
+        try FileManager.default.createSymbolicLink(
+            atPath: folder("node/keys"), withDestinationPath: folder("volume"))
+        let error = #expect(throws: DataDirectoryError.self) { _ = try directory.openKeys() }
+        #expect(error?.description.hasPrefix(folder("node/keys") + " is a symbolic link") == true)
+    }
+
     /// Their connections would be closed when another node is the primary.
     @Test func `a handover waits for replies that wait for the disk`() async throws {
         let folder = try TemporaryDirectory()

@@ -26,7 +26,7 @@ extension ReplicationService {
         in directory: DataDirectory, _ flushing: PersistenceStatus.Flushing,
         _ settings: AppendOnlyLogSettings = AppendOnlyLogSettings(), acceptsLoss: Bool = false
     ) throws -> any KeyPersistence {
-        let disk = try directory.root.directory(DataDirectory.keysName)
+        let disk = try directory.openKeys()
         if try AppendOnlyLogMarker.reconcile(in: directory.root, withLogOn: disk) {
             log.warning(
                 """
@@ -146,13 +146,14 @@ extension ReplicationService {
             let next =
                 store.value?.isDamaged == true
                 ? """
-                waiting to copy the data from another node of the shard; if no other node has the \
-                data, start this node once with --repair-keys
+                waiting to copy the data from another node of the shard; start all nodes of the \
+                shard that are down, or mount a missing volume and restart this node; only if no \
+                node has the data, start this node once with --repair-keys
                 """
-                : "continuing with the writes that precede the damaged part"
-            log.error(
-                "the append-only log is damaged; \(next)",
-                metadata: ["damage": "\(reason)", "set_aside": "\(id)"])
+                : "continuing with any writes that precede the damaged part"
+            var metadata: Logger.Metadata = ["damage": "\(reason)"]
+            if let id { metadata["set_aside"] = .string(id.description) }
+            log.error("the append-only log is damaged; \(next)", metadata: metadata)
         }
         if let repair = recovered.repair {
             log.notice("append-only log repaired after a crash", metadata: ["repair": "\(repair)"])
@@ -209,6 +210,31 @@ private final class KeysOnDisk: KeyPersistence {
 
 extension DataDirectory {
     static let keysName = "keys"
+
+    /// Opens the directory of the append-only log, and creates it if nothing has its name.
+    func openKeys() throws -> FileDisk {
+        do throws(DiskError) {
+            return try root.directory(Self.keysName)
+        } catch {
+            guard error.operation == .list, case .failed(let code) = error.reason else {
+                throw error
+            }
+            let keys = "\(path)/\(Self.keysName)"
+            guard code == ENOENT else {
+                throw DataDirectoryError(
+                    """
+                    cannot open \(keys): \(String(cString: strerror(code))); check that it is a \
+                    directory, and check its owner and permissions
+                    """)
+            }
+            throw DataDirectoryError(
+                """
+                \(keys) is a symbolic link to a directory that does not exist. Mount its volume or \
+                correct the link, and start the node again. If the data is lost for good, create \
+                an empty directory at the link's target.
+                """)
+        }
+    }
 
     /// Puts the keys of earlier processes aside, because this one does not keep its own. Otherwise
     /// a later process would bring old values back.
