@@ -108,7 +108,7 @@ struct FailoverPlan: Equatable, Sendable {
             $0.node != best.node && $0.isWhole && $0.offset <= best.offset
                 && $0.history <= best.history
         }
-        let former = situation.formerMember(upTo: best.offset)
+        let former = situation.formerMember(behind: best)
         let listed = others.map { situation.member($0.answer, behind: successor) }
         inSync = (listed + [chosen, former]).compactMap(\.self).sorted { $0.node < $1.node }
         lostBytes = Self.loss(of: best, among: judged, in: situation)
@@ -118,9 +118,16 @@ struct FailoverPlan: Equatable, Sendable {
     var blocker: String {
         let names = awaited.map(\.short).joined(separator: ", ")
         if isDamaged, let damaged = candidates.first {
-            return "node \(damaged.node.short) has a damaged append-only log; waiting for "
-                + (awaited.isEmpty ? "" : "\(names), or for ")
-                + "that node to be restarted with --repair-keys"
+            guard awaited.isEmpty else {
+                return """
+                    node \(damaged.node.short) has a missing or damaged append-only log; start \
+                    \(names), which may have the keys, or mount the log's volume if it is missing
+                    """
+            }
+            return """
+                node \(damaged.node.short) has a missing or damaged append-only log; mount its \
+                volume if it is missing, or else restart that node with --repair-keys
+                """
         }
         if !awaited.isEmpty, let fit = candidates.first {
             return """
@@ -310,10 +317,11 @@ extension FailoverPlan.Situation {
 
     /// The primary that has handed over, if it has nothing that its successor lacks. It takes over
     /// again should the successor stop at once.
-    fileprivate func formerMember(upTo offset: UInt64) -> InSyncMember? {
+    fileprivate func formerMember(behind successor: Judged) -> InSyncMember? {
         guard hasHandedOver, !hasReturned, let answer = answers[shard.primary],
             answer.report.isComplete, let position = answer.report.position,
-            position.history == shard.primarySince, position.offset <= offset
+            position.history == shard.primarySince, position.history == successor.history,
+            position.offset <= successor.offset
         else { return nil }
         return InSyncMember(node: shard.primary, boot: answer.process.boot)
     }

@@ -55,6 +55,12 @@ import WireCodec
         #expect(plan.inSync.map(\.node) == [Self.node(2), Self.node(3)])
     }
 
+    @Test func `a former primary is not in sync with a successor of another history`() {
+        let answers = [answer(1, 0), answer(4, 125, history: 10)]
+        let plan = plan(answers, mode: .unsafe, named: 4, hasHandedOver: true)
+        #expect(plan.inSync.map(\.node) == [Self.node(4)])
+    }
+
     @Test func `a replica that has caught up takes over before it is listed`() {
         let rule = CatchUpRule(ageLimit: .seconds(10), generationDigest: 7)
         func verdicts(age: UInt64, digest: UInt64, by rule: CatchUpRule?) -> [FailoverCandidate
@@ -90,6 +96,7 @@ import WireCodec
         #expect(alone.successor == nil)
         #expect(alone.awaited == [2, 3, 4].map(Self.node))
         #expect(alone.blocker.contains("damaged append-only log"))
+        #expect(alone.blocker.contains("mount") && !alone.blocker.contains("--repair-keys"))
         let empty = [2, 3, 4].map { answer($0, nil) }
         #expect(plan([damaged] + empty, hasReturned: true, isLate: true).successor == nil)
         let healthy = answer(4, 90, boot: 2, isRecovered: true)
