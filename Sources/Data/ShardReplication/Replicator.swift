@@ -72,6 +72,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package private(set) var totals = ReplicationTotals()
     /// The last 16 links that have ended, the newest last.
     package private(set) var ended: [EndedLink] = []
+    /// Whether this replica was refused with ``LinkEnd/primaryLostKeys``, and not accepted since.
+    package private(set) var hasPrimaryLostKeys = false
     /// A comparison of the stores that is under way, or the last one.
     package var verification: Verification?
     /// Clients wait until replicas have acknowledged their writes.
@@ -117,6 +119,9 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// Takes a new role and ends all links. The same assignment again changes nothing.
     package func follow(_ assignment: ReplicationAssignment, at now: Instant) {
         guard assignment != self.assignment else { return }
+        if assignment.isPrimary || assignment.shard != self.assignment?.shard {
+            hasPrimaryLostKeys = false
+        }
         self.assignment = assignment
         store.boot = assignment.boot
         store.keyspaceKind = assignment.keyspace
@@ -259,6 +264,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
                 let offset = store.offset
                 primary?.acceptsCopy = pause == nil
                 try primary?.receive(bytes, into: store, at: now)
+                if primary?.phase != .asking { hasPrimaryLostKeys = false }
                 if primary?.phase == .following { backoff = LinkBackoff() }
                 current = primary?.current ?? current
                 primaryOffset = primary?.primaryOffset ?? primaryOffset
@@ -328,6 +334,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     private func end(_ id: LinkID, _ reason: LinkEnd, at now: Instant) {
         var farewell: [UInt8] = []
         if let link = primary, link.id == id {
+            if reason == .refused(LinkEnd.primaryLostKeys.farewell) { hasPrimaryLostKeys = true }
             if reason != .roleChanged { planRetry(after: link, at: now) }
             primary = nil
             note(EndedLink(node: link.primary, end: reason, time: now))

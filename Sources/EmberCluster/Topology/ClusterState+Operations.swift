@@ -1,4 +1,4 @@
-// What clients call operations: the jobs of the log, and the failovers that no job has requested.
+// An operation of the API is either a job in the log or an automatic failover.
 
 extension ClusterState {
     /// The jobs, and an ended job for each failover on record that has none. In no order.

@@ -27,6 +27,8 @@ package struct HealthReport: Hashable, Sendable {
     package var links: [Link] = []
     /// The share in which a replica's link to its primary made no progress.
     package var stalledShare = 0
+    /// Whether that primary refuses the replica, because the replica has keys that it has lost.
+    package var hasPrimaryLostKeys = false
     /// ``Shard/primarySince`` of that primary; 0 if the node is no replica.
     package var primarySince: Revision = 0
     /// Members that the node reaches only through another one; at most ``cutPeerLimit``.
@@ -38,6 +40,7 @@ package struct HealthReport: Hashable, Sendable {
     /// the loss on a worse one may be the fault of its other end.
     package subscript(cause: Impairment.Cause) -> Int {
         switch cause {
+        case .primaryLostKeys: hasPrimaryLostKeys ? 100 : 0
         case .diskFull: diskFullShare
         case .fsyncOverdue: fsyncAge
         case .diskSlow: slowWriteShare

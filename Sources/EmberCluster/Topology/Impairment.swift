@@ -3,6 +3,9 @@
 public struct Impairment: Identifiable, Hashable, Sendable {
     /// The kind of fault. The raw values are in the log.
     public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
+        /// It is a replica with keys that its primary has lost, so the primary refuses it. This
+        /// cause comes first, because any other one would let the autopilot replace the replica.
+        case primaryLostKeys = 6
         /// Its disk has no room for keys.
         case diskFull = 0
         /// An fsync has not returned in time.
@@ -19,6 +22,7 @@ public struct Impairment: Identifiable, Hashable, Sendable {
         /// As documents, metrics and logs name it.
         public var name: String {
             switch self {
+            case .primaryLostKeys: "primary_lost_keys"
             case .diskFull: "disk_full"
             case .fsyncOverdue: "fsync_overdue"
             case .diskSlow: "disk_slow"
@@ -31,6 +35,7 @@ public struct Impairment: Identifiable, Hashable, Sendable {
         /// The rest of a clause that begins with the node.
         package var predicate: String {
             switch self {
+            case .primaryLostKeys: "has keys that its primary has lost"
             case .diskFull: "has a full disk"
             case .fsyncOverdue: "has a stalled fsync"
             case .diskSlow: "has a slow disk"
@@ -60,6 +65,7 @@ public struct Impairment: Identifiable, Hashable, Sendable {
         let others = peers.map { "node \($0.short)" }.joined(separator: ", ")
         let detail =
             switch cause {
+            case .primaryLostKeys: "it does not replicate, because a sync would erase those keys"
             case .diskFull: "its disk had no space for writes \(measured) % of the time"
             case .fsyncOverdue: "fsync had not returned after \(measured) ms"
             case .diskSlow: "it waited for slow disk writes \(measured) % of the time"

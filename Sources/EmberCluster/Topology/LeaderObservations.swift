@@ -50,6 +50,11 @@ extension ClusterState {
         return cutLink(from: node, toAnyOf: [shard.primary] + shard.replicas)
     }
 
+    /// Whether the node is a replica that may have the only copy of keys that its primary has lost.
+    package func holdsLostKeys(_ node: NodeID) -> Bool {
+        impairments[node]?.cause == .primaryLostKeys
+    }
+
     /// Forgets removed members, and that a node could not follow a primary which it no longer has.
     mutating func dropOutdatedObservations() {
         guard !impairments.isEmpty || !clockSkews.isEmpty || !cutLinks.isEmpty else { return }
@@ -60,6 +65,11 @@ extension ClusterState {
 
     private func isCurrent(_ impairment: Impairment) -> Bool {
         guard let shard = nodes[impairment.id].flatMap({ shards[$0.shard] }) else { return false }
+        if impairment.cause == .primaryLostKeys {
+            // Another primary of the same shard may lack the keys too.
+            return shard.primary != impairment.id
+                && impairment.peers.allSatisfy { nodes[$0] == nil || nodes[$0]?.shard == shard.id }
+        }
         guard impairment.cause == .outOfSync else { return true }
         return shard.primary != impairment.id && impairment.peers.allSatisfy { $0 == shard.primary }
     }

@@ -121,9 +121,9 @@ package struct ReadinessCheck: Sendable {
             return ReadinessCheck(
                 .keysLoaded, false,
                 """
-                the node's data files are damaged or missing, so it is waiting to sync from \
-                another node of its shard; if no other node has the keys, start this node once \
-                with --repair-keys
+                the node's data files are damaged or missing; start all other nodes of its shard \
+                so that it can sync, or mount its missing volume and restart it; only if no node \
+                has the keys, start it once with --repair-keys
                 """)
         }
         return ReadinessCheck(

@@ -214,6 +214,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         updateInSync(at: now)
         handOverIfFull(at: now)
         replies.effects.replication(isStalled: member.isStalled(at: now))
+        replies.effects.primary(hasLostKeys: replicator.hasPrimaryLostKeys)
         ports.note(.statusChanged)
     }
 

@@ -329,6 +329,7 @@ final class ControlLoop: BusReceiver {
             since: data.writingSince, isFull: published.effects.refusesWrites)
         engine.keyDisk(data.diskActivity)
         engine.replication(isStalled: published.effects.isReplicationStalled)
+        engine.primary(hasLostKeys: published.effects.hasPrimaryLostKeys)
         engine.memory(isFull: published.isMemoryFull)
         engine.takeTurn(whileThreadsUse: version, offset: offset, at: NodeClock.now())
             .carryOut(through: self)

@@ -141,6 +141,21 @@ import WireCodec
         #expect(cluster.run(for: .seconds(15)) { impairments(cluster).isEmpty })
     }
 
+    @Test func `a replica with lost keys stays listed until it follows its primary`() throws {
+        let cluster = try replicated(isInSync: false)
+        cluster.nodes[1].engine?.primary(hasLostKeys: true)
+        cluster.run(for: .seconds(3))
+        #expect(impairments(cluster).map(\.cause) == [.primaryLostKeys])
+        cluster.kill(1)
+        cluster.run(for: .seconds(20))
+        cluster.start(1)
+        cluster.nodes[1].engine?.replication(isStalled: true)
+        cluster.run(for: .seconds(20))
+        #expect(impairments(cluster).map(\.cause) == [.primaryLostKeys])
+        cluster.nodes[1].engine?.replication(isStalled: false)
+        #expect(cluster.run(for: .seconds(15)) { impairments(cluster).isEmpty })
+    }
+
     @Test func `a former primary whose log hangs redirects to its successor`() throws {
         let cluster = try replicated()
         let slot = try #require(HashSlot(0))

@@ -24,6 +24,7 @@ extension Draw {
         report.slowWriteShare = int(0...100)
         report.starvedShare = int(0...100)
         report.stalledShare = int(0...100)
+        report.hasPrimaryLostKeys = report.stalledShare > 90
         report.primarySince = counter()
         report.links = list(0...HealthReport.linkLimit) {
             HealthReport.Link(to: $0.node(), loss: $0.int(0...100))

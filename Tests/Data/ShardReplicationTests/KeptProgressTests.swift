@@ -163,6 +163,9 @@ import WireCodec
         pass(world, 100)
         #expect(world.nodes[2].send("GET", "key") == "$1\r\n1\r\n")
         #expect(world.nodes[1].replicator.ended.last?.end == .primaryLostKeys)
+        #expect(world.nodes[2].replicator.hasPrimaryLostKeys)
+        world.lead(2, since: 3)
+        #expect(!world.nodes[2].replicator.hasPrimaryLostKeys)
     }
 
     @Test func `a part of a copy is not served without a disk either`() {

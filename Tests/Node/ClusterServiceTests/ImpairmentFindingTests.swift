@@ -29,6 +29,23 @@ import Testing
         #expect(findings(replica.view) == [])
     }
 
+    @Test func `a replica with keys that its primary has lost is offered both ways out`() throws {
+        let view = draft(node(3), .primaryLostKeys).view
+        let finding = try #require(findings(view).first)
+        #expect(finding.evidence.contains("has keys that its primary has lost"))
+        #expect(finding.remedy.contains("unsafe failover") && finding.remedy.contains("discard"))
+        #expect(ClusterSummary(view).health == .degraded)
+        #expect(draft(node(1), .primaryLostKeys).state.impairments.isEmpty)
+    }
+
+    @Test func `a dead replica with lost keys is not promised a replacement`() throws {
+        var dead = draft(node(3), .primaryLostKeys)
+        dead.health[3] = .dead
+        let rules = FindingRules(dead.view, ClusterSummary(dead.view), wallTime: 10)
+        let finding = try #require(rules.findings(.nodeDown).first)
+        #expect(finding.remedy.contains("not replaced automatically"))
+    }
+
     @Test func `a node shows its overdue fsync without the log`() {
         var view = ViewDraft.three.view
         view.condition.overdueFsync = .seconds(3)

@@ -45,6 +45,13 @@ struct SpecFindingTests {
         #expect(await findings(cluster(replicas: [2, 1, 1])) == [])
     }
 
+    @Test func `a plan that waits for a decision on lost keys has a finding`() {
+        let view = cluster(replicas: [1, 1, 1]).view
+        var rules = FindingRules(view, ClusterSummary(view), wallTime: 0)
+        rules.plan = plan(with: .primaryLostKeys, "lost")
+        #expect(rules.findings(.specBlocked).map(\.evidence) == ["lost"])
+    }
+
     @Test func `shards that all lack a node are degraded, with one finding`() async {
         let draft = cluster(replicas: [0, 0, 0, 0, 0])
         #expect(ClusterSummary(draft.view).health == .degraded)

@@ -16,6 +16,9 @@ extension ClusterEngine {
         dataPath.replication(isStalled: isStalled)
     }
 
+    /// Says whether this node is a replica with keys that its primary has lost.
+    package mutating func primary(hasLostKeys: Bool) { meter.hasPrimaryLostKeys = hasLostKeys }
+
     /// Says how much processor time all threads of this process have used since its start.
     package mutating func processor(hasRunFor time: Duration) { meter.processorTime = time }
 

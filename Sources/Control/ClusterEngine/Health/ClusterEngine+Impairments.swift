@@ -136,5 +136,7 @@ extension ClusterState {
 extension Impairment {
     /// Whether another node would be a better voter. The log has a reserve on a full disk, and Raft
     /// itself reacts when that is used up.
-    var slowsConsensus: Bool { !isWidespread && cause != .outOfSync && cause != .diskFull }
+    var slowsConsensus: Bool {
+        !isWidespread && cause != .outOfSync && cause != .primaryLostKeys && cause != .diskFull
+    }
 }

@@ -8,6 +8,9 @@ import EmberCluster
 ///
 /// Only nodes with a symptom, and those that the log lists, send reports. Without a report the log
 /// stays as it is, so a new leader clears nothing before it has evidence.
+///
+/// The cause `primaryLostKeys` protects a replica from the autopilot. So it needs no confirmation,
+/// and it stays in the log while the replica is down.
 struct HealthJudge: Sendable {
     /// The leader's knowledge besides the reports.
     struct Situation: Sendable {
@@ -52,7 +55,9 @@ struct HealthJudge: Sendable {
         let oldest = now.advanced(by: .zero - situation.limits.window)
         members.removeAll { $0.heardAt < oldest || situation.downSince[$0.id] != nil }
         var impairments = situation.state.impairments
-        impairments.removeAll { situation.downSince[$0.id] ?? now < oldest }
+        impairments.removeAll {
+            $0.cause != .primaryLostKeys && (situation.downSince[$0.id] ?? now) < oldest
+        }
         let common = Impairment.Cause.allCases.filter { isCommon($0, situation) }
         for var member in members {
             guard let node = situation.state.nodes[member.id],
@@ -69,7 +74,7 @@ struct HealthJudge: Sendable {
                 known?.isWidespread == true && (clear == nil || member.widespreadAt == nil)
             // A primary that none of its replicas can follow may still reach a spare.
             let isShared = clear.map {
-                $0 != .outOfSync
+                $0 != .outOfSync && $0 != .primaryLostKeys
                     && (common.contains($0)
                         || affectsOthers($0, than: member.id, in: shard, situation))
             }
@@ -78,6 +83,13 @@ struct HealthJudge: Sendable {
             next?.isWidespread = member.widespreadAt.map { $0 >= oldest } ?? false
             impairments[member.id] = next
             members[member.id] = member
+        }
+        // The log would drop a record that names a former primary when that node leaves the shard.
+        for record in impairments.elements where record.cause == .primaryLostKeys {
+            guard let node = situation.state.nodes[record.id],
+                let shard = situation.state.shards[node.shard]
+            else { continue }
+            impairments[record.id]?.peers = [shard.primary]
         }
         return impairments
     }
@@ -115,6 +127,7 @@ struct HealthJudge: Sendable {
             member.change = nil
             return known
         }
+        if found?.cause == .primaryLostKeys { return found }
         let isImpaired = found != nil
         let since = member.change.flatMap { $0.isImpaired == isImpaired ? $0.since : nil } ?? now
         member.change = (isImpaired, since)
@@ -139,6 +152,13 @@ struct HealthJudge: Sendable {
                 found.measured = report.loss(to: shard.primary)
                 found.peers = [shard.primary]
             case .packetLoss: found.peers = report.links.map(\.peer)
+            case .primaryLostKeys:
+                guard member.id != shard.primary,
+                    isKnown || report.primarySince == shard.primarySince
+                else { continue }
+                // A replica that has restarted is not refused again until it reaches its primary.
+                if isKnown { found.measured = max(found.measured, report.stalledShare) }
+                found.peers = [shard.primary]
             case .outOfSync:
                 let isListed = shard.inSync.contains(
                     InSyncMember(node: member.id, boot: member.boot))

@@ -32,7 +32,7 @@ struct HealthLimits: Sendable {
     /// A member is impaired from this value of `Impairment.measured` on.
     func threshold(of cause: Impairment.Cause) -> Int {
         switch cause {
-        case .diskFull, .cpuStarved, .outOfSync: 50
+        case .diskFull, .cpuStarved, .outOfSync, .primaryLostKeys: 50
         case .fsyncOverdue: Int((interval * 2).wholeMilliseconds)
         case .diskSlow: 25
         case .packetLoss: 10

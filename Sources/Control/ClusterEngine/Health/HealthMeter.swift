@@ -66,6 +66,8 @@ struct HealthMeter: Sendable {
     var links = LossMeter()
     /// Of all threads, since the start of the process.
     var processorTime = Duration.zero
+    /// This is a fact and not a measurement, so the next report has it without smoothing.
+    var hasPrimaryLostKeys = false
     /// As of the last interval.
     private(set) var report = HealthReport()
     private var full = Share()
@@ -141,6 +143,7 @@ struct HealthMeter: Sendable {
         report.slowWriteShare = slowWrites.endInterval(of: length)
         report.starvedShare = starved.endInterval(of: length)
         report.stalledShare = stalled.endInterval(of: length)
+        report.hasPrimaryLostKeys = hasPrimaryLostKeys && primarySince != 0
         report.primarySince = primarySince
         report.links = links.endInterval()
         return true

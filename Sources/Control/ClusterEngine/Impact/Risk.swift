@@ -148,6 +148,8 @@ extension Impact {
 
 private enum ShardRisk: Equatable {
     case losesLastCopy
+    /// The slots are separated from this replica, which has keys that its primary has lost.
+    case abandonsKeys(on: NodeID)
     case unserved
     case refusesWrites(WriteRefusal)
     case evictsKeys
@@ -161,7 +163,7 @@ private enum ShardRisk: Equatable {
 
     var code: Blocker.Code? {
         switch self {
-        case .losesLastCopy: .losesKeys
+        case .losesLastCopy, .abandonsKeys: .losesKeys
         case .unserved, .refusesWrites: .stopsWrites
         case .evictsKeys, .expiresKeys, .impairedPrimary, .fewReplicas, .needsEveryMember,
             .noSuccessor, .oneZone:
@@ -179,6 +181,8 @@ private enum ShardRisk: Equatable {
         switch self {
         case .losesLastCopy:
             "would lose what may be the last copy of the keys, because the primary is down"
+        case .abandonsKeys(let replica):
+            "would permanently lack the keys that node \(replica.short) has and its primary lost"
         case .unserved: "would be unavailable, because no replica could take over"
         case .refusesWrites(let refusal): "would refuse writes, because \(refusal.reason)"
         case .evictsKeys: "would evict keys immediately to get below maxmemory"
@@ -213,7 +217,16 @@ private struct ShardChange {
         return before.shards.filter { !$0.slots.intersection(shard.slots).isEmpty }
     }
 
-    var risks: [ShardRisk] {
+    var risks: [ShardRisk] { abandonedKeys + serviceRisks }
+
+    /// Promoting a replica brings its keys back only while it is in the shard that has their slots.
+    private var abandonedKeys: [ShardRisk] {
+        guard !before.state.impairments.isEmpty else { return [] }
+        let holders = sources.flatMap(\.members).filter { before.state.holdsLostKeys($0) }
+        return holders.filter { !shard.members.contains($0) }.map { ShardRisk.abandonsKeys(on: $0) }
+    }
+
+    private var serviceRisks: [ShardRisk] {
         guard shard.primary != nil else { return outage.map { [$0] } ?? [] }
         if let refusal = shard.writeRefusal, sources.contains(where: \.takesWrites) {
             return [.refusesWrites(refusal)]

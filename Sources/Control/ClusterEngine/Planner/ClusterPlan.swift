@@ -61,6 +61,8 @@ package struct ClusterPlan: Hashable, Sendable {
             case impairmentPersists = "impairment_persists"
             /// The step needs a link between two nodes that is cut.
             case linkCut = "link_cut"
+            /// A replica has keys that its primary has lost, and an operator must decide on them.
+            case primaryLostKeys = "primary_lost_keys"
         }
 
         package let code: Code

@@ -6,7 +6,8 @@ struct Layout {
     struct Member {
         enum Status {
             case up
-            /// Down, and may still come back within the wait; or under maintenance.
+            /// Down, and may still come back within the wait; or under maintenance; or it holds
+            /// keys that its primary has lost. The planner neither replaces nor uses such a member.
             case away
             /// Down for longer.
             case lost
@@ -240,9 +241,10 @@ private struct Census {
             view.state.failures[node.id].map { view.wallTimes.contains(where: $0.isOnProbation) }
             ?? false
         if Mutant.failedNodeLeadsAgain.isPlanted { isOnProbation = false }
+        var status: Layout.Member.Status = health.isPresent ? .up : isLost ? .lost : .away
+        if view.state.holdsLostKeys(node.id), view.state.holdsKeys(shard.id) { status = .away }
         return Layout.Member(
-            node: node, site: sites.site(of: node),
-            status: health.isPresent ? .up : isLost ? .lost : .away,
+            node: node, site: sites.site(of: node), status: status,
             aliveFor: health == .alive ? age : nil,
             inSync: isCopy ? shard.inSync.first { $0.node == node.id } : nil,
             maintenance: maintenance, isOnProbation: isOnProbation)

@@ -45,7 +45,14 @@ extension Planner {
             where member.status != .lost && member.inSync == nil && member.defect == nil {
                 let subject = "node:\(member.id)"
                 let name = "node \(member.id.short)"
-                if present.overdueCopies.contains(member.id) {
+                if view.state.holdsLostKeys(member.id) {
+                    let message =
+                        """
+                        \(name) has keys that its primary has lost, so the autopilot does not \
+                        replace it; promote it with an unsafe failover, or discard its keys
+                        """
+                    addBlocker(.primaryLostKeys, .copies, subject, message)
+                } else if present.overdueCopies.contains(member.id) {
                     let message =
                         """
                         \(name) is still not in sync with its primary; check its log, or replace \

@@ -33,6 +33,7 @@ extension Planner {
 
     private func defect(of replica: Layout.Member, in group: Layout.Group) -> Layout.Defect? {
         guard replica.maintenance != .granted, replica.status != .lost else { return nil }
+        if group.isServing, view.state.holdsLostKeys(replica.id) { return nil }
         if hasOutgrown(replica, group) { return .tooSmall }
         if Mutant.impairedReplicaKept.isPlanted { return nil }
         guard let record = view.state.failures[replica.id] else { return nil }
@@ -58,6 +59,11 @@ extension Planner {
     }
 
     // MARK: Faults of the shard
+
+    /// Whether a replica has keys that the primary has lost. Only an operator may give them up.
+    func hasLostKeys(_ group: Layout.Group) -> Bool {
+        group.replicas.contains { view.state.holdsLostKeys($0.id) }
+    }
 
     /// The node that had the same impairment in the same role, before this member got that role.
     ///
@@ -91,7 +97,7 @@ extension Planner {
     private mutating func notePersistentFault(
         of member: Layout.Member, in group: Layout.Group, _ goal: Goal
     ) -> Bool {
-        guard let cause = view.state.impairments[member.id]?.cause,
+        guard let cause = view.state.impairments[member.id]?.cause, cause != .primaryLostKeys,
             let former = predecessor(withFaultOf: member, in: group)
         else { return false }
         addBlocker(

@@ -147,7 +147,7 @@ extension Planner {
         let isReady =
             successor.inSync != nil && (isUrgent || isStable && group.primary.aliveFor != nil)
             && !group.isChanging && layout.handoverCount < Self.handoverLimit && delay == nil
-            && !isDeferred
+            && !isDeferred && (isUrgent || !hasLostKeys(group))
             && accept(risks(ofHandingOver: group, to: successor.id, isUrgent: isUrgent), goal)
         // A forced failover may lose writes, so it needs the same permission as an automatic one.
         let isForced =
@@ -177,6 +177,15 @@ extension Planner {
         if let stuck = involved.first(where: { groups[$0]?.primary.status == .lost }) {
             let message = "slots cannot be moved while shard \(stuck.short) has no primary"
             return addBlocker(.noPrimary, goal, "shard:\(stuck)", message)
+        }
+        // A promotion of the replica would not bring back slots that have left, and would lose the
+        // keys of slots that have arrived.
+        if let stuck = involved.first(where: { groups[$0].map(hasLostKeys) == true }) {
+            let message = """
+                slots cannot be moved while a replica of shard \(stuck.short) has keys that its \
+                primary has lost
+                """
+            return addBlocker(.primaryLostKeys, goal, "shard:\(stuck)", message)
         }
         for move in migration.moves {
             guard let source = groups[move.source], let target = groups[move.target],

@@ -5,7 +5,7 @@ package import EmberCluster
 // ClockSkew     node, signed varint milliseconds
 // CutLink       first node, second node
 // HealthReport  varints: disk full, fsync age, slow writes, starved, stalled, primary since; list
-//               of links (peer, varint loss); list of cut peers
+//               of links (peer, varint loss); list of cut peers; whether the primary has lost keys
 
 extension Impairment: WireCodable {
     package func encode(into writer: inout WireWriter) {
@@ -65,6 +65,7 @@ extension HealthReport: WireCodable {
         writer.varint(primarySince)
         writer.list(links)
         writer.list(cutPeers)
+        writer.bool(hasPrimaryLostKeys)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -77,6 +78,7 @@ extension HealthReport: WireCodable {
         primarySince = try reader.counter("primary since")
         links = try reader.list("links", limit: Self.linkLimit)
         cutPeers = try reader.list("cut peers", limit: Self.cutPeerLimit)
+        hasPrimaryLostKeys = try reader.bool("primary has lost keys")
     }
 }
 

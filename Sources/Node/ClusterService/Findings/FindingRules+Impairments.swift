@@ -14,7 +14,9 @@ extension FindingRules {
         let isReplica = state.role(of: node) == .replica
         var evidence = "\(name(node)) \(impairment.evidence)"
         var offer = isReplica ? replacementOffer(for: node) : handoverOffer(for: node)
-        if impairment.isWidespread {
+        if impairment.cause == .primaryLostKeys {
+            offer = promotionOffer(for: node)
+        } else if impairment.isWidespread {
             evidence += """
                 ; other nodes are also impaired, so moving this node's work to them would not \
                 help
@@ -80,6 +82,19 @@ extension FindingRules {
         return ("drain the node", [Self.drain(node)])
     }
 
+    /// Names the replica, because a failover would prefer one that is in sync and lacks the keys.
+    private func promotionOffer(for node: NodeID) -> Offer? {
+        guard let shard = state.nodes[node]?.shard else { return nil }
+        let failover = Finding.Command.request(
+            method: "POST", path: "/v1/failovers?wait=60s",
+            body: #"{"shard_id": "\#(shard)", "mode": "unsafe", "target_node_id": "\#(node)"}"#)
+        let remedy = """
+            keep the keys by promoting the replica with an unsafe failover, which loses the writes \
+            that the primary has accepted since it lost the keys
+            """
+        return (remedy, [failover])
+    }
+
     /// Nil unless the node serves slots, and a healthy replica could take over.
     private func handoverOffer(for node: NodeID) -> Offer? {
         guard let shard = servingShards.first(where: { $0.primary == node }),
@@ -97,6 +112,11 @@ extension Impairment.Cause {
     /// What ends the cause, as a clause.
     fileprivate var repair: String {
         switch self {
+        case .primaryLostKeys:
+            """
+            either discard those keys (stop the replica, move the 'keys' directory out of its data \
+            directory, and restart it)
+            """
         case .diskFull: "free up disk space on the node"
         case .fsyncOverdue, .diskSlow:
             "check the node's disk for errors, throttling and competing I/O"

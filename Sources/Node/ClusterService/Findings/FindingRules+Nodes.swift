@@ -57,6 +57,13 @@ extension FindingRules {
                 "the node cannot be replaced or removed until its shard has a primary again", []
             )
         }
+        if hasSlots, state.holdsLostKeys(node.id) {
+            let remedy = """
+                the node has keys that its primary has lost, so it is not replaced automatically; \
+                only if it is permanently lost, remove it with the override loses_keys
+                """
+            return (remedy, [])
+        }
         guard let spec = state.shapingSpec else {
             let removal = Finding.Command.request(method: "DELETE", path: "/v1/nodes/\(node.id)")
             let isRemovable = state.removalBlockers(of: node).isEmpty

@@ -56,6 +56,7 @@ extension FindingRules {
     private func remedy(for code: PlanBlocker.Code) -> (String, [Finding.Command])? {
         switch code {
         case .waiting, .noPrimary, .slotsUnassigned: return nil
+        case .primaryLostKeys: return ("see the finding about that replica", [Self.showPlan])
         case .needsNodes:
             return ("add nodes, start the nodes that are down, or change the spec", [Self.addNode])
         case .tooFewDomains:

@@ -32,6 +32,7 @@ package final class EffectProgress: Sendable {
     private let admitted = Atomic<UInt64>(unlimited)
     private let loads = Atomic<Bool>(false)
     private let isLinkStalled = Atomic<Bool>(false)
+    private let isLinkRefused = Atomic<Bool>(false)
     private let listeners = Mutex<[@Sendable () -> Void]>([])
     private let sent = Atomic<UInt64>(unlimited)
     private let sender = Mutex(Sender())
@@ -120,6 +121,12 @@ package final class EffectProgress: Sendable {
 
     /// Sets ``isReplicationStalled``.
     package func replication(isStalled: Bool) { isLinkStalled.store(isStalled, ordering: .relaxed) }
+
+    /// Whether this node is a replica with keys that its primary has lost.
+    package var hasPrimaryLostKeys: Bool { isLinkRefused.load(ordering: .relaxed) }
+
+    /// Sets ``hasPrimaryLostKeys``.
+    package func primary(hasLostKeys: Bool) { isLinkRefused.store(hasLostKeys, ordering: .relaxed) }
 
     // MARK: Back pressure
 

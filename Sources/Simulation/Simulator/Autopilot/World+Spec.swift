@@ -3,6 +3,7 @@
 import ClusterEngine
 import ClusterService
 import EmberCluster
+import ShardReplication
 
 extension World {
     /// A step that has failed five times waits for more than a minute. In nanoseconds.
@@ -57,6 +58,7 @@ extension World {
             }
             run(for: 500_000_000)
             guard violation == nil else { return }
+            discardLostKeys()
             let needed = indispensableNodes
             if needed.isEmpty { servedAt = time }
             if time - servedAt > Self.outageLimit { needed.forEach(recover) }
@@ -78,6 +80,20 @@ extension World {
         let shards = unserved
         return destroyed.filter { node in
             node.identity.flatMap { state.nodes[$0.node] }.map { shards.contains($0.shard) } == true
+        }
+    }
+
+    /// The autopilot leaves a replica with keys that its primary has lost to the operator.
+    private func discardLostKeys() {
+        guard let state = leaderView?.state else { return }
+        for node in nodes {
+            guard let id = node.identity?.node, state.holdsLostKeys(id) else { continue }
+            if node.isDestroyed {
+                recover(node)
+            } else if node.process?.replicator.hasPrimaryLostKeys == true {
+                removeKeys(of: node)
+                start(node)
+            }
         }
     }
 

@@ -183,6 +183,7 @@ final class LastingFaultChecker: Checker {
             case .fsyncOverdue, .diskSlow: [.diskFull, .fsyncOverdue, .diskSlow].contains(truth)
             case .cpuStarved: truth == .cpuStarved
             case .packetLoss: truth == .packetLoss || isCut
+            case .primaryLostKeys: !shard.isInSync(anyOf: [node.id])
             case .outOfSync: truth != nil || isCut || !census.isHealthy(shard.primary)
             }
         if isPossible || census.conditions[node.id] == .flapping { return nil }

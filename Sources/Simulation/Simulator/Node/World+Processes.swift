@@ -225,6 +225,7 @@ extension World {
         let ports = SimPorts(world: self, node: node, process: process)
         reportKeyDisk(of: node, process)
         process.engine.replication(isStalled: process.published.effects.isReplicationStalled)
+        process.engine.primary(hasLostKeys: process.published.effects.hasPrimaryLostKeys)
         let turn = process.engine.takeTurn(
             whileThreadsUse: ports.topologyInUse, offset: ports.streamOffset,
             at: node.clock.now(at: time))

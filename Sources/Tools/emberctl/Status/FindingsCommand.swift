@@ -108,6 +108,7 @@ enum Remedy {
         case ("POST", "failovers", ""):
             return read(FailoverRequestDocument.self).map {
                 "failover \(short($0.shard_id)) --mode \($0.mode ?? "graceful")"
+                    + ($0.target_node_id.map { node in " --to \(short(node))" } ?? "")
             }
         case ("POST", "failovers", "acknowledge"):
             return "operation acknowledge \(id)"

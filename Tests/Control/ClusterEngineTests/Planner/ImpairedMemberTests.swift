@@ -130,6 +130,61 @@ import Testing
         #expect(cluster.blockers == (spares.isEmpty ? [.needsNodes] : []))
     }
 
+    @Test(arguments: [false, true])
+    func `a replica with keys that its primary has lost is not replaced`(isDown: Bool) {
+        var cluster = cluster("ab", spares: "bb")
+        cluster.impair(1, .primaryLostKeys)
+        if isDown { cluster.kill(1) }
+        cluster.wait(seconds: 600)
+        #expect(cluster.plan.steps.isEmpty && cluster.blockers == [.primaryLostKeys])
+    }
+
+    @Test func `a replica with keys that its primary has lost is no surplus`() {
+        var cluster = cluster("abc", replicas: 0)
+        cluster.impair(1, .primaryLostKeys)
+        cluster.run()
+        #expect(cluster.history == ["release 2"])
+    }
+
+    @Test func `no slots move while a replica has keys that its primary has lost`() {
+        var cluster = cluster("ab ba")
+        cluster.impair(1, .primaryLostKeys)
+        cluster.spec.shardCount = 1
+        #expect(cluster.plan.steps.allSatisfy { $0.goal != .shards })
+    }
+
+    @Test func `a leaving replica with lost keys gets a successor and stays`() {
+        var cluster = cluster("ab", spares: "b")
+        cluster.impair(1, .primaryLostKeys)
+        cluster.describe(1) { $0.isLeaving = true }
+        cluster.run()
+        #expect(cluster.history == ["add 2"])
+    }
+
+    @Test func `separating a replica with lost keys from its slots needs an override`() {
+        var cluster = cluster("ab ba")
+        cluster.impair(1, .primaryLostKeys)
+        let drain = cluster.state.balancingPlan(excluding: [cluster.shard(of: 1).id])
+        let steps: [Impact.Step] = [.move(drain), .apply(.removeNode(PlannedCluster.id(1)))]
+        for step in steps {
+            let codes = Impact.risks(of: step, in: cluster.view).compactMap(\.code)
+            #expect(codes == [.losesKeys])
+        }
+    }
+
+    @Test func `the record of lost keys names the new primary after a failover`() {
+        var cluster = cluster("abc", replicas: 2)
+        let replica = PlannedCluster.id(1)
+        cluster.impair(1, .primaryLostKeys)
+        cluster.state.impairments[replica]?.peers = [PlannedCluster.id(0)]
+        cluster.kill(0)
+        var judge = HealthJudge()
+        let limits = HealthLimits(lease: .seconds(1))
+        let situation = HealthJudge.Situation(state: cluster.state, limits: limits)
+        let peers = judge.judge(situation, at: cluster.now)[replica]?.peers
+        #expect(peers == [PlannedCluster.id(2)])
+    }
+
     @Test func `a replacement with the same fault ends the search`() {
         var cluster = cluster("ab", spares: "bbb")
         for node in [1, 4] {

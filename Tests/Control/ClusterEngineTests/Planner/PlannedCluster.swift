@@ -152,7 +152,7 @@ struct PlannedCluster {
         var impairment = cause.map { Impairment(of: Self.id(number), $0, noticedAt: wallTime) }
         impairment?.isWidespread = isWidespread
         state.impairments[Self.id(number)] = impairment
-        if cause == .outOfSync { synchronize(shard(of: number).id) }
+        if cause == .outOfSync || cause == .primaryLostKeys { synchronize(shard(of: number).id) }
         noteFailures()
     }
 
@@ -231,7 +231,7 @@ struct PlannedCluster {
         guard let shard = state.shards[id], isUp(shard.primary) else { return }
         let members = ([shard.primary] + shard.replicas)
             .filter { isUp($0) || shard.isInSync(anyOf: [$0]) }
-            .filter { state.impairments[$0]?.cause != .outOfSync }
+            .filter { state.impairments[$0]?.cause != .outOfSync && !state.holdsLostKeys($0) }
             .map { InSyncMember(node: $0, boot: .none) }
         apply(.setInSync(id, primarySince: shard.primarySince, members.sorted()))
     }
