@@ -85,7 +85,7 @@ extension ClusterEngine {
         _ reply: TopologyReply, to id: UInt64, from peer: PeerIdentity, at now: Instant
     ) {
         if follower.preview.awaits(id) { return previewCame(reply, from: peer, at: now) }
-        guard follower.takeAnswer(id) else { return }
+        guard follower.takeAnswer(id, at: now) else { return }
         let committed = raft.commitIndex
         let gathered = follower.gatheredByteCount
         switch reply.content {
@@ -130,8 +130,9 @@ extension ClusterEngine {
             if follower.preview.state != nil, isCaughtUp { follower.preview = TopologyPreview() }
             return
         }
+        let timeout = follower.timeout
         guard !isForcedSoleVoter,
-            let (address, part) = follower.preview.takeDueRequest(at: now)
+            let (address, part) = follower.preview.takeDueRequest(timeout: timeout, at: now)
         else { return }
         askForPreview(part, from: address, at: now)
     }

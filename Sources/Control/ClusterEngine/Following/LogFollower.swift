@@ -37,9 +37,12 @@ struct LogFollower: Sendable {
     /// The member that disputes this node's topology.
     var voteVeto = VoteVeto()
     var preview = TopologyPreview()
+    /// How long an answer may take before somebody else is asked. Each late answer doubles it, so
+    /// that a slow link or a busy machine cannot keep this node from the log forever.
+    private(set) var timeout = LogFollower.shortestTimeout
 
-    /// How long an answer may take before somebody else is asked.
-    private static let timeout = Duration.milliseconds(300)
+    private static let shortestTimeout = Duration.milliseconds(300)
+    private static let longestTimeout = Duration.seconds(5)
     /// Nodes that hear of a change together do not ask together.
     private static let jitter = Duration.milliseconds(50)
     /// After so many attempts in vain, `wanted` is assumed to be an error. Other news will follow.
@@ -74,14 +77,14 @@ struct LogFollower: Sendable {
     func isPulling(committed: LogIndex) -> Bool { wanted > committed || dispute != nil }
 
     /// When the next request or its timeout is due, while something is wanted.
-    var deadline: Instant { request?.at.advanced(by: Self.timeout) ?? notBefore }
+    var deadline: Instant { request?.at.advanced(by: timeout) ?? notBefore }
 
     // MARK: Asking
 
     /// Whether a node must be asked now. A request without an answer is given up.
     mutating func isRequestDue(at now: Instant) -> Bool {
         if let request {
-            guard request.at.advanced(by: Self.timeout) <= now else { return false }
+            guard request.at.advanced(by: timeout) <= now else { return false }
             failed(at: now)
         }
         return notBefore <= now
@@ -118,9 +121,13 @@ struct LogFollower: Sendable {
     // MARK: Answers
 
     /// Whether the answer belongs to the present request, which ends with it.
-    mutating func takeAnswer(_ id: UInt64) -> Bool {
-        guard request?.id == id else { return false }
-        request = nil
+    mutating func takeAnswer(_ id: UInt64, at now: Instant) -> Bool {
+        guard let request, request.id == id else {
+            timeout = min(timeout * 2, Self.longestTimeout)
+            return false
+        }
+        timeout = min(timeout, max(request.at.duration(to: now) * 2, Self.shortestTimeout))
+        self.request = nil
         return true
     }
 

@@ -8,9 +8,6 @@ import WireCodec
 /// claiming its slots, and its clients would never find the successor. So it fetches the whole
 /// state from another node. It reports that state and redirects by it, but never serves by it.
 struct TopologyPreview: Sendable {
-    /// How long an answer may take before another node is asked.
-    private static let timeout = Duration.milliseconds(300)
-
     @Indirect private(set) var state: ClusterState? = nil
     /// A node that has a later revision. Gossip repeats this each second, which makes the retries.
     private var offer: (revision: Revision, address: NodeAddress)?
@@ -30,8 +27,12 @@ struct TopologyPreview: Sendable {
     }
 
     /// The node to ask now, and the part to ask it for.
-    mutating func takeDueRequest(at now: Instant) -> (address: NodeAddress, part: StatePosition)? {
-        if let request, now < request.at.advanced(by: Self.timeout) { return nil }
+    ///
+    /// - Parameter timeout: How long an answer may take before another node is asked.
+    mutating func takeDueRequest(
+        timeout: Duration, at now: Instant
+    ) -> (address: NodeAddress, part: StatePosition)? {
+        if let request, now < request.at.advanced(by: timeout) { return nil }
         guard let (revision, address) = offer.take() else { return nil }
         return (address, parts.nextPart ?? StatePosition(index: LogIndex(revision), offset: 0))
     }
