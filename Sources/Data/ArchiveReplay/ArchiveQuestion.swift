@@ -32,7 +32,9 @@ package enum ArchiveQuestion: Hashable, Sendable {
     /// How long another node may take.
     package var timeout: Duration {
         switch self {
-        case .run, .catchUp, .pause, .mark, .suspect, .damage, .outage: .milliseconds(400)
+        case .catchUp, .pause, .mark, .suspect, .damage, .outage: .milliseconds(400)
+        // The manifest lists the new segments of a primary only if this answer arrives in time.
+        case .run: .seconds(1)
         case .probe: .seconds(10)
         case .preview: Self.previewTime + .seconds(5)
         }

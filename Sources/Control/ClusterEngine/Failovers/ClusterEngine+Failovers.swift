@@ -39,6 +39,7 @@ extension ClusterEngine {
         view.endedAt = view.hasEnded ? gossip.report(of: shard.primary)?.since : nil
         if controllers.failovers.isDeciding(shard.id, since: shard.primarySince) {
             view.state = state
+            view.alive = shard.replicas.filter { process(of: $0) != nil }
             let members = [shard.primary] + shard.replicas
             view.restartWait = members.compactMap { evidence.restartWaits[$0] }.max() ?? .zero
         }

@@ -53,6 +53,11 @@ struct FailoverAttempt: Identifiable, Sendable {
         let reports = view.ready.compactMap { answers[$0]?.report }.filter(\.isComplete)
         // A primary that has come back may have the only keys.
         if reports.isEmpty, missing.contains(view.shard.primary) { return true }
+        // The shard may need a replica that has restarted or is not listed yet. Late answers are
+        // discarded, so a replica behind a slow link would miss the short wait of every attempt.
+        let needsReplica =
+            mode != .unsafe && !hasReadySuccessor(in: view) && !hasIntactPrimary(in: view)
+        if needsReplica, missing.contains(where: view.alive.contains) { return true }
         guard missing.contains(where: view.ready.contains) else { return false }
         // A silent replica leaves the in-sync set, and a successor without one refuses writes.
         let staying = view.shard.inSync.count { answers[$0.node]?.report.isComplete == true }
@@ -61,6 +66,25 @@ struct FailoverAttempt: Identifiable, Sendable {
         return !reports.contains {
             view.isSynchronous || view.streamEnd != nil && $0.position == view.streamEnd
         }
+    }
+
+    /// Whether a ready replica that may be promoted has reported complete data.
+    private func hasReadySuccessor(in view: FailoverController.View) -> Bool {
+        view.ready.contains { node in
+            guard named == nil || named == node else { return false }
+            guard view.nodes[node]?.promotion != .mustNot else { return false }
+            return answers[node]?.report.isComplete == true
+        }
+    }
+
+    /// Whether the primary has come back with all its data, and needs no replica.
+    private func hasIntactPrimary(in view: FailoverController.View) -> Bool {
+        let shard = view.shard
+        guard cause != .requested, !view.requiresReplicas,
+            let report = answers[shard.primary]?.report, report.isComplete,
+            report.keptBoot != .none, report.position?.history == primarySince
+        else { return false }
+        return shard.inSync.contains { $0.node == shard.primary && $0.boot <= report.keptBoot }
     }
 
     /// Nil without reports of the old primary, or if the successor has no whole copy of its data.

@@ -71,6 +71,8 @@ struct FailoverController: Sendable {
         var restartWait = Duration.zero
         /// When a member last joined the in-sync set; nil unless the stream is archived.
         var lastJoining: Instant?
+        /// The replicas that gossip reports as alive, while an attempt is under way.
+        var alive: [NodeID] = []
     }
 
     private struct Return {

@@ -214,6 +214,27 @@ extension FailoverPlanTests {
             wait(in: replaceable, answers: [answer(2, 5)], hasReturned: true) == .milliseconds(100))
     }
 
+    @Test func `a slow replica that has restarted is waited for while it is alive`() {
+        var view = view(shard, leaseEnd: .zero)
+        let intact = [recovered(1, 5)]
+        let afterPowerCut = [answer(1, 5, boot: 2, isRecovered: true)]
+        #expect(wait(in: view, answers: []) == .milliseconds(100))
+        view.alive = [Self.node(3)]
+        #expect(wait(in: view, answers: []) == .seconds(1))
+        #expect(wait(in: view, answers: afterPowerCut, hasReturned: true) == .seconds(1))
+        #expect(wait(in: view, answers: intact, hasReturned: true) == .milliseconds(100))
+    }
+
+    @Test func `a slow replica is waited for if the operator has named it`() {
+        for (named, milliseconds) in [(Self.node(3), 1_000), (Self.node(2), 100)] {
+            let job = failoverJob(.forced, to: named)
+            var view = view(shard, leaseEnd: .zero, job: job, ready: [2, 3].map(Self.node))
+            view.isSynchronous = true
+            view.alive = view.ready
+            #expect(wait(in: view, answers: [answer(2, 5)]) == .milliseconds(milliseconds))
+        }
+    }
+
     @Test func `restarted replicas wait ten seconds for the last primary`() {
         var controller = FailoverController(restartWait: .seconds(10))
         var now = Instant(nanoseconds: 50_000_000_000)
