@@ -339,7 +339,14 @@ extension World {
         if !isDone { return fail("L2", "no convergence after a restart of all: \(differences)") }
         expectService(within: 15_000_000_000)
         guard let after = reference?.state else { return }
-        let isSame = after.hash64 == before.hash64
+        // The manual: `clock_skew` means that "the clock of a node is more than a second away from
+        // the median of all clocks". The new leader measures again, and that raises the revision.
+        var expected = before
+        let measurement = AutomationChange.diagnose(
+            before.impairments.elements, clocks: after.clockSkews.elements,
+            links: before.cutLinks.elements)
+        _ = expected.apply(.automate(measurement), at: after.revision)
+        let isSame = [before.hash64, expected.hash64].contains(after.hash64)
         if after.revision < before.revision || !isSame && !isGrowing {
             fail(
                 "D1", "revision \(before.revision) became \(after.revision) by a restart of all")
