@@ -73,7 +73,8 @@ extension FailoverDocument: OperationText {
         return switch LossAccuracy(rawValue: lost_bytes_accuracy) {
         case .exact?: lost_bytes == 0 ? "no write was lost" : "\(amount) of writes were lost"
         case .estimate?: "about \(amount) of writes were lost"
-        default: lost_bytes == 0 ? "no known data loss" : "at least \(amount) of writes were lost"
+        case _ where lost_bytes == 0: "it is unknown whether writes were lost"
+        default: "at least \(amount) of writes were lost"
         }
     }
 
