@@ -15,7 +15,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> Job {
         let state = view.state
         if let other = state.migration(to: plan.drained) { throw .conflictingJob(other) }
-        try checkSpec(allows: .move(plan))
+        try checkUnplanned(.move(plan))
         return try await start(
             .migration(plan), for: purpose, createdBy: createdBy, idempotencyKey: idempotencyKey,
             expecting: condition)

@@ -60,7 +60,7 @@ extension ClusterService {
                 guard let taker = takers.min(by: { $0.replicas.count < $1.replicas.count })
                 else { break }
                 let command = ClusterCommand.replicate(replica, taker.id, expecting: nil)
-                try checkSpec(allows: .apply(command))
+                try checkUnplanned(.apply(command))
                 try await commit(command)
             }
         }

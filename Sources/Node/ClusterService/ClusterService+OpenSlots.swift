@@ -126,7 +126,7 @@ extension ClusterService {
         if let open = state.openSlots[slot], open.target == target, !open.isReturning { return }
         await waitForEnd(ofMovesOf: SlotSet(slot))
         let plan = MigrationPlan([SlotMove(SlotSet(slot), from: source, to: target)])
-        try checkSpec(allows: .move(plan))
+        try checkUnplanned(.move(plan))
         try await commit(.openSlot(makeJob(.migration(plan), createdBy: author)))
     }
 

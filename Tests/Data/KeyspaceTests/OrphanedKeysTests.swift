@@ -88,6 +88,19 @@ import Testing
             if status.isEnded { apply(.endJob(job.id, status, at: 0)) }
         }
 
+        /// An unsafe failover chooses this node, whose data gets the verdict.
+        func promote(as verdict: FailoverCandidate.Verdict) {
+            let process = NodeProcess(id: nodes[0], boot: 9, place: .unknown)
+            let candidate = FailoverCandidate(node: process.id, position: nil, verdict: verdict)
+            let account = FailoverAccount(
+                mode: .unsafe, cause: .requested, fence: .released, candidates: [candidate],
+                beganAt: 0)
+            let failover = Failover(
+                shard: own, primarySince: state.shards[own]!.primarySince, successor: process,
+                inSync: [InSyncMember(node: process.id, boot: process.boot)], account: account)
+            apply(.failOver(failover))
+        }
+
         func close(_ outcome: SlotClosing.Outcome) {
             let opening = state.openSlots[slot]!.opening
             apply(.closeSlot(SlotClosing(slot, opening: opening, outcome, at: 0)))
@@ -165,6 +178,28 @@ import Testing
         node.apply(.endJob(job.id, .cancelled, at: 0))
         node.reassign(from: node.own, to: node.other)
         node.expectKeptUntilSaved()
+    }
+
+    @Test(arguments: [FailoverCandidate.Verdict.otherHistory, .incomplete], [false, true])
+    func `keys are saved if a primary that lacked them has migrated their slot`(
+        verdict: FailoverCandidate.Verdict, isReassigned: Bool
+    ) {
+        let node = Primary(isOwner: true)
+        node.write()
+        node.move(from: node.own, to: node.other)
+        node.promote(as: verdict)
+        if isReassigned { node.reassign(from: node.other, to: node.other) }
+        node.expectKeptUntilSaved()
+    }
+
+    @Test(arguments: [false, true])
+    func `other failovers do not make orphans of migrated keys`(isBeforeMove: Bool) {
+        let node = Primary(isOwner: true)
+        node.write()
+        if isBeforeMove { node.promote(as: .otherHistory) }
+        node.move(from: node.own, to: node.other)
+        if !isBeforeMove { node.promote(as: .notInSync) }
+        node.expectDropped()
     }
 
     @Test func `a migration back waits until the keys are saved`() {

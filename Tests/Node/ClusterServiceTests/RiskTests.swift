@@ -152,6 +152,30 @@ import Testing
         try await strict.unassign(slots(0, 9))
     }
 
+    @Test func `commands of Redis do not give up the keys that a primary has lost`() async throws {
+        let client = Caller(
+            principal: Principal(name: "ann", role: .admin), address: "h:1", action: "CLUSTER")
+        var draft = Self.six
+        let impairment = Impairment(of: node(4), .primaryLostKeys, noticedAt: 5)
+        draft.apply(.automate(.diagnose([impairment], clocks: [])))
+        draft.health[4] = .dead
+        let strict = service(draft).acting(for: client)
+        let plan = MigrationPlan([SlotMove(slots(0, 9), from: shard(1), to: shard(2))])
+        let commands: [(ClusterService) async throws -> Void] = [
+            { try await $0.forgetNode(node(4)) },
+            { _ = try await $0.startMigration(plan, createdBy: "resp:h", idempotencyKey: nil) },
+            { try await $0.setSlot(slot(0), .migrating(to: "\(node(2))"), createdBy: "resp:h") },
+        ]
+        for command in commands {
+            let error = await #expect(throws: ClusterError.self) { try await command(strict) }
+            #expect(error?.description.contains("its primary lost") == true)
+        }
+        let unrelated = MigrationPlan([SlotMove(slots(6_000, 6_009), from: shard(2), to: shard(3))])
+        _ = try await strict.startMigration(unrelated, createdBy: "resp:h", idempotencyKey: nil)
+        let move = submit(.migration(MigrationRequest(.move(slots(0, 9), from: nil, to: shard(2)))))
+        try await expectBlocked(by: .losesKeys, service(draft), move)
+    }
+
     @Test func `a drain says what the stop of its node does`() async throws {
         for number in [2, 5] {
             let drain = submit(.drain(node(number)))

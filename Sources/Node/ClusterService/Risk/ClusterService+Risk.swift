@@ -41,15 +41,22 @@ extension ClusterService {
         throw errors.first { $0.overridable.isEmpty && !$0.isRetryable } ?? .blocked(risks)
     }
 
-    /// For a step that commands of Redis take without a plan, because no risk may stop them.
+    /// For a step that commands of Redis take without a plan, because most risks must not stop
+    /// them.
     ///
-    /// - Throws: ``ClusterError/blocked(_:)`` if it contradicts the spec.
-    func checkSpec(allows step: Impact.Step) throws(ClusterError) {
+    /// - Throws: ``ClusterError/blocked(_:)`` if it contradicts the spec, or takes slots from a
+    ///   replica with keys that its primary has lost.
+    func checkUnplanned(_ step: Impact.Step) throws(ClusterError) {
         let view = view
-        guard checksRisk, view.state.enforcedSpec != nil else { return }
+        // A request with a context has been reviewed already, with its overrides.
+        let guardsLostKeys =
+            context == nil && view.state.impairments.contains { $0.cause == .primaryLostKeys }
+        guard checksRisk, view.state.enforcedSpec != nil || guardsLostKeys else { return }
         var plan = ChangePlan(revision: view.state.revision)
         plan.addRisk(of: step, in: view)
         if let refusal = plan.blockers.first(where: \.contradictsSpec) { throw refusal }
+        let losses = plan.blockers.flatMap(\.overridable).filter { $0.code == .losesKeys }
+        if guardsLostKeys, !losses.isEmpty { throw .blocked(losses) }
     }
 
     /// Commits an entry that takes a member from its shard, unless that does harm.
@@ -65,7 +72,8 @@ extension ClusterService {
             // `redis-cli --cluster` forgets failed nodes, and resets those that it has emptied.
             let isLiveCopy =
                 view.state.role(of: node) == .replica && view.health(of: node).isPresent
-            try await review(plan, in: view, implying: isLiveCopy ? [] : [.losesKeys])
+            let isProtected = isLiveCopy || view.state.holdsLostKeys(node)
+            try await review(plan, in: view, implying: isProtected ? [] : [.losesKeys])
             return view.state.conditionOnGrants ?? view.state.condition(onShardOfReplica: node)
         }
     }
