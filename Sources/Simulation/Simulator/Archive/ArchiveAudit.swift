@@ -36,8 +36,10 @@ struct ArchiveAudit {
         guard let reading = try await location.reading(at: time, in: catalog) else {
             return world.fail("B1", "\(time) is in the window \(catalog.window), and is not found")
         }
+        // The manual promises that "recovery of keys is accurate to about 100 ms". Once a slot has
+        // left a shard, every later mark of that shard restores the same keys of the slot.
         let shards = watched.indices.flatMap { halves(of: $0, at: reading.cuts) }
-            .map(\.cut.shard)
+            .filter { $0.cut.mark.revision < $0.leaving }.map(\.cut.shard)
         // The manual: "If all clocks were ahead for a long time, a restore may return older data
         // than you requested".
         let end = catalog.recordedWindow.last?.end ?? 0
