@@ -63,7 +63,7 @@ final class ImportRunner: KeyImports {
             log: log, isResumed: isResumed)
         Task {
             await run.run()
-            upload?.rewind()
+            upload?.finish()
             // The job has gone to another process, and may come back.
             if run.hasMoved { current.withLock { if $0?.job == job { $0 = nil } } }
         }

@@ -45,6 +45,10 @@ final class UploadBuffer: PieceSource {
     /// The client must begin again with the first byte.
     func rewind() { state.withLock { $0 = State() } }
 
+    /// Frees the waiting piece when the import has ended. The offset stays, because a client that
+    /// still sees the import running would take a lower one as a request to start again.
+    func finish() { state.withLock { $0 = State(nextOffset: $0.nextOffset) } }
+
     // MARK: PieceSource
 
     func read(at offset: Int, on loop: any EventLoop, then take: @escaping Taker) {
