@@ -217,6 +217,19 @@ import Testing
         #expect(leader.wantsBase)
     }
 
+    @Test mutating func `a restore point has the users that were listed while it was created`() {
+        let run = leader.runs[0]
+        let cut = StreamCut(at: run.last, offset: run.end, in: run.history)
+        let point = RestorePoint("p", createdBy: "test", cuts: [cut])
+        leader.catalog.states = [
+            ListedState(1, after: 1, revision: 3, at: 0),
+            ListedState(2, after: 2, revision: 4, at: point.time + 5),
+        ]
+        leader.log.apply(.archive(.request(.createPoint(point))))
+        leader.backUp()
+        #expect(leader.catalog.state(at: point.time)?.revision == 4)
+    }
+
     @Test mutating func `the last manifest has the whole catalog`() async throws {
         leader.log.open(keySlot("b"), from: 0, to: 2)
         let point = RestorePoint("p", createdBy: "test", cuts: [])

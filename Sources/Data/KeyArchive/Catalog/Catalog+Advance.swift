@@ -175,8 +175,19 @@ extension Catalog {
         case .createPoint(let point):
             points.removeAll { $0.id == point.id }
             points = points.suffix(Self.pointLimit - 1) + [point]
+            backdateLastState(to: point)
         case .deletePoint, .deleteBackup, .expire: remove(by: request)
         }
+    }
+
+    /// Makes a new restore point include the users, functions and settings that are listed already.
+    /// They can have a later time than the point if their manifest was written while the point was
+    /// being created, or if the leader's clock is ahead.
+    private mutating func backdateLastState(to point: RestorePoint) {
+        guard let last = states.indices.last, !isAmbiguous(point.time),
+            state(at: point.time)?.revision != states[last].revision
+        else { return }
+        states[last].time = point.time
     }
 
     private mutating func list(_ tenure: Tenure) {

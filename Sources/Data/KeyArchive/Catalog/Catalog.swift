@@ -68,7 +68,7 @@ package struct ListedState: Hashable, Sendable {
     let manifest: UInt64
     /// The last entry that changed one of them.
     package let revision: Revision
-    package let time: Int64
+    package internal(set) var time: Int64
     /// Nil unless the scrubber could not read the object.
     package var damage: ArchiveDamage?
 

@@ -330,7 +330,7 @@ extension ClusterService {
         let revision = max(state.access.revision, state.functions.revision, state.settings.revision)
         guard state.archivesStreams, catalog.needsState(of: revision) else { return }
         // The leader's clock may be behind the primaries'. The window keeps the states that it has.
-        var time = max(catalog.time, catalog.recordedWindow.last?.end ?? .min)
+        var time = max(catalog.time, catalog.recordedWindow.last.map { $0.end + 1 } ?? .min)
         // A change that came just before a restore point belongs to that point.
         for pending in state.archive.pending where pending.index > revision {
             if case .createPoint(let point) = pending.request { time = min(time, point.time) }
