@@ -53,11 +53,12 @@ struct FailoverAttempt: Identifiable, Sendable {
         let reports = view.ready.compactMap { answers[$0]?.report }.filter(\.isComplete)
         // A primary that has come back may have the only keys.
         if reports.isEmpty, missing.contains(view.shard.primary) { return true }
-        // The shard may need a replica that has restarted or is not listed yet. Late answers are
-        // discarded, so a replica behind a slow link would miss the short wait of every attempt.
-        let needsReplica =
+        // The shard may need a member that has restarted or is not listed yet. Late answers are
+        // discarded, so a member behind a slow link would miss the short wait of every attempt.
+        let needsSuccessor =
             mode != .unsafe && !hasReadySuccessor(in: view) && !hasIntactPrimary(in: view)
-        if needsReplica, missing.contains(where: view.alive.contains) { return true }
+        let mayAnswer = missing.contains { $0 == view.shard.primary || view.alive.contains($0) }
+        if needsSuccessor, mayAnswer { return true }
         guard missing.contains(where: view.ready.contains) else { return false }
         // A silent replica leaves the in-sync set, and a successor without one refuses writes.
         let staying = view.shard.inSync.count { answers[$0.node]?.report.isComplete == true }
@@ -68,12 +69,13 @@ struct FailoverAttempt: Identifiable, Sendable {
         }
     }
 
-    /// Whether a ready replica that may be promoted has reported complete data.
+    /// Whether a ready replica that may be promoted has reported complete and recent data.
     private func hasReadySuccessor(in view: FailoverController.View) -> Bool {
         view.ready.contains { node in
             guard named == nil || named == node else { return false }
             guard view.nodes[node]?.promotion != .mustNot else { return false }
-            return answers[node]?.report.isComplete == true
+            guard let report = answers[node]?.report, report.isComplete else { return false }
+            return report.position?.offset ?? 0 >= view.leastOffset
         }
     }
 

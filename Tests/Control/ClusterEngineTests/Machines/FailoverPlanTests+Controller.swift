@@ -225,6 +225,15 @@ extension FailoverPlanTests {
         #expect(wait(in: view, answers: intact, hasReturned: true) == .milliseconds(100))
     }
 
+    @Test func `a slow member is waited for if the ready replica lags too much`() {
+        var view = view(shard, leaseEnd: .zero, ready: [Self.node(2)])
+        view.leastOffset = 100
+        #expect(wait(in: view, answers: [answer(2, 5)], hasReturned: true) == .seconds(1))
+        view.alive = [2, 3].map(Self.node)
+        #expect(wait(in: view, answers: [answer(2, 5)]) == .seconds(1))
+        #expect(wait(in: view, answers: [answer(2, 100)]) == .milliseconds(100))
+    }
+
     @Test func `a slow replica is waited for if the operator has named it`() {
         for (named, milliseconds) in [(Self.node(3), 1_000), (Self.node(2), 100)] {
             let job = failoverJob(.forced, to: named)
