@@ -36,15 +36,17 @@ struct ArchiveAudit {
         guard let reading = try await location.reading(at: time, in: catalog) else {
             return world.fail("B1", "\(time) is in the window \(catalog.window), and is not found")
         }
+        let sources = watched.indices.flatMap { halves(of: $0, at: reading.cuts) }
         // The manual promises that "recovery of keys is accurate to about 100 ms". Once a slot has
         // left a shard, every later mark of that shard restores the same keys of the slot.
-        let shards = watched.indices.flatMap { halves(of: $0, at: reading.cuts) }
-            .filter { $0.cut.mark.revision < $0.leaving }.map(\.cut.shard)
+        let owners = sources.filter { $0.cut.mark.revision < $0.leaving }.map(\.cut.shard)
         // The manual: "If all clocks were ahead for a long time, a restore may return older data
         // than you requested".
         let end = catalog.recordedWindow.last?.end ?? 0
         if !TimeMark.isSetback(from: end, to: world.wallMilliseconds) {
-            for cut in reading.cuts where shards.contains(cut.shard) { check(cut, isLastAt: time) }
+            for cut in reading.cuts where sources.contains(where: { $0.cut.shard == cut.shard }) {
+                check(cut, at: time, mustBeLast: owners.contains(cut.shard))
+            }
             for index in holders.indices { checkOwner(of: index, in: reading) }
         }
         try await check(reading, &random)
@@ -142,7 +144,7 @@ struct ArchiveAudit {
     }
 
     /// B2. Marks that follow no effects may be left out.
-    private func check(_ cut: StreamCut, isLastAt time: Int64) {
+    private func check(_ cut: StreamCut, at time: Int64, mustBeLast: Bool) {
         // A primary also archives the marks that its predecessors have left it.
         let marks = recorder.path(to: cut.position).flatMap {
             recorder.stream(of: $0.history)?.marks.map(\.cut) ?? []
@@ -150,6 +152,7 @@ struct ArchiveAudit {
         guard cut.mark.time <= time,
             let cut = marks.first(where: { $0.offset == cut.offset && $0.mark == cut.mark })
         else { return world.fail("B2", "\(time) is cut at \(cut.text), which is no earlier mark") }
+        guard mustBeLast else { return }
         let path = recorder.survivingPath(of: cut.shard)
         let isLost = !path.contains { $0.history == cut.history && $0.offset >= cut.offset }
         // The manual, about a clock that is wrong: "its timestamps are wrong by the same amount".
