@@ -213,6 +213,7 @@ extension ClusterService {
         plan.addRisk(ofDissolvingShardOf: id, in: view.state)
         plan.addRisk(of: .apply(.removeNode(id)), in: view)
         plan.addRisk(ofRemovingVoter: id, in: view)
+        plan.addRisk(ofErasingLostKeysOn: id, in: view.state)
         return plan
     }
 

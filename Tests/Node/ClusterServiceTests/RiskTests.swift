@@ -176,6 +176,14 @@ import Testing
         try await expectBlocked(by: .losesKeys, service(draft), move)
     }
 
+    @Test func `a replica with lost keys is protected after its slots have left`() async throws {
+        var draft = Self.six
+        let impairment = Impairment(of: node(4), .primaryLostKeys, noticedAt: 5)
+        draft.apply(.automate(.diagnose([impairment], clocks: [])))
+        draft.apply(.unassignSlots(draft.state.slots.slots(of: shard(1)), from: nil))
+        try await expectBlocked(by: .losesKeys, service(draft), perform(.removeNode(node(4))))
+    }
+
     @Test func `a drain says what the stop of its node does`() async throws {
         for number in [2, 5] {
             let drain = submit(.drain(node(number)))

@@ -57,7 +57,7 @@ extension FindingRules {
                 "the node cannot be replaced or removed until its shard has a primary again", []
             )
         }
-        if hasSlots, state.holdsLostKeys(node.id) {
+        if hasSlots || state.shapingSpec == nil, state.holdsLostKeys(node.id) {
             let remedy = """
                 the node has keys that its primary has lost, so it is not replaced automatically; \
                 only if it is permanently lost, remove it with the override loses_keys

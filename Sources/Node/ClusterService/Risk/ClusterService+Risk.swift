@@ -172,6 +172,20 @@ extension ChangePlan {
         add(Risk(code: .losesKeys, subject: "node:\(node)", message: message))
     }
 
+    /// An `Impact` covers only shards with slots. A replica can still have the only copy of the
+    /// keys after its empty primary has given all slots away.
+    mutating func addRisk(ofErasingLostKeysOn node: NodeID, in state: ClusterState) {
+        guard state.holdsLostKeys(node), let shard = state.nodes[node]?.shard,
+            state.slots.slots(of: shard).isEmpty
+        else { return }
+        let message = """
+            node \(node.short) may hold the only copy of keys that its primary lost; if the node \
+            runs with persistence, you can save them by promoting it with an unsafe failover and \
+            exporting its recovery files
+            """
+        add(Risk(code: .losesKeys, subject: "node:\(node)", message: message))
+    }
+
     mutating func add(_ risk: Risk) {
         guard let code = risk.code else { return warnings.append(.risk(risk.message)) }
         let blocker = Blocker(
