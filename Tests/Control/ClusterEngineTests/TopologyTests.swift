@@ -114,13 +114,18 @@ import WireCodec
         let leader = try #require(cluster.nodes[cluster.leaders[0]].engine)
         let news = leader.standing(applied: leader.commitIndex.next, at: cluster.now)
         cluster.deliver(.reply(id: 0, .standing(news)), to: index, from: cluster.leaders[0])
-        let engine = try #require(cluster.nodes[index].engine)
+        var engine = try #require(cluster.nodes[index].engine)
         #expect(engine.isPulling)
         let heard = try #require(engine.raft.lastHeardLeader)
         let interval = engine.settings.raft.heartbeatInterval
         #expect(engine.receivesEntries(at: heard.advanced(by: interval)))
         let later = heard.advanced(by: interval * 2)
         #expect(engine.isFed(at: later) && !engine.receivesEntries(at: later))
+
+        // Clients must not wait for the missing heartbeats.
+        engine.catchUp(to: engine.raft.commitIndex.next, at: heard)
+        #expect(!engine.receivesEntries(at: heard))
+        #expect(engine.follower.deadline <= heard)
     }
 
     @Test func `a node is isolated although a voter had ended before the partition`() {

@@ -4,6 +4,7 @@
 // time.
 
 import EmberCluster
+import GossipProtocol
 import RaftConsensus
 import WireCodec
 
@@ -14,8 +15,9 @@ extension ClusterEngine {
     mutating func want(
         _ index: LogIndex, from source: NodeAddress?, isUrgent: Bool = false, at now: Instant
     ) {
+        let canWait = receivesEntries(at: now) && !(isUrgent && learnerFeedEnd != nil)
         let isPlanned = follower.want(
-            index, from: source, isUrgent: isUrgent, isFed: receivesEntries(at: now),
+            index, from: source, isUrgent: isUrgent, isFed: canWait,
             committed: raft.commitIndex, at: now, using: &random)
         if isPlanned { clock.wake(by: follower.notBefore) }
     }
@@ -25,14 +27,16 @@ extension ClusterEngine {
         want(index, from: leaderAddress, isUrgent: true, at: now)
     }
 
-    /// Whether this node can wait for the leader to send what is committed.
+    /// Whether this node can wait for the leader to send what is committed. A learner does not
+    /// wait for what is urgent, because it may just have been removed.
     func receivesEntries(at now: Instant) -> Bool {
-        isFed(at: now) && learnerFeedEnd.map { $0 > now } != false
+        guard isFed(at: now) else { return false }
+        guard let end = learnerFeedEnd else { return true }
+        return end > now && !(isPulling && follower.isSourceUrgent)
     }
 
     /// When a learner stops counting on the leader; nil for a voter. The leader does not notify a
-    /// learner that it removes from the group, so missing heartbeats are the only sign. A handover
-    /// to that node would otherwise keep clients waiting for a whole election timeout.
+    /// learner that it removes from the group, so missing heartbeats are the only sign.
     var learnerFeedEnd: Instant? {
         guard !raft.isLeader, !raft.configuration.voters.contains(local.raftID) else { return nil }
         return raft.lastHeardLeader?.advanced(by: settings.raft.heartbeatInterval * 3 / 2)
@@ -64,6 +68,7 @@ extension ClusterEngine {
         if follower.dispute != nil { return leader.flatMap { address(of: $0) } }
         if let source = follower.source { return source }
         let members = raft.configuration.members.filter { $0 != local.raftID && $0 != leader }
+            .filter { addresses.node(of: $0).flatMap(health(of:))?.isPresent != false }
             .compactMap { address(of: $0) }.filter(outbox.routes.isDirect)
         if follower.failureCount < 3, let address = members.randomElement(using: &random) {
             return address
@@ -88,14 +93,16 @@ extension ClusterEngine {
         guard follower.takeAnswer(id, at: now) else { return }
         let committed = raft.commitIndex
         let gathered = follower.gatheredByteCount
+        // The leader may have sent the same entries meanwhile. That is no failure of the peer.
+        var hasEntries = false
         switch reply.content {
         case .entries(let previous, let entries):
             follower.dropState()
-            raft.learn(entries, after: previous, at: now)
+            hasEntries = raft.learn(entries, after: previous, at: now) && !entries.isEmpty
         case .state(let chunk): gather(chunk, from: peer, at: now)
         }
         standingHeard(reply.standing, from: peer, at: now)
-        if raft.commitIndex > committed || follower.gatheredByteCount > gathered {
+        if hasEntries || raft.commitIndex > committed || follower.gatheredByteCount > gathered {
             follower.progressed(with: peer.address, at: now)
             pullTopology(at: now)
         } else if isPulling {

@@ -99,10 +99,10 @@ extension ClusterEngine {
         {
             leaderChanged(to: leader, in: standing.term, at: now)
         }
-        // Other nodes than the leader are asked first, to spare it.
-        want(
-            standing.applied, from: isLeader ? nil : peer.address, isUrgent: areClientsWaiting,
-            at: now)
+        // Unless clients wait, other nodes than the leader are asked first, to spare it.
+        let isUrgent = areClientsWaiting
+        let source = isLeader && !isUrgent ? nil : peer.address
+        want(standing.applied, from: source, isUrgent: isUrgent, at: now)
     }
 
     /// Another node says that entries up to here are committed.

@@ -21,15 +21,21 @@ struct LogFollower: Sendable {
         let id: UInt64
         let address: NodeAddress
         let at: Instant
+        /// Whether it went to a node that has what somebody waits for here.
+        let isUrgent: Bool
     }
 
     /// The highest index that is committed, as far as this node has heard.
     private var wanted = LogIndex.zero
     /// A node that has `wanted`. It is asked first.
     private(set) var source: NodeAddress?
+    /// Whether somebody waits here for entries that `source` has.
+    private(set) var isSourceUrgent = false
     private(set) var notBefore = Instant.zero
     /// At most one at a time.
     private var request: Request?
+    /// The last request that was dropped before its timeout. Its answer does not count as late.
+    private var droppedID: UInt64?
     /// Attempts in a row that brought nothing.
     private(set) var failureCount = 0
     private var parts = StateAssembler()
@@ -62,8 +68,18 @@ struct LogFollower: Sendable {
         committed: LogIndex, at now: Instant, using random: inout some RandomNumberGenerator
     ) -> Bool {
         guard index > committed, index > wanted || isUrgent else { return false }
+        if !isPulling(committed: committed) {
+            // The leader may have sent what was wanted, so that the last pull never ended.
+            isSourceUrgent = false
+            dropRequest()
+            dropState()
+        }
         wanted = max(index, wanted)
-        if let source { self.source = source }
+        if let source, isUrgent || !isSourceUrgent {
+            self.source = source
+            isSourceUrgent = isUrgent
+        }
+        if isSourceUrgent { dropRoutineRequest() }
         guard request == nil, !isFed else { return false }
         let delay =
             isUrgent ? 0 : Int64.random(in: 0..<Self.jitter.wholeNanoseconds, using: &random)
@@ -72,6 +88,20 @@ struct LogFollower: Sendable {
         let isPlanned = notBefore > now && failureCount == 0
         notBefore = isPlanned ? min(start, notBefore) : start
         return true
+    }
+
+    /// A routine request may have gone to a node that has just stopped, and clients must not wait
+    /// for its timeout. An urgent request stays, or a series of them could prevent every answer.
+    private mutating func dropRoutineRequest() {
+        guard let request, !request.isUrgent, request.address != source, dispute == nil,
+            parts.nextPart == nil
+        else { return }
+        dropRequest()
+    }
+
+    private mutating func dropRequest() {
+        if let request { droppedID = request.id }
+        request = nil
     }
 
     func isPulling(committed: LogIndex) -> Bool { wanted > committed || dispute != nil }
@@ -97,15 +127,22 @@ struct LogFollower: Sendable {
         _ address: NodeAddress, as id: UInt64, applied: LogIndex, at now: Instant
     ) -> StatePosition? {
         precondition(request == nil, "request \(id) while another one is under way")
-        request = Request(id: id, address: address, at: now)
+        request = Request(id: id, address: address, at: now, isUrgent: isSourceUrgent)
         if let next = parts.nextPart { return next }
         return dispute == nil ? nil : StatePosition(index: applied, offset: 0)
     }
 
     /// The attempt has brought nothing. Another node is asked after a pause.
     mutating func failed(at now: Instant) {
+        if isSourceUrgent, dispute == nil, let request, request.address != source {
+            // Another node has what is urgent, and has not been asked yet.
+            self.request = nil
+            notBefore = now
+            return
+        }
         request = nil
         source = nil
+        isSourceUrgent = false
         failureCount += 1
         notBefore = now.advanced(by: .milliseconds(25 << min(failureCount, 5)))
         if failureCount >= Self.failureLimit {
@@ -123,7 +160,7 @@ struct LogFollower: Sendable {
     /// Whether the answer belongs to the present request, which ends with it.
     mutating func takeAnswer(_ id: UInt64, at now: Instant) -> Bool {
         guard let request, request.id == id else {
-            timeout = min(timeout * 2, Self.longestTimeout)
+            if id != droppedID { timeout = min(timeout * 2, Self.longestTimeout) }
             return false
         }
         timeout = min(timeout, max(request.at.duration(to: now) * 2, Self.shortestTimeout))
@@ -134,17 +171,20 @@ struct LogFollower: Sendable {
     /// Bytes of a whole state that have arrived.
     var gatheredByteCount: Int { parts.byteCount }
 
-    /// The answer has brought something, so the same node is asked again at once.
+    /// The answer has brought something, so the same node is asked again at once, unless another
+    /// one has what is urgent.
     mutating func progressed(with source: NodeAddress, at now: Instant) {
         failureCount = 0
-        self.source = source
+        if !isSourceUrgent || parts.nextPart != nil { self.source = source }
         notBefore = now
     }
 
     /// Everything that was wanted is here.
     mutating func caughtUp() {
         source = nil
+        isSourceUrgent = false
         failureCount = 0
+        dropState()
     }
 
     /// Entries have come, so the whole state is not needed any more.
