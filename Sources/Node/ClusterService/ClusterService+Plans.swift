@@ -214,6 +214,7 @@ extension ClusterService {
         plan.addRisk(of: .apply(.removeNode(id)), in: view)
         plan.addRisk(ofRemovingVoter: id, in: view)
         plan.addRisk(ofErasingLostKeysOn: id, in: view.state)
+        plan.addRisk(ofErasingUnreportedKeysOn: id, in: view)
         return plan
     }
 

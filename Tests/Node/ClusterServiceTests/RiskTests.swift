@@ -184,6 +184,61 @@ import Testing
         try await expectBlocked(by: .losesKeys, service(draft), perform(.removeNode(node(4))))
     }
 
+    /// The primary of shard 1 has restarted while its replica was down.
+    private func restartedAlone(
+        _ verdict: FailoverCandidate.Verdict, lostBytes: UInt64?
+    ) throws -> ViewDraft {
+        var draft = Self.six
+        let process = NodeProcess(id: node(1), boot: Boot(epoch: 9, nonce: 1), place: .unknown)
+        let candidates = [
+            FailoverCandidate(node: node(1), position: nil, verdict: verdict),
+            FailoverCandidate(node: node(4), position: nil, verdict: .silent),
+        ]
+        let account = FailoverAccount(
+            mode: .forced, cause: .restarted, fence: .ended, candidates: candidates, beganAt: 5,
+            lostBytes: lostBytes)
+        let since = try #require(draft.state.shards[shard(1)]?.primarySince)
+        let failover = Failover(
+            shard: shard(1), primarySince: since, successor: process,
+            inSync: [InSyncMember(node: node(1), boot: process.boot)], account: account)
+        draft.apply(.failOver(failover))
+        try #require(draft.state.failovers.count == 1)
+        draft.health[4] = .dead
+        return draft
+    }
+
+    @Test(arguments: [FailoverCandidate.Verdict.incomplete, .fit])
+    func `a replica that was down when its primary lost keys is protected`(
+        verdict: FailoverCandidate.Verdict
+    ) async throws {
+        let draft = try restartedAlone(verdict, lostBytes: nil)
+        try await expectBlocked(by: .losesKeys, service(draft), perform(.removeNode(node(4))))
+        let client = Caller(
+            principal: Principal(name: "ann", role: .admin), address: "h:1", action: "CLUSTER")
+        let error = await #expect(throws: ClusterError.self) {
+            try await service(draft).acting(for: client).forgetNode(node(4))
+        }
+        #expect(error?.description.contains("may have lost keys") == true)
+    }
+
+    @Test(arguments: [MemberChange.Action.release, .remove])
+    func `that replica stays protected after the autopilot has replaced it`(
+        action: MemberChange.Action
+    ) async throws {
+        var draft = try restartedAlone(.incomplete, lostBytes: nil)
+        let change = MemberChange(action, node(4), shard: shard(1))
+        let outcome = draft.state.make(change, at: draft.state.revision + 1)
+        #expect(outcome == .changed)
+        let plan = try await dryRun(service(draft), perform(.removeNode(node(4))))
+        #expect(plan.blockers.contains { $0.description.contains("may have lost keys") })
+    }
+
+    @Test func `a replica that has missed a restart without loss can be removed`() async throws {
+        let draft = try restartedAlone(.fit, lostBytes: 0)
+        let plan = try await dryRun(service(draft), perform(.removeNode(node(4))))
+        #expect(plan.blockers.isEmpty)
+    }
+
     @Test func `a drain says what the stop of its node does`() async throws {
         for number in [2, 5] {
             let drain = submit(.drain(node(number)))

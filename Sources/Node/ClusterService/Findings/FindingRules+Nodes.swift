@@ -64,6 +64,13 @@ extension FindingRules {
                 """
             return (remedy, [])
         }
+        if state.shapingSpec == nil, view.hasMissedKeyLoss(node.id) {
+            let remedy = """
+                the node may have keys that its shard has lost; only if the node is permanently \
+                lost, remove it with the override loses_keys
+                """
+            return (remedy, [])
+        }
         guard let spec = state.shapingSpec else {
             let removal = Finding.Command.request(method: "DELETE", path: "/v1/nodes/\(node.id)")
             let isRemovable = state.removalBlockers(of: node).isEmpty

@@ -72,7 +72,8 @@ extension ClusterService {
             // `redis-cli --cluster` forgets failed nodes, and resets those that it has emptied.
             let isLiveCopy =
                 view.state.role(of: node) == .replica && view.health(of: node).isPresent
-            let isProtected = isLiveCopy || view.state.holdsLostKeys(node)
+            let isProtected =
+                isLiveCopy || view.state.holdsLostKeys(node) || view.hasMissedKeyLoss(node)
             try await review(plan, in: view, implying: isProtected ? [] : [.losesKeys])
             return view.state.conditionOnGrants ?? view.state.condition(onShardOfReplica: node)
         }
@@ -186,6 +187,16 @@ extension ChangePlan {
         add(Risk(code: .losesKeys, subject: "node:\(node)", message: message))
     }
 
+    /// A node that is down cannot report that it has keys which its primary has lost.
+    mutating func addRisk(ofErasingUnreportedKeysOn node: NodeID, in view: ClusterView) {
+        guard view.hasMissedKeyLoss(node), !view.state.holdsLostKeys(node) else { return }
+        let message = """
+            node \(node.short) was down during a failover in which its shard may have lost keys, \
+            so it may hold their only copy; unless it is permanently lost, start it and let it sync
+            """
+        add(Risk(code: .losesKeys, subject: "node:\(node)", message: message))
+    }
+
     mutating func add(_ risk: Risk) {
         guard let code = risk.code else { return warnings.append(.risk(risk.message)) }
         let blocker = Blocker(
@@ -211,6 +222,42 @@ extension ChangePlan {
 extension ClusterError {
     fileprivate var overridable: [Blocker] {
         if case .blocked(let blockers) = self { blockers.filter(\.isOverridable) } else { [] }
+    }
+}
+
+extension ClusterView {
+    /// Whether the node was down when its shard may have lost keys, and is not known to have
+    /// compared its data with the shard's since.
+    ///
+    /// The state does not record that a node was in sync at some time. So this also holds for a
+    /// node that has caught up and then failed again, unless a later failover shows newer data.
+    func hasMissedKeyLoss(_ node: NodeID) -> Bool {
+        let missed = state.failovers.last {
+            $0.mayHaveLostKeys && $0.candidate(node)?.verdict == .silent
+        }
+        guard let missed else { return false }
+        let histories = state.failovers.compactMap { $0.candidate(node)?.position?.history }
+        if histories.contains(where: { $0 >= missed.id }) { return false }
+        // The autopilot has removed it. It would set its keys aside if it came back.
+        guard let member = state.nodes[node] else {
+            return state.tombstones[node]?.mayReturn == true
+        }
+        guard member.shard == missed.shard else { return !health(of: node).isPresent }
+        return state.shards[member.shard]?.isInSync(anyOf: [node]) == false
+    }
+}
+
+extension FailoverRecord {
+    /// Whether the successor may lack more than the latest writes of a failed primary. A primary
+    /// whose damaged files were repaired looks like any other that has restarted with unknown loss.
+    fileprivate var mayHaveLostKeys: Bool {
+        guard account.lostBytes != 0 else { return false }
+        let verdict = candidate(primary)?.verdict
+        return primary == formerPrimary || verdict == .incomplete || verdict == .otherHistory
+    }
+
+    fileprivate func candidate(_ node: NodeID) -> FailoverCandidate? {
+        account.candidates.first { $0.node == node }
     }
 }
 
