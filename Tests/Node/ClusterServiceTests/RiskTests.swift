@@ -233,6 +233,14 @@ import Testing
         #expect(plan.blockers.contains { $0.description.contains("may have lost keys") })
     }
 
+    @Test func `a dead replica is protected while its restarted primary waits`() async throws {
+        var draft = Self.six
+        draft.apply(.admitProcess(NodeProcess(id: node(2), boot: 1, place: .unknown), after: .none))
+        draft.restarted = [2]
+        draft.health[5] = .dead
+        try await expectBlocked(by: .losesKeys, service(draft), perform(.removeNode(node(5))))
+    }
+
     @Test func `a replica that has missed a restart without loss can be removed`() async throws {
         let draft = try restartedAlone(.fit, lostBytes: 0)
         let plan = try await dryRun(service(draft), perform(.removeNode(node(4))))

@@ -64,7 +64,7 @@ extension FindingRules {
                 """
             return (remedy, [])
         }
-        if state.shapingSpec == nil, view.hasMissedKeyLoss(node.id) {
+        if state.shapingSpec == nil, view.mayHoldUnreportedKeys(node.id) {
             let remedy = """
                 the node may have keys that its shard has lost; only if the node is permanently \
                 lost, remove it with the override loses_keys

@@ -73,7 +73,7 @@ extension ClusterService {
             let isLiveCopy =
                 view.state.role(of: node) == .replica && view.health(of: node).isPresent
             let isProtected =
-                isLiveCopy || view.state.holdsLostKeys(node) || view.hasMissedKeyLoss(node)
+                isLiveCopy || view.state.holdsLostKeys(node) || view.mayHoldUnreportedKeys(node)
             try await review(plan, in: view, implying: isProtected ? [] : [.losesKeys])
             return view.state.conditionOnGrants ?? view.state.condition(onShardOfReplica: node)
         }
@@ -189,10 +189,11 @@ extension ChangePlan {
 
     /// A node that is down cannot report that it has keys which its primary has lost.
     mutating func addRisk(ofErasingUnreportedKeysOn node: NodeID, in view: ClusterView) {
-        guard view.hasMissedKeyLoss(node), !view.state.holdsLostKeys(node) else { return }
+        guard view.mayHoldUnreportedKeys(node), !view.state.holdsLostKeys(node) else { return }
         let message = """
-            node \(node.short) was down during a failover in which its shard may have lost keys, \
-            so it may hold their only copy; unless it is permanently lost, start it and let it sync
+            the shard of node \(node.short) may have lost keys in a restart or a failover, and \
+            this node may hold their only copy; unless it is permanently lost, let it run until it \
+            is in sync
             """
         add(Risk(code: .losesKeys, subject: "node:\(node)", message: message))
     }
@@ -226,12 +227,29 @@ extension ClusterError {
 }
 
 extension ClusterView {
+    /// Whether the node may have keys that its shard has lost, although it has not reported any.
+    func mayHoldUnreportedKeys(_ node: NodeID) -> Bool {
+        awaitsRestartedPrimary(node) || hasMissedKeyLoss(node)
+    }
+
+    /// Whether the replica's primary has restarted and does not serve yet, and no other replica is
+    /// known to have the keys. Only the coming failover shows what the primary found on its disk.
+    private func awaitsRestartedPrimary(_ node: NodeID) -> Bool {
+        guard let shard = state.nodes[node].flatMap({ state.shards[$0.shard] }),
+            shard.primary != node, state.holdsKeys(shard.id), health(of: shard.primary).isPresent,
+            let admitted = state.processes[shard.primary], admitted.boot < boot(of: shard.primary)
+        else { return false }
+        return !shard.replicas.contains {
+            $0 != node && health(of: $0).isPresent && isInSync($0, in: shard)
+        }
+    }
+
     /// Whether the node was down when its shard may have lost keys, and is not known to have
     /// compared its data with the shard's since.
     ///
     /// The state does not record that a node was in sync at some time. So this also holds for a
     /// node that has caught up and then failed again, unless a later failover shows newer data.
-    func hasMissedKeyLoss(_ node: NodeID) -> Bool {
+    private func hasMissedKeyLoss(_ node: NodeID) -> Bool {
         let missed = state.failovers.last {
             $0.mayHaveLostKeys && $0.candidate(node)?.verdict == .silent
         }
