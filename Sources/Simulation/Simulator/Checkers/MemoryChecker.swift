@@ -37,10 +37,19 @@ final class MemoryChecker: Checker {
     func refusedForMemory(_ commands: [[[UInt8]]], by node: SimNode, in world: World) {
         guard let process = node.process else { return }
         // Each word has a head on the wire, and a record in a transaction.
-        let size = commands.joined().reduce(0) { $0 + $1.count + 64 }
+        var size = commands.joined().reduce(0) { $0 + $1.count + 64 }
+        // The manual: "If it stores more data than the request contains, the result must fit within
+        // `maxmemory`". The allocator rounds the earlier values of that result up by a quarter at
+        // most.
+        if commands.dropFirst().contains(where: mayOutgrowRequest) { size += size / 4 }
         let free = (process.memoryLimit ?? .max) - process.keyspace.bytesUsed()
         if size > free { return checkCandidates(for: size, at: node, process, in: world) }
         world.fail("W7", "n\(node.index) refuses \(size) bytes, and has \(free) free")
+    }
+
+    private func mayOutgrowRequest(_ command: [[UInt8]]) -> Bool {
+        let id = command[0].withUnsafeBytes { CommandTable.standard.command(named: $0) }
+        return id?.mayOutgrowRequest == true
     }
 
     private func checkCandidates(
