@@ -66,7 +66,7 @@ def test_a_lost_shard_comes_back_as_the_manual_says(tmp_path):
         cluster.emberctl("node", "replicate", spare.address, shard, "--no-wait", "--yes")
         cluster.emberctl("failover", shard, "--to", spare.address, "--mode", "unsafe", "--yes")
         for node in lost:
-            cluster.emberctl("node", "remove", node.address, "--yes")
+            cluster.emberctl("node", "remove", node.address, "--override", "loses_keys", "--yes")
         cluster.emberctl("restore", tmp_path / "saved", "--yes")
         assert has_keys(spare)
         cluster.await_health()
