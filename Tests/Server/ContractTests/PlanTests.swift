@@ -86,8 +86,8 @@ struct PlanTests {
             let silent = JoinTarget(host: "127.0.0.1", respPort: 7_017, busPort: 17_017).address
             api.cluster.follow { $0.reports[silent] = .some(nil) }
             let crowded = try await api.send(request([7_011, 7_013, 7_015, 7_017])).text
-            #expect(crowded.contains("1 shards will have two members in the same zone"))
-            #expect(crowded.contains("such as 127.0.0.1:7017, have not reported their zone"))
+            #expect(crowded.contains("1 of the shards will have two members in the same zone"))
+            #expect(crowded.contains("no zone has been reported by 127.0.0.1:7017"))
             #expect(try await api.send(request([7_011, 7_012, 7_013])).status == 400)
         }
     }

@@ -86,13 +86,14 @@ extension ChangePlan.Warning {
             """
         case .zonesUnknown(let first, let count):
             """
-            \(count) nodes, such as \(first.respAuthority), have not reported their zone; the \
-            actual placement may differ from this plan
+            no zone has been reported by \(first.respAuthority)\
+            \(count > 1 ? " and \(count - 1) more" : ""); the actual placement may differ from \
+            this plan
             """
         case .sharesZones(let count):
             """
-            \(count) shards will have two members in the same zone, because a zone has more \
-            nodes than there are shards
+            \(count) of the shards will have two members in the same zone, because a zone has \
+            more nodes than there are shards
             """
         case .isMember(let target): "\(target.respAuthority) is already a member"
         case .survivesNoFailure:
