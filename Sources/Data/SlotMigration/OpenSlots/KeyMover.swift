@@ -58,7 +58,9 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// All threads of clients know the openings up to this revision.
     private var barrier: Revision = 0
     /// By ascending slot.
-    private var senders: [Sender] = []
+    private var senders: [Sender] = [] { didSet { hasSenders = !senders.isEmpty } }
+    /// Each step of the data thread asks, and the generic array would look up its type each time.
+    private var hasSenders = false
     private var imports = OrderedTable<OpenSlotAssignment>()
     private var outbound = OrderedTable<Outbound>()
     private var receivers = OrderedTable<KeyReceiver>()
@@ -89,7 +91,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     /// Whether ``tick(at:)`` has work.
     package var isBusy: Bool {
-        !senders.isEmpty || !imports.elements.isEmpty || !outbound.elements.isEmpty
+        hasSenders || !imports.elements.isEmpty || !outbound.elements.isEmpty
             || !receivers.elements.isEmpty || !queries.isEmpty
     }
 
@@ -207,7 +209,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Up to where the owner should make the stream safe; nil when nobody waits for that.
     package var awaitedOffset: UInt64? {
         // Steps ask often. A key path of a generic type would be built anew each time.
-        guard !senders.isEmpty || !receivers.isEmpty else { return nil }
+        guard hasSenders || !receivers.isEmpty else { return nil }
         return (senders.compactMap { $0.awaitedOffset } + receivers.compactMap { $0.awaitedOffset })
             .max()
     }

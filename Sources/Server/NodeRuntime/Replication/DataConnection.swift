@@ -216,7 +216,7 @@ final class DataConnection<Link: Sendable>: ChannelInboundHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         do throws(BusSecurityError) {
-            var bytes = Array(unwrapInboundIn(data).readableBytesView)
+            var bytes = unwrapInboundIn(data).withUnsafeReadableBytes { Array($0) }
             if greeting != nil { bytes = try receiveGreeting(bytes, context) }
             guard !bytes.isEmpty else { return }
             let plain = try input.receive(bytes)
