@@ -3,7 +3,7 @@ import TestKit
 import Testing
 
 extension RealProcesses {
-    /// A node comes back after the autopilot has taken it out of its shard.
+    /// A node comes back after the autopilot or an operator has taken it out of its shard.
     @Suite struct LateReturns {
         /// A primary, its replica and a spare. Both members of the shard have the key `kept`.
         private func withSpare(_ body: ([TestNode]) async throws -> Void) async throws {
@@ -66,6 +66,39 @@ extension RealProcesses {
                 try await restore(from: nodes[0], to: successor)
                 #expect(try await successor.redis("LRANGE", "orders", "0", "-1") == "1042")
                 #expect(try await successor.redis("EXISTS", "kept") == "0")
+            }
+        }
+
+        @Test(arguments: [0, 1], [false, true])
+        func `a node that is removed while it is down sets its keys aside`(
+            index: Int, isFrozen: Bool
+        ) async throws {
+            try await withSpare { nodes in
+                let node = nodes[index]
+                let survivor = nodes[1 - index].client
+                let spare = nodes[2].client
+                let id = try await node.client.id
+                let shard = try await Cluster.shard(of: id, seenFrom: survivor)
+                if isFrozen { try await node.suspend() } else { try await node.kill() }
+                try await promote(survivor, in: shard)
+                try await eventually(
+                    "the node is dead",
+                    holds: {
+                        try await survivor.get("/v1/nodes/\(id)").json["health"].string == "dead"
+                    })
+                try await eventually(
+                    "the node is removed",
+                    holds: { try await spare.send("DELETE", "/v1/nodes/\(id)").status < 300 })
+
+                // Otherwise a replica could catch up before it hears of its removal.
+                try await nodes[1 - index].kill()
+                if isFrozen { node.send(SIGCONT) } else { try await node.start() }
+                let entry = try await eventually("the keys are set aside") {
+                    try await node.client.get("/v1/set_aside").json["set_aside"].list.first?["id"]
+                        .string
+                }
+                let export = ["--data-dir", node.data, "--export-set-aside", entry]
+                #expect(try await run([Tool.built("ember-node")] + export).line.contains("kept"))
             }
         }
 

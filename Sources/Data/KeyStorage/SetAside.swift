@@ -19,7 +19,8 @@ package struct SetAsideID: Hashable, Sendable, CustomStringConvertible {
         case damaged
         /// The shard's primary lacks writes that they have, or may lack some.
         case diverged
-        /// Their slot has gone to another shard without them, or their shard is down.
+        /// Their slot has gone to another shard without them, their shard is down, or the node was
+        /// removed while it was out of sync.
         case orphaned
     }
 

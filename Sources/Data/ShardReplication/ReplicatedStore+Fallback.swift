@@ -15,7 +15,7 @@ import Keyspace
 /// The state of a store when its memory was emptied.
 struct Fallback {
     /// Nil if there are no files, or they are of no history.
-    let histories: HistoryChain?
+    var histories: HistoryChain?
     let offset: UInt64
     /// ``BacklogAccess/effectsEnd``.
     let effectsEnd: UInt64
@@ -119,6 +119,29 @@ extension ReplicatedStore {
         }
         forget()
         fallback = files
+    }
+
+    /// Gives up all keys of a node that was removed. ``lead(_:isFollowed:)`` must follow, which
+    /// begins new files.
+    ///
+    /// - Parameter savesKeys: Whether the files are set aside. Files that were already waiting for
+    ///   that are set aside in any case.
+    package func leaveCluster(savingKeys savesKeys: Bool) {
+        guard disk != nil, fallback != nil || isDamaged || keyspace.storedKeyCount() > 0 else {
+            return
+        }
+        forget()
+        guard var files = fallback else { return }
+        if savesKeys, files.keyCount > 0 {
+            files.setAsideNumber = files.number
+            hasOrphanedFiles = true
+        }
+        if Mutant.departedWritesDropped.isPlanted { files.setAsideNumber = nil }
+        // A shard of the next cluster may have the same ID, and must not take the files back.
+        files.histories = nil
+        fallback = files
+        isDamaged = false
+        cutBefore = 0
     }
 
     /// Gives up all keys, unless they are of this shard. ``lead(_:isFollowed:)`` must follow, which

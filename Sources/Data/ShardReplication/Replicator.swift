@@ -116,9 +116,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: The log
 
-    /// Takes a new role and ends all links. The same assignment again changes nothing.
+    /// Takes a new role and ends all links.
     package func follow(_ assignment: ReplicationAssignment, at now: Instant) {
-        guard assignment != self.assignment else { return }
         if assignment.isPrimary || assignment.shard != self.assignment?.shard {
             hasPrimaryLostKeys = false
         }

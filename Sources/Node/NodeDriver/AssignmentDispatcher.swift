@@ -42,6 +42,10 @@ package struct FoundKeys: Hashable, Sendable {
 /// when no I/O thread executes commands in the paused slots any more (DESIGN D7).
 package struct AssignmentDispatcher: Sendable {
     private var member: MemberAssignment?
+    /// The last state that has given this node a role.
+    private var lastState: ClusterState?
+    /// The cluster of one that this node has founded after its removal, until it has a role.
+    private var clusterAfterRemoval: ClusterID?
     private var migration: MigrationAssignment?
     private var keyJobs: KeyJobAssignment?
     /// The last ``DataTask/archiveStream(_:)``; `.none` before the first.
@@ -126,11 +130,14 @@ package struct AssignmentDispatcher: Sendable {
         {
             removal = (view.state.id, tombstone.revision)
         }
+        if view.membership == .removed { clusterAfterRemoval = view.state.id }
         followArchive(view, through: ports)
-        if mayFollow(view, with: ports.foundKeys), let assignment = MemberAssignment(view),
-            assignment != member
-        {
-            follow(assignment, in: view, through: ports)
+        if mayFollow(view, with: ports.foundKeys), let assignment = MemberAssignment(view) {
+            if assignment != member || view.state.id != lastState?.id {
+                follow(assignment, in: view, through: ports)
+            }
+            lastState = view.state
+            clusterAfterRemoval = nil
         }
         let hasOtherEntries = followEntries(view)
         let hasOtherMoves = hasOtherEntries && followMoves(view)
@@ -157,9 +164,31 @@ package struct AssignmentDispatcher: Sendable {
         if assignment.replication.shard != member?.replication.shard {
             sent.departure = Departure(view)
         }
+        // The primary of a replica decides about its keys.
+        if assignment.replication.isPrimary {
+            sent.removal = unhandledRemoval(in: view, with: ports.foundKeys)
+        }
         member = assignment
         ports.send(.follow(sent, holds ? ports.published.effects.holdAll() : nil))
-        if isOtherRole { awaitData(through: ports) }
+        if isOtherRole || sent.removal != nil { awaitData(through: ports) }
+    }
+
+    /// Nil unless the node has left a cluster, and its store is still the one that it had there.
+    ///
+    /// The node may have joined a cluster or got slots since then, while it was reading its keys.
+    private func unhandledRemoval(in view: ClusterView, with keys: FoundKeys?)
+        -> MemberAssignment.Removal?
+    {
+        guard let cluster = clusterAfterRemoval else { return nil }
+        guard let state = lastState, let shard = state.nodes[view.selfID]?.shard else {
+            // The files name the new cluster before the old keys have left them.
+            let hasNeverHadSlots = view.state.generations == SlotGenerations()
+            let isForeign = keys?.cluster.map { $0 != cluster } ?? false
+            return hasNeverHadSlots || isForeign ? .init(hadSlots: true) : nil
+        }
+        guard state.id != cluster else { return nil }
+        let isTarget = state.migration(to: [shard]) != nil
+        return .init(hadSlots: isTarget || !state.slots.slots(of: shard).isEmpty)
     }
 
     /// The entries that a new process replays may be older than the archive. They must not make

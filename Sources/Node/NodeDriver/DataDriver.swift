@@ -210,7 +210,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     private var needsTicks: Bool { member.hasPeers }
 
     private func tick(at now: Instant) {
-        replicator.tick(at: now)
+        member.tick(at: now)
         updateInSync(at: now)
         handOverIfFull(at: now)
         replies.effects.replication(isStalled: member.isStalled(at: now))

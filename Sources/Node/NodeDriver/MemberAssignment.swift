@@ -6,6 +6,14 @@ package import ShardReplication
 
 /// What the log assigns to a node's data plane: its role, its in-sync replicas and the settings.
 package struct MemberAssignment: Hashable, Sendable {
+    /// What a node knew last about the cluster that it has left.
+    package struct Removal: Hashable, Sendable {
+        /// Whether its shard had slots, or was getting some.
+        package let hadSlots: Bool
+
+        package init(hadSlots: Bool) { self.hadSlots = hadSlots }
+    }
+
     package let replication: ReplicationAssignment
     /// The members that may be promoted, without the primary.
     package let inSync: [InSyncMember]
@@ -21,6 +29,8 @@ package struct MemberAssignment: Hashable, Sendable {
     /// Says what becomes of keys that the node has of a former shard. Only the first assignment in
     /// a shard has it.
     package var departure: Departure?
+    /// Set in the first assignment after the node was removed from its cluster, or reset.
+    package var removal: Removal?
     /// Whether this primary has no use for keys of any other shard. One with slots may have brought
     /// them into the cluster, with their keys.
     package var hasNoSlots = false

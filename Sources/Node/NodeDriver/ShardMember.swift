@@ -18,6 +18,9 @@ package enum ReplyRule: Hashable, Sendable {
 
 /// Owner: the ``DataDriver``, on the data thread.
 package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess> {
+    /// A running replica learns of its removal within this time after its last heartbeat.
+    private static var removalDelay: Duration { .seconds(3) }
+
     package let replicator: Replicator<Partitions, Log>
     /// Which replicas may be promoted. A replica that misses something for long may not.
     package private(set) var inSync = InSyncWatch(.async)
@@ -27,6 +30,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     private var restraints: (successors: [NodeID], pauseEnd: Int64) = ([], 0)
     /// The store's count of copies when this member got its primary, or was last in sync.
     private var formerCopyCount = 0
+    private var stalls = StallWatch()
     /// Called when the rule changes, before the store takes a write under the new rule.
     private let release: (ReplyRule) -> Void
 
@@ -37,6 +41,12 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         self.release = release
     }
 
+    /// Call this every ``ReplicationSettings/heartbeatInterval`` while the member has peers.
+    package func tick(at now: Instant) {
+        stalls.tick(at: now)
+        replicator.tick(at: now)
+    }
+
     // MARK: The log
 
     /// - Returns: Whether the role, the shard, its primary or this node's boot has changed.
@@ -45,7 +55,10 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         let assignment = asked.replication
         let settings = asked.settings
         let last = replicator.assignment
-        let isOther = assignment != last
+        // A primary may have no ticks for a long time.
+        if last?.isPrimary == false { stalls.tick(at: now) } else { stalls = StallWatch() }
+        // The founder of a cluster may get an equal assignment in its next one.
+        let isOther = assignment != last || asked.removal != nil
         if isOther || isListed { formerCopyCount = replicator.store.copyCount }
         if assignment.shard != last?.shard || assignment.since != last?.since {
             inSync = InSyncWatch(InSyncSettings(for: settings))
@@ -60,11 +73,25 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         // A new primary takes writes at once, and a former one takes none any more.
         let isPromoted = assignment.isPrimary && isOther
         if isPromoted { releaseReplies(as: assignment, again: true) }
+        if let removal = asked.removal {
+            replicator.store.leaveCluster(savingKeys: mayHaveOnlyCopy(after: removal, at: now))
+        }
         if assignment.shard != last?.shard { leaveFormerShard(for: asked) }
         if isOther { replicator.follow(assignment, at: now) }
         limitFollowers(to: asked.followers, at: now)
         if !isPromoted { releaseReplies(as: assignment, again: isOther || isOtherPromise) }
         return isOther
+    }
+
+    /// A removed node learns nothing about what its cluster did while it was down or cut off. It
+    /// can rely only on what it has seen itself just before.
+    private func mayHaveOnlyCopy(after removal: MemberAssignment.Removal, at now: Instant) -> Bool {
+        guard let last = replicator.assignment else { return true }
+        if last.isPrimary { return removal.hadSlots || replicator.store.keyspace.hasOrphans() }
+        // A `Departure` has decided about the files of an earlier shard.
+        guard replicator.store.shardOfData == last.shard else { return false }
+        guard let current = replicator.current, !replicator.hasPrimaryLostKeys else { return true }
+        return current.duration(to: now) > Self.removalDelay || !stalls.isFresh(readAt: current)
     }
 
     /// A replica gives up the keys of another shard by itself. A primary would keep them.

@@ -62,7 +62,7 @@ extension DataDirectory {
             """,
             """
             Next, start this node and add new nodes. Remove a lost node from the cluster only \
-            if it will never come back, because a removed node drops its keys.
+            if it will never come back, because a removed node cannot rejoin with its keys.
             """,
         ]
     }

@@ -198,6 +198,32 @@ import Testing
         #expect(former.isDisjoint(with: next.segments))
     }
 
+    /// The founder of a cluster has the same shard ID after its removal.
+    @Test(arguments: [false, true], [false, true])
+    func `a removed node sets all keys aside`(isFounder: Bool, isCopying: Bool) throws {
+        let digest = own.digest
+        if isCopying { try beginCopy(from: successor(at: own.store.offset)) }
+        own.store.leaveCluster(savingKeys: true)
+        if isFounder { own.lead(since: 1) } else { own.store.lead(spare, isFollowed: false) }
+        own.store.checkInvariants()
+        try own.flush()
+        let next = try KeptStore(own.volume)
+        #expect(next.store.keyspace.storedKeyCount() == 0)
+        #expect(next.setAside.map(\.id.reason) == [.orphaned])
+        #expect(try next.restoringSetAside().digest == digest)
+    }
+
+    @Test(arguments: [false, true])
+    func `a removal in good order saves only what was waiting to be saved`(isWaiting: Bool) throws {
+        if isWaiting { own.store.leaveShard(after: departure(hasSlots: false)) }
+        own.store.leaveCluster(savingKeys: false)
+        own.lead(since: 1)
+        try own.flush()
+        let next = try KeptStore(own.volume)
+        #expect(next.store.keyspace.storedKeyCount() == 0)
+        #expect(next.setAside.count == (isWaiting ? 1 : 0))
+    }
+
     @Test func `a former primary whose successor has all its writes keeps nothing`() throws {
         #expect(try leave(own, departure(since: 7, fork: own.store.offset)).setAside == [])
     }

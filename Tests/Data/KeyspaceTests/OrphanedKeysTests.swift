@@ -303,4 +303,25 @@ import Testing
             rest.removeFirst(size)
         }
     }
+
+    @Test(arguments: [false, true])
+    func `a removed node still knows whether its keys are orphaned`(isMoved: Bool) {
+        let node = Primary(isOwner: true)
+        node.write()
+        if isMoved {
+            node.move(from: node.own, to: node.other)
+        } else {
+            node.reassign(from: node.own, to: node.other)
+        }
+        node.follow()
+        #expect(node.store.keyspace.hasOrphans() == !isMoved)
+        let alone = OwnedSlots(
+            number: node.index + 1, cluster: ClusterID(high: 2, middle: 0, low: 0), revision: 1,
+            memberSince: ClusterState.founderRaftID, slots: SlotSet(),
+            generations: SlotGenerations())
+        node.store.keyspace.follow(alone, at: .zero)
+        _ = node.store.keyspace.dropOutdated(since: .zero, count: 9)
+        #expect(node.store.keyspace.keyCount(in: Self.slot) == (isMoved ? 0 : 1))
+        #expect(node.store.keyspace.hasOrphans() == !isMoved)
+    }
 }

@@ -81,6 +81,7 @@ final class ShardWorld {
     private var nextHeartbeat = Instant.zero
     /// Gives a node its assignment.
     lazy var follow: (Int, ReplicationAssignment) -> Void = { [unowned self] index, assignment in
+        guard assignment != nodes[index].replicator.assignment else { return }
         nodes[index].replicator.follow(assignment, at: now)
     }
     /// With databases, a node gets a topology only when it becomes the primary.

@@ -1,3 +1,4 @@
+import ClusterEngine
 import EmberCluster
 import KeyStorage
 import Keyspace
@@ -27,19 +28,22 @@ import Testing
         }
     }
 
-    /// A killed primary sets its files aside. A paused one still knows which writes were lost.
-    @Test(arguments: [Fault.Action.kill(0), .pause(0)])
+    /// A killed primary sets its files aside. A paused one still knows which writes were lost,
+    /// unless an operator has removed it.
+    @Test(arguments: [Fault.Action.kill(0), .pause(0)], [false, true])
     func `a replaced primary can export the writes that its shard lacks`(
-        failure: Fault.Action
+        failure: Fault.Action, isRemoved: Bool
     ) throws {
         var plan = try #require(Scenario.named("late-returns")).plan(seed: 1)
         plan.schedule.faults[plan.schedule.faults.count - 1].action = failure
+        if isRemoved { plan.schedule.faults.append(Fault(at: 12_000_000_000, .remove(0))) }
         let world = World(plan: plan, seed: 1)
         let lost = LostTexts()
         world.checkers = standardCheckers() + [lost]
         world.runToEnd()
         #expect(world.violation == nil)
         #expect(world.counters.plannerSteps >= 2)
+        #expect((world.nodes[0].identity?.cluster != world.nodes[1].identity?.cluster) == isRemoved)
 
         let disk = world.nodes[0].volume.keys
         let files = try #require(try SetAsideFiles.list(on: disk).first)

@@ -10,13 +10,17 @@ extension StorePartition {
     func isOrphaned(_ tableIndex: Int) -> Bool {
         let record = keeping.records[tableIndex]
         guard keeping.savesOrphans, contents.tables[tableIndex].count > 0,
-            let generation = record.generation, let owned = keeping.topology?.owned,
-            // Newer keys are those of a move that is under way.
-            generation <= owned.revision
+            let owned = keeping.topology?.owned
         else { return false }
+        guard let generation = record.generation else { return keeping.hasFormerOrphans }
+        // Newer keys are those of a move that is under way.
+        guard generation <= owned.revision else { return false }
         return !owned.isHeldElsewhere(
             layout.slot(partition: index, tableIndex: tableIndex), generation)
     }
+
+    /// The slots whose keys would be lost if this node stopped serving all slots.
+    var orphanedTables: [Int] { keeping.records.indices.filter { isOrphaned($0) } }
 
     /// Whether the slot's keys are written to a file as soon as the disk has room.
     func awaitsSetAside(_ tableIndex: Int) -> Bool {
@@ -99,6 +103,16 @@ extension EmbeddedKeyspace {
     /// Whether orphaned keys stay until ``saveOrphans(byteLimit:hasRoom:write:)`` has written them.
     package func setSavesOrphans(_ savesOrphans: Bool) {
         forEachPartition { $0.keeping.savesOrphans = savesOrphans }
+    }
+
+    /// Whether a primary without slots has keys that no move has brought to another shard, in this
+    /// cluster or in the one that it has just left.
+    package func hasOrphans() -> Bool {
+        var isFound = false
+        forEachPartition {
+            if $0.keeping.hasFormerOrphans || !$0.orphanedTables.isEmpty { isFound = true }
+        }
+        return isFound
     }
 
     /// Writes the next orphaned keys, if there are any. They are dropped then, so that the disk

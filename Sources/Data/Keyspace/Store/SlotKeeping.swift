@@ -41,6 +41,8 @@ struct SlotKeeping {
     var savesOrphans = false
     /// Orphaned keys whose slots have come back, until a file has them.
     var displaced: [SetAsideKeys] = []
+    /// Whether the node left orphaned keys behind when it last changed its cluster.
+    var hasFormerOrphans = false
 
     /// Without a topology, a store serves every slot.
     init(slotCount: Int) {
@@ -152,9 +154,16 @@ extension StorePartition {
     ) {
         let last = keeping.topology?.owned
         if let last, last.number >= owned.number { return }
+        let isOtherCluster = owned.cluster != keeping.cluster
+        let orphans = isOtherCluster && role.isOfPrimary ? orphanedTables : []
         keeping.topology = (owned, now)
         guard role != .recovered else { return }
-        if owned.cluster != keeping.cluster { enter(owned) }
+        if isOtherCluster {
+            enter(owned)
+            keeping.hasFormerOrphans = orphans.contains {
+                role != .primary || keeping.records[$0].generation == nil
+            }
+        }
         if let last, !mustCompareAll(at: now), let changes = changes(last) {
             for slot in changes.slots where layout.partition(of: slot) == index {
                 follow(owned, at: layout.tableIndex(of: slot), now)

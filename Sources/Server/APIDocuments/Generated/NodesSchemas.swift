@@ -385,7 +385,8 @@ public struct SetAsideDocument: Codable, Hashable, Sendable {
     /// Why the data was set aside. `damaged`: it is the rest of the append-only log, starting at a
     /// corrupt record. `diverged`: the shard's primary may not have had this data when the node did
     /// a full sync or left the shard. `orphaned`: the slots went to another shard without their
-    /// keys (by an assignment or an unsafe cancellation), or the node left a shard that was down.
+    /// keys (by an assignment or an unsafe cancellation), the node left a shard that was down, or
+    /// it was removed from the cluster while out of sync.
     public var reason: String
     /// Paths relative to the node's data directory.
     public var files: [String]

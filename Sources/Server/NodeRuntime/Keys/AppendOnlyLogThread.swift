@@ -237,7 +237,7 @@ final class AppendOnlyLogThread<Storage: Disk & Sendable>: KeyDisk, AppendOnlyLo
         let message: Logger.Message =
             id.reason == .orphaned
             ? """
-            keys in slots that this shard no longer owns were saved to set-aside files; \
+            keys that this node no longer serves were saved to set-aside files; \
             GET /v1/set_aside lists them
             """
             : """

@@ -3,6 +3,7 @@ import ClusterService
 import DurableLog
 import EmberCluster
 import KeyStorage
+import Keyspace
 import ShardReplication
 import WireCodec
 
@@ -10,6 +11,7 @@ import WireCodec
 ///
 /// - A node gives up an acknowledged write only if another disk has it, or it sets the write aside.
 ///   That also holds for a node that comes back as a spare.
+/// - A node that was removed while it was down sets its keys aside, unless a primary accepts it.
 /// - A write is in its primary's files before it is acknowledged.
 /// - A member reports data to the leader if its files have some.
 /// - A node notices damage that costs it flushed records, and leads only if an operator says so.
@@ -38,6 +40,8 @@ final class KeyFileChecker: Checker {
     private var damaged: Set<Int> = []
     /// When each node's set-aside files were first seen.
     private var setAside: [Int: [SetAsideID: Int64]] = [:]
+    /// Nodes that have started with keys, after they were removed from the cluster.
+    private var removedWithKeys: Set<Int> = []
     private var steps = 0
 
     func acknowledged(_ position: HistoryPosition, by node: SimNode, in world: World) {
@@ -76,12 +80,45 @@ final class KeyFileChecker: Checker {
             return
         }
         held[node.index] = store.histories.map { Held(histories: $0, offset: store.offset) }
+        noteRemoval(of: node, in: world)
         if store.isDamaged { damaged.insert(node.index) } else { damaged.remove(node.index) }
         guard let before = beforeDamage.removeValue(forKey: node.index), store.cutBefore != .max
         else { return }
         let position = HistoryPosition(history: before.histories.current, offset: before.offset)
         guard held[node.index]?.contains(position) != true else { return }
         world.fail("D15", "n\(node.index) has lost flushed records, and has not noticed")
+    }
+
+    // MARK: Removed nodes
+
+    private func noteRemoval(of node: SimNode, in world: World) {
+        removedWithKeys.remove(node.index)
+        guard let replicator = node.process?.replicator, let state = world.reference?.state,
+            state.tombstones[replicator.node]?.mayReturn == false,
+            state.nodes[replicator.node] == nil, replicator.store.cluster == state.id,
+            replicator.store.keyspace.storedKeyCount() > 0
+        else { return }
+        removedWithKeys.insert(node.index)
+    }
+
+    private func checkRemoval(of node: SimNode, in world: World) {
+        guard removedWithKeys.contains(node.index), let process = node.process,
+            let assignment = process.replicator.assignment
+        else { return }
+        let store = process.replicator.store
+        guard assignment.isPrimary else {
+            let isJudged = process.replicator.current != nil || store.histories == nil
+            if isJudged { removedWithKeys.remove(node.index) }
+            return
+        }
+        // The disk takes the record that sets the files aside a little later.
+        guard store.disk?.kept ?? 0 >= store.journaled else { return }
+        removedWithKeys.remove(node.index)
+        let entries = (try? SetAsideFiles.list(on: node.volume.keys)) ?? []
+        if entries.contains(where: { $0.id.reason == .orphaned }) || files(of: node).setsAside {
+            return
+        }
+        world.fail("D15", "n\(node.index) was removed while it was down, and discards its keys")
     }
 
     // MARK: Copies
@@ -94,12 +131,13 @@ final class KeyFileChecker: Checker {
         // A released replica replaces its files as it begins to lead, and has no replicas then.
         // It serves none of the damaged keys: "A spare is a member with no slots" (`spec.md`).
         if damaged.contains(node.index), let role = process.replicator.assignment, role.isPrimary {
-            let isEmptied = store.followers == [] && store.copyCount > 0
+            let isEmptied = role.role == .primary(isFollowed: false) && store.copyCount > 0
             if !isEmptied || !process.published.view.state.slots.slots(of: role.shard).isEmpty {
                 world.fail("D15", "n\(node.index) leads with damaged files")
             }
         }
         if !store.isDamaged { damaged.remove(node.index) }
+        checkRemoval(of: node, in: world)
         guard let histories = store.histories else { return checkFallback(of: node, in: world) }
         let now = Held(histories: histories, offset: store.offset)
         defer { held[node.index] = now }
