@@ -93,13 +93,41 @@ extension RealProcesses {
                 // Otherwise a replica could catch up before it hears of its removal.
                 try await nodes[1 - index].kill()
                 if isFrozen { node.send(SIGCONT) } else { try await node.start() }
-                let entry = try await eventually("the keys are set aside") {
-                    try await node.client.get("/v1/set_aside").json["set_aside"].list.first?["id"]
-                        .string
-                }
-                let export = ["--data-dir", node.data, "--export-set-aside", entry]
-                #expect(try await run([Tool.built("ember-node")] + export).line.contains("kept"))
+                #expect(try await exportSetAside(of: node).contains("kept"))
             }
+        }
+
+        /// A node finds such files if it gets slots and restarts before it has read its old keys.
+        @Test func `a removed node that has slots again sets the keys from before aside`()
+            async throws
+        {
+            try await withSpare { nodes in
+                let node = nodes[1]
+                let keys = node.data + "/keys"
+                try #require(try await run(["cp", "-a", keys, keys + ".old"]).succeeded)
+                let id = try await node.client.id
+                try #require(try await node.client.send("DELETE", "/v1/nodes/\(id)").status < 300)
+                try await eventually(
+                    "the node serves slots of its own",
+                    holds: {
+                        _ = try? await node.client.redis("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+                        return (try? await node.client.redis("EXISTS", "kept")) == "0"
+                    })
+                try await node.kill()
+                try #require(try await run(["rm", "-r", keys]).succeeded)
+                try #require(try await run(["mv", keys + ".old", keys]).succeeded)
+                try await node.start()
+                #expect(try await exportSetAside(of: node).contains("kept"))
+            }
+        }
+
+        private func exportSetAside(of node: TestNode) async throws -> String {
+            let entry = try await eventually("the keys are set aside") {
+                try await node.client.get("/v1/set_aside").json["set_aside"].list.first?["id"]
+                    .string
+            }
+            let export = ["--data-dir", node.data, "--export-set-aside", entry]
+            return try await run([Tool.built("ember-node")] + export).line
         }
 
         /// The cluster does that by itself only if the replica still counts as in sync.

@@ -174,21 +174,28 @@ package struct AssignmentDispatcher: Sendable {
     }
 
     /// Nil unless the node has left a cluster, and its store is still the one that it had there.
-    ///
-    /// The node may have joined a cluster or got slots since then, while it was reading its keys.
     private func unhandledRemoval(in view: ClusterView, with keys: FoundKeys?)
         -> MemberAssignment.Removal?
     {
-        guard let cluster = clusterAfterRemoval else { return nil }
         guard let state = lastState, let shard = state.nodes[view.selfID]?.shard else {
-            // The files name the new cluster before the old keys have left them.
-            let hasNeverHadSlots = view.state.generations == SlotGenerations()
-            let isForeign = keys?.cluster.map { $0 != cluster } ?? false
-            return hasNeverHadSlots || isForeign ? .init(hadSlots: true) : nil
+            return areFromBeforeRemoval(keys, in: view) ? .init(hadSlots: true) : nil
         }
-        guard state.id != cluster else { return nil }
+        guard let clusterAfterRemoval, state.id != clusterAfterRemoval else { return nil }
         let isTarget = state.migration(to: [shard]) != nil
         return .init(hadSlots: isTarget || !state.slots.slots(of: shard).isEmpty)
+    }
+
+    /// The node may have joined a cluster, got slots or restarted while it was reading these keys.
+    private func areFromBeforeRemoval(_ keys: FoundKeys?, in view: ClusterView) -> Bool {
+        // The files name the new cluster before the old keys have left them. But a cluster that
+        // never had slots has no keys.
+        if clusterAfterRemoval != nil, view.state.generations == SlotGenerations() { return true }
+        // A founder brings no keys into its cluster.
+        let isFounder = view.selfNode?.raftID == ClusterState.founderRaftID
+        guard let founded = isFounder ? view.state.id : clusterAfterRemoval,
+            let origin = keys?.cluster
+        else { return false }
+        return origin != founded
     }
 
     /// The entries that a new process replays may be older than the archive. They must not make
