@@ -331,6 +331,9 @@ extension World {
         guard let before = reference?.state else { return }
         // Shards may get other primaries.
         let isGrowing = isSomebodyJoining || plan.replicaCount > 0
+        // The manual: "A change that times out may still be committed". The next leader can find
+        // such an entry in a log.
+        let hasOpenEntry = reference.map { $0.commitIndex < $0.lastIndex } ?? false
         for node in nodes { end(node, faultRandom.chance(500) ? .killed : .powerLost) }
         for node in nodes { start(node) }
         reachSpec()
@@ -347,7 +350,7 @@ extension World {
             links: before.cutLinks.elements)
         _ = expected.apply(.automate(measurement), at: after.revision)
         let isSame = [before.hash64, expected.hash64].contains(after.hash64)
-        if after.revision < before.revision || !isSame && !isGrowing {
+        if after.revision < before.revision || !isSame && !isGrowing && !hasOpenEntry {
             fail(
                 "D1", "revision \(before.revision) became \(after.revision) by a restart of all")
         }
