@@ -6,7 +6,7 @@ package import ShardReplication
 
 /// What the log assigns to a node's data plane: its role, its in-sync replicas and the settings.
 package struct MemberAssignment: Hashable, Sendable {
-    /// What a node knew last about the cluster that it has left.
+    /// Describes the node's shard as the node last saw it before its removal.
     package struct Removal: Hashable, Sendable {
         /// Whether its shard had slots, or was getting some.
         package let hadSlots: Bool

@@ -130,6 +130,7 @@ final class KeyFileChecker: Checker {
         let store = process.replicator.store
         // A released replica replaces its files as it begins to lead, and has no replicas then.
         // It serves none of the damaged keys: "A spare is a member with no slots" (`spec.md`).
+        // A removed node does the same: "it sets all its keys aside" (`backups.md`).
         if damaged.contains(node.index), let role = process.replicator.assignment, role.isPrimary {
             let isEmptied = role.role == .primary(isFollowed: false) && store.copyCount > 0
             if !isEmptied || !process.published.view.state.slots.slots(of: role.shard).isEmpty {
