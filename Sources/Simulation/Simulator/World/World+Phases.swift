@@ -278,6 +278,16 @@ extension World {
         return found
     }
 
+    private var hasUncommittedEntries: Bool {
+        guard let reference else { return false }
+        if reference.commitIndex < reference.lastIndex { return true }
+        return members.contains { node in
+            guard let engine = node.process?.engine else { return false }
+            return reference.state.nodes[engine.identity.node] != nil
+                && reference.commitIndex < engine.lastIndex
+        }
+    }
+
     /// The differences between the members; empty when they agree.
     var differences: String {
         var found: [String] = []
@@ -287,11 +297,7 @@ extension World {
         let present = engines.filter { reference.state.nodes[$0.1.identity.node] != nil }
         // After a restart the applied state is empty until the first turn with committed entries.
         if present.isEmpty { found.append("nothing is applied") }
-        if reference.commitIndex < reference.lastIndex
-            || present.contains(where: { reference.commitIndex < $0.1.lastIndex })
-        {
-            found.append("something to commit")
-        }
+        if hasUncommittedEntries { found.append("something to commit") }
         if isLevelDue { found.append("the feature level has not risen") }
         let hash = reference.state.hash64
         for (index, engine) in present {
@@ -328,12 +334,12 @@ extension World {
 
     private func restartAll() {
         enter("restart all")
-        guard let before = reference?.state else { return }
+        // The next leader could commit an entry that is still in a log, and change the state.
+        let isCommitted = run(for: 30_000_000_000) { [self] in !hasUncommittedEntries }
+        guard violation == nil, let before = reference?.state else { return }
+        if !isCommitted { return fail("L2", "an entry stays uncommitted: \(differences)") }
         // Shards may get other primaries.
         let isGrowing = isSomebodyJoining || plan.replicaCount > 0
-        // The manual: "A change that times out may still be committed". The next leader can find
-        // such an entry in a log.
-        let hasOpenEntry = reference.map { $0.commitIndex < $0.lastIndex } ?? false
         for node in nodes { end(node, faultRandom.chance(500) ? .killed : .powerLost) }
         for node in nodes { start(node) }
         reachSpec()
@@ -350,7 +356,7 @@ extension World {
             links: before.cutLinks.elements)
         _ = expected.apply(.automate(measurement), at: after.revision)
         let isSame = [before.hash64, expected.hash64].contains(after.hash64)
-        if after.revision < before.revision || !isSame && !isGrowing && !hasOpenEntry {
+        if after.revision < before.revision || !isSame && !isGrowing {
             fail(
                 "D1", "revision \(before.revision) became \(after.revision) by a restart of all")
         }
