@@ -232,6 +232,7 @@ let data: [Target] = [
         "KeyStorageTests",
         [
             "EmberCluster", "RESPCodec", "Keyspace", "ShardReplication", "DurableLog", "KeyStorage",
+            "ClusterEngine", "ClusterService", "GossipProtocol", "NodeDriver", "RaftConsensus",
             "Simulator",
         ]),
     Layer.data.tests(

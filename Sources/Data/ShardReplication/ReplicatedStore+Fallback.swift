@@ -23,7 +23,7 @@ struct Fallback {
     let keptBoot: Boot
     let keyCount: Int
     /// The slots that had keys.
-    let slots: [(slot: HashSlot, generation: Revision)]
+    let slots: [(slot: HashSlot, generation: Revision?)]
     /// The files are set aside under this number when a copy replaces them; nil: they are removed.
     var setAsideNumber: UInt64?
 
@@ -108,8 +108,9 @@ extension ReplicatedStore {
         keyspace.take(.loading)
         var files = fallback ?? Fallback(self)
         if let own = files.histories {
-            hasOrphanedFiles = !files.slots.allSatisfy {
-                departure.isHeld($0.slot, keysOf: $0.generation, of: own.current.shard)
+            hasOrphanedFiles = !files.slots.allSatisfy { slot, generation in
+                guard let generation else { return false }
+                return departure.isHeld(slot, keysOf: generation, of: own.current.shard)
             }
             var common = hasOrphanedFiles ? nil : own.commonEnd(by: departure.commonEnd(with:))
             // Damage has cut the base, so nothing says how new its remaining keys are.

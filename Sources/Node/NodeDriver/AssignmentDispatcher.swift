@@ -28,6 +28,9 @@ package struct FoundKeys: Hashable, Sendable {
     let since: Revision
     /// Whether the append-only log keeps the stream until it hears what the archive needs.
     var keepsStream = false
+    /// Whether there are keys and none has a generation, so that none can be served again. A
+    /// removed node leaves such files if it crashes just after they have named its new cluster.
+    var areFromFormerCluster = false
 
     package init(in cluster: ClusterID? = nil, of shard: ShardID? = nil, since: Revision = 0) {
         self.cluster = cluster
@@ -195,7 +198,7 @@ package struct AssignmentDispatcher: Sendable {
         guard let founded = isFounder ? view.state.id : clusterAfterRemoval,
             let origin = keys?.cluster
         else { return false }
-        return origin != founded
+        return origin != founded || keys?.areFromFormerCluster == true
     }
 
     /// The entries that a new process replays may be older than the archive. They must not make

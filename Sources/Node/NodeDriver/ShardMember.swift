@@ -367,5 +367,9 @@ extension FoundKeys {
         let history = store.histories?.current
         self.init(in: store.cluster, of: history?.shard, since: history?.since ?? 0)
         keepsStream = store.log.withBacklog { $0.marks.keptFrom != .max }
+        // The part of the log that damage has cut off may have had newer keys.
+        guard store.cutBefore != .max else { return }
+        let slots = store.keyspace.occupiedSlots()
+        areFromFormerCluster = !slots.isEmpty && slots.allSatisfy { $0.generation == nil }
     }
 }

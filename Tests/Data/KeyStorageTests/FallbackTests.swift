@@ -198,6 +198,19 @@ import Testing
         #expect(former.isDisjoint(with: next.segments))
     }
 
+    @Test func `a node that leaves its shard saves the keys of its former cluster`() throws {
+        for number: UInt64 in 1...2 {
+            let owned = OwnedSlots(
+                number: number, cluster: ClusterID(high: number, middle: 0, low: 0), revision: 3,
+                memberSince: 3, slots: SlotSet(), generations: SlotGenerations())
+            own.store.keyspace.follow(owned, at: .zero)
+        }
+        try own.commit()
+        let next = try leave(KeptStore(own.volume), departure())
+        #expect(next.setAside.map(\.id.reason) == [.orphaned])
+        #expect(try next.restoringSetAside().store.keyspace.storedKeyCount() == 20)
+    }
+
     /// The founder of a cluster has the same shard ID after its removal.
     @Test(arguments: [false, true], [false, true])
     func `a removed node sets all keys aside`(isFounder: Bool, isCopying: Bool) throws {

@@ -12,7 +12,7 @@ extension StorePartition {
         guard keeping.savesOrphans, contents.tables[tableIndex].count > 0,
             let owned = keeping.topology?.owned
         else { return false }
-        guard let generation = record.generation else { return keeping.hasFormerOrphans }
+        guard let generation = record.generation else { return keeping.hasFormerOrphans ?? true }
         // Newer keys are those of a move that is under way.
         guard generation <= owned.revision else { return false }
         return !owned.isHeldElsewhere(
@@ -110,7 +110,7 @@ extension EmbeddedKeyspace {
     package func hasOrphans() -> Bool {
         var isFound = false
         forEachPartition {
-            if $0.keeping.hasFormerOrphans || !$0.orphanedTables.isEmpty { isFound = true }
+            if $0.keeping.hasFormerOrphans == true || !$0.orphanedTables.isEmpty { isFound = true }
         }
         return isFound
     }

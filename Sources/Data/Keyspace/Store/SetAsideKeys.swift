@@ -157,12 +157,8 @@ package struct DivergedWrites {
 }
 
 extension EmbeddedKeyspace {
-    /// The slots that have keys which were served in this cluster, and the generation of these.
-    package func occupiedSlots() -> [(slot: HashSlot, generation: Revision)] {
-        slotsWithWholeKeys().compactMap { slot, generation in generation.map { (slot, $0) } }
-    }
-
-    private func slotsWithWholeKeys() -> [(slot: HashSlot, generation: Revision?)] {
+    /// The slots that have keys, except arriving ones. Keys of a former cluster have no generation.
+    package func occupiedSlots() -> [(slot: HashSlot, generation: Revision?)] {
         var found: [(slot: HashSlot, generation: Revision?)] = []
         forEachPartition { partition in
             var start = 0
@@ -181,7 +177,7 @@ extension EmbeddedKeyspace {
 
     /// Produces the commands that create all keys, in pieces. Nobody may write meanwhile.
     package func writeCommandsForAllKeys(_ write: ([UInt8]) -> Void) {
-        for (slot, _) in slotsWithWholeKeys() {
+        for (slot, _) in occupiedSlots() {
             var position: UInt32 = 0
             repeat {
                 let piece = withPartition(of: slot) {

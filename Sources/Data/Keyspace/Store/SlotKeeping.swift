@@ -41,8 +41,9 @@ struct SlotKeeping {
     var savesOrphans = false
     /// Orphaned keys whose slots have come back, until a file has them.
     var displaced: [SetAsideKeys] = []
-    /// Whether the node left orphaned keys behind when it last changed its cluster.
-    var hasFormerOrphans = false
+    /// Whether keys without a generation must be set aside. Nil if that is unknown, as after a
+    /// restart or a full sync; they are then set aside.
+    var hasFormerOrphans: Bool?
 
     /// Without a topology, a store serves every slot.
     init(slotCount: Int) {
@@ -70,6 +71,7 @@ struct SlotKeeping {
     /// The slots are empty, and a copy of another store will say of which generation they are.
     mutating func forgetGenerations() {
         for tableIndex in records.indices { records[tableIndex] = Record() }
+        hasFormerOrphans = nil
     }
 
     func isServed(_ tableIndex: Int) -> Bool {
@@ -155,12 +157,13 @@ extension StorePartition {
         let last = keeping.topology?.owned
         if let last, last.number >= owned.number { return }
         let isOtherCluster = owned.cluster != keeping.cluster
-        let orphans = isOtherCluster && role.isOfPrimary ? orphanedTables : []
+        // Without an earlier topology, nothing shows which keys had moved.
+        let orphans = isOtherCluster && role.isOfPrimary && last != nil ? orphanedTables : nil
         keeping.topology = (owned, now)
         guard role != .recovered else { return }
         if isOtherCluster {
             enter(owned)
-            keeping.hasFormerOrphans = orphans.contains {
+            keeping.hasFormerOrphans = orphans?.contains {
                 role != .primary || keeping.records[$0].generation == nil
             }
         }
