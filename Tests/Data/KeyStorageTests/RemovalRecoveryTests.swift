@@ -1,5 +1,6 @@
 import ClusterEngine
 import ClusterService
+import DurableLog
 import EmberCluster
 import GossipProtocol
 import Keyspace
@@ -48,7 +49,9 @@ import Testing
     /// Writes keys in the first of these clusters, and crashes in the last.
     ///
     /// - Returns: Whether the next process tells its data thread of a removal.
-    private func findsRemoval(after clusters: ClusterID...) throws -> Bool {
+    private func findsRemoval(after clusters: ClusterID..., losesCheckpoint: Bool = false) throws
+        -> Bool
+    {
         let kept = try KeptStore(SimVolume())
         kept.lead(since: 1)
         for (index, cluster) in clusters.enumerated() {
@@ -60,6 +63,7 @@ import Testing
             if index == 0 { try kept.fill(20) }
         }
         try kept.commit()
+        if losesCheckpoint { try kept.disk.remove("checkpoint") }
 
         let next = try KeptStore(kept.volume)
         #expect(next.store.cluster == clusters.last)
@@ -76,6 +80,10 @@ import Testing
 
     @Test func `old keys are set aside although their files already name the new cluster`() throws {
         #expect(try findsRemoval(after: Self.former, Self.founded))
+    }
+
+    @Test func `a log that may have lost newer keys is no evidence of a removal`() throws {
+        #expect(try !findsRemoval(after: Self.former, Self.founded, losesCheckpoint: true))
     }
 
     @Test func `keys of the new cluster stay`() throws {
