@@ -94,7 +94,7 @@ extension FindingRules {
         let wait = spec.repairWait.wholeMilliseconds / 1_000
         let clause = """
             the autopilot's plan \(isNeeded ? "replaces the node" : fate) once it has been down \
-            for \(wait) s
+            for \(wait) s\(isNeeded ? ", if a spare is available" : "")
             """
         return (clause, [Self.showPlan])
     }
