@@ -318,7 +318,8 @@ let server: [Target] = [
         ]),
 
     Layer.server.tests(
-        "HTTPAdapterTests", ["HostSystem", "HTTPServer", "APIDocuments", "HTTPAdapter"]),
+        "HTTPAdapterTests",
+        ["EmberCluster", "HostSystem", "HTTPServer", "APIDocuments", "HTTPAdapter"]),
     Layer.server.tests(
         "RESPAdapterTests",
         [

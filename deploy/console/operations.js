@@ -107,7 +107,7 @@ const stateBadge = (operation) =>
  */
 const workOf = ({ archive, ...others }) =>
   archive
-    ? { percent: 100 * (1 - archive.slots_left / SLOT_COUNT) }
+    ? { percent: 100 * (1 - archive.slots_left / (archive.slot_count || SLOT_COUNT)) }
     : Object.values(others).find((value) => value?.percent != null);
 
 const archived = ({ key_count, byte_count }) => `${plural(key_count, "key")}, ${bytes(byte_count)}`;
@@ -131,7 +131,7 @@ function progress(operation) {
         `${Math.floor(work.percent)}%`,
         migration && `${count(migration.slots_moved)} of ${plural(migration.slots_total, "slot")}`,
         keys && keysDone(operation),
-        archive && isActive && phase,
+        archive && operation.state !== "succeeded" && phase,
         archive && archived(archive),
         isActive && work.keys_per_second > 0 && `${keys ? "at most " : ""}${rate} keys/s`,
         isActive && work.eta_ms != null && `${duration(work.eta_ms)} left`,

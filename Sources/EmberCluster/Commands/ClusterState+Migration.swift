@@ -7,6 +7,14 @@ extension ClusterState {
         move.slots.intersection(slots.slots(of: move.source))
     }
 
+    /// The slots of a move that this job has not moved. Once the job has ended, later changes of
+    /// their owners do not affect the result.
+    package func unmovedSlots(of move: SlotMove, in job: Job) -> SlotSet {
+        guard job.status != .succeeded else { return SlotSet() }
+        let recorded = jobRecords.migrations[job.id]?.unmovedSlots
+        return recorded?.intersection(move.slots) ?? remaining(of: move)
+    }
+
     /// Whether all slots of the plan have left their sources.
     public func isDone(_ plan: MigrationPlan) -> Bool {
         plan.moves.allSatisfy { remaining(of: $0).isEmpty }

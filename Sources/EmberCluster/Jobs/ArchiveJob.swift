@@ -307,7 +307,7 @@ extension ArchiveRequest: JobRequest {
     }
 
     /// The location has the parts of a backup that has succeeded.
-    package func didEnd(in state: inout ClusterState) {
+    package func didEnd(_ id: JobID, in state: inout ClusterState) {
         let jobs = state.jobs
         if let restore,
             jobs.contains(where: { $0.status == .succeeded && $0.kind == .archive(self) })

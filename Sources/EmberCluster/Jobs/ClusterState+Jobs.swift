@@ -74,7 +74,7 @@ extension ClusterState {
         job.revision = index
         jobs[id] = job
         remember(job, endedAt: time)
-        request.didEnd(in: &self)
+        request.didEnd(id, in: &self)
         return .changed
     }
 

@@ -71,7 +71,7 @@ extension Job {
 /// What the kinds keep about their jobs. A record is forgotten with its job.
 public struct JobRecords: Hashable, Sendable {
     /// The present options and key counts of migrations and imports. A job has no record until one
-    /// of them changes.
+    /// of them changes, or a migration fails or is cancelled.
     public package(set) var migrations: OrderedTable<MigrationRecord> = OrderedTable()
     /// The progress and the result of each key job.
     package var keyJobs: OrderedTable<KeyJobRecord> = OrderedTable()
@@ -118,7 +118,7 @@ package protocol JobRequest: Sendable {
     /// Called while the job runs, when the shard gets a primary that may lack earlier writes.
     func didLoseWrites(_ id: JobID, of shard: ShardID, in state: inout ClusterState)
     /// Called when the job has ended.
-    func didEnd(in state: inout ClusterState)
+    func didEnd(_ id: JobID, in state: inout ClusterState)
 }
 
 extension JobRequest {
@@ -130,7 +130,7 @@ extension JobRequest {
     package func hasWorkLeft(_ id: JobID, in state: ClusterState) -> Bool { false }
     package func didStart(_ id: JobID, in state: inout ClusterState) {}
     package func didLoseWrites(_ id: JobID, of shard: ShardID, in state: inout ClusterState) {}
-    package func didEnd(in state: inout ClusterState) {}
+    package func didEnd(_ id: JobID, in state: inout ClusterState) {}
 }
 
 /// The rules of one kind of ``Job/Update``.

@@ -159,7 +159,7 @@ extension KeyJobRequest: JobRequest {
     }
 
     /// Drops the names of keys from the results of all but the latest ended jobs.
-    package func didEnd(in state: inout ClusterState) {
+    package func didEnd(_ id: JobID, in state: inout ClusterState) {
         let ended = state.jobRecords.keyJobs.filter(\.keepsNames).compactMap { state.jobs[$0.id] }
             .filter(\.status.isEnded).sorted { $0.revision < $1.revision }
         for job in ended.dropLast(ClusterState.keyJobResultLimit) {

@@ -113,8 +113,10 @@ public struct MigrationRecord: Identifiable, Hashable, Sendable {
     public var options: MigrationOptions
     /// Number of keys that have moved.
     public var movedKeyCount: Int
+    /// The slots that had not reached their targets when the job failed or was cancelled.
+    package var unmovedSlots: SlotSet?
 
-    /// Restores a record. The log makes one when options change or keys move.
+    /// Restores a record of ``JobRecords/migrations``.
     public init(of id: JobID, _ options: MigrationOptions, movedKeyCount: Int = 0) {
         self.id = id
         self.options = options
@@ -176,6 +178,14 @@ extension MigrationPlan: JobRequest {
 
     package func involves(_ shard: ShardID) -> Bool {
         moves.contains { $0.source == shard || $0.target == shard }
+    }
+
+    package func didEnd(_ id: JobID, in state: inout ClusterState) {
+        guard state.jobs[id]?.status != .succeeded else { return }
+        let unmoved = moves.reduce(SlotSet()) {
+            $0.union($1.slots.subtracting(state.slots.slots(of: $1.target)))
+        }
+        state.updateRecord(of: id) { $0.unmovedSlots = unmoved }
     }
 }
 

@@ -272,7 +272,7 @@ package struct MigrationProgress: Hashable, Sendable {
     /// - Parameter now: Wall-clock milliseconds since 1970.
     package init(of job: Job, _ plan: MigrationPlan, in state: ClusterState, at now: Int64) {
         slotCount = plan.slots.count
-        let remaining = plan.moves.reduce(0) { $0 + state.remaining(of: $1).count }
+        let remaining = plan.moves.reduce(0) { $0 + state.unmovedSlots(of: $1, in: job).count }
         movedSlotCount = slotCount - remaining
         movedKeyCount = state.jobRecords.migrations[job.id]?.movedKeyCount ?? 0
         let queue = state.migrationQueue

@@ -35,7 +35,7 @@ package struct ImportStatus: Equatable, Sendable {
         keysCopied = isRunning ? progress?.keyCount ?? committed : committed
         guard let progress else { return }
         let elapsed = Double(max(1, progress.copyTime.wholeMilliseconds))
-        let isCopying = isRunning && progress.phase == .copying
+        let isIncomplete = job.status != .succeeded && progress.phase == .copying
         let isUpload = request.upload != nil
         keysTotal = progress.totalKeyCount
         bytesCopied = progress.byteCount
@@ -48,11 +48,12 @@ package struct ImportStatus: Equatable, Sendable {
         guard let total = progress.totalKeyCount, total > 0, progress.copiedKeyCount > 0 else {
             return
         }
-        // An upload has only written keys to wait for.
-        let done = progress.copiedKeyCount - (isUpload ? progress.waitingKeyCount : 0)
-        let share = isCopying ? min(1, Double(max(1, done)) / Double(total)) : 1
+        // Keys that were read but not written do not count in an upload, or after the job's end.
+        let done = progress.copiedKeyCount - (isUpload || !isRunning ? progress.waitingKeyCount : 0)
+        let share = isIncomplete ? min(1, Double(max(1, done)) / Double(total)) : 1
         percent = (share * 1_000).rounded() / 10
-        if isCopying { millisecondsLeft = Int64(min(elapsed * (1 - share) / share, 1e15)) }
+        guard isRunning, isIncomplete else { return }
+        millisecondsLeft = Int64(min(elapsed * (1 - share) / share, 1e15))
     }
 }
 
@@ -67,6 +68,8 @@ extension ClusterService {
         if job.status.isEnded {
             status.keysCopied = ImportStatus(of: job, request, nil, in: state).keysCopied
             status.trouble = nil
+            status.millisecondsLeft = nil
+            status.nextOffset = nil
         }
         return status
     }

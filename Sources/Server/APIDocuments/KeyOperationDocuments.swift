@@ -26,8 +26,13 @@ extension KeyOperationDocument: OperationDetails {
 extension KeyOperationDocument {
     package init(_ record: KeyJobRecord, of job: Job, in state: ClusterState) {
         let done = (job.kind.keyJobRequest?.slots ?? .all).subtracting(record.pending).count
-        let total =
-            done + (job.status == .succeeded ? 0 : state.remainingSlots(ofKeyJob: job.id).count)
+        let left =
+            switch job.status {
+            case .running: state.remainingSlots(ofKeyJob: job.id).count
+            case .succeeded: 0
+            case .failed, .cancelled: record.pending.count
+            }
+        let total = done + left
         let result = record.result
         self.init(
             is_paused: record.isPaused, keys_per_second: record.rateLimit, slots_done: done,

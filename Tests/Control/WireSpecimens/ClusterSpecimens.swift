@@ -449,9 +449,9 @@ extension Draw {
         }
         if bool() {
             state.pausedSlots = OrderedTable(list(0...2) { $0.slotPause() })
-            state.jobRecords.migrations = OrderedTable([
-                MigrationRecord(of: jobID(), migrationOptions(), movedKeyCount: int(0...9))
-            ])
+            var record = MigrationRecord(of: jobID(), migrationOptions(), movedKeyCount: int(0...9))
+            record.unmovedSlots = state.pausedSlots.first?.move.slots
+            state.jobRecords.migrations = OrderedTable([record])
         }
         if bool() { state.failoverEstimates = OrderedTable([estimate()]) }
         if bool() { state.openSlots = OrderedTable([openSlot()]) }

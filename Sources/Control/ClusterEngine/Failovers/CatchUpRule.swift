@@ -63,11 +63,11 @@ extension CatchUpRule {
 
 extension ClusterState {
     /// When an open slot of the shard has closed last behind the index, in milliseconds since 1970.
-    /// Its job is a migration of one slot that has handed over no batch.
+    /// Its job is a migration of one slot that failed, was cancelled, or handed over no batch.
     fileprivate func lastClosing(in shard: ShardID, after index: Revision) -> Int64? {
         jobs.compactMap { job in
             guard job.revision > index, case .migration(let plan) = job.kind,
-                jobRecords.migrations[job.id] == nil,
+                job.status != .succeeded || jobRecords.migrations[job.id] == nil,
                 plan.moves.count == 1, let move = plan.moves.first, move.slots.count == 1,
                 move.source == shard || move.target == shard
             else { return nil }

@@ -4,7 +4,7 @@ import EmberCluster
 // version can add fields at its end:
 //   slot move   slots, source, target
 //   slot pause  varint id, job id, move, varint source since, varint target since, varint keys
-//   record      job id, varint moved keys, options
+//   record      job id, varint moved keys, options, unmoved slots after a failure or cancellation
 //
 // migration plan  list of slot moves, options
 // options           varint rate limit, u8 priority, bool paused, cut-over
@@ -61,12 +61,14 @@ extension MigrationRecord: WireCodable {
         writer.value(id)
         writer.varint(UInt64(movedKeyCount))
         writer.value(options)
+        if let unmovedSlots { writer.value(unmovedSlots) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
         let id: JobID = try reader.value()
         let count = try reader.keyCount()
         self.init(of: id, try reader.value(), movedKeyCount: count)
+        if reader.remaining > 0 { unmovedSlots = try reader.value(as: SlotSet.self) }
     }
 }
 

@@ -45,7 +45,7 @@ public struct ArchiveOperationDocument: Codable, Hashable, Sendable {
     /// the pattern, and keys may be counted twice after a failover or migration.
     public var key_count: Int
     /// For a backup, the storage used in the archive. Otherwise, the total size of the keys' names
-    /// and values.
+    /// and values, as `DUMP` encodes them.
     public var byte_count: Int
     /// The number of keys that the restore created. A failed or cancelled restore may have written
     /// more keys than it counted.
@@ -853,7 +853,7 @@ public struct MigrationDocument: Codable, Hashable, Sendable {
     @Nullable public var queue_position: Int?
     /// The total number of slots to move.
     public var slots_total: Int
-    /// The number of slots that have left their source shard.
+    /// The number of slots that the operation has moved.
     public var slots_moved: Int
     /// The number of keys in the slots that have moved.
     public var keys_moved: Int
@@ -1513,7 +1513,8 @@ public struct SlotMoveDocument: Codable, Hashable, Sendable {
     public var source_shard_id: String
     /// The shard that the slots move to.
     public var target_shard_id: String
-    /// The slots that the source still owns.
+    /// The slots that the source still owns. After the operation has ended, the slots that it did
+    /// not move.
     public var remaining_slots: [SlotRangeDocument]
     /// Live progress from the source shard, returned only by `GET /v1/operations/{id}`. Null if the
     /// move has finished or the source does not respond.

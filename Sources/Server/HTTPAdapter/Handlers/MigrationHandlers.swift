@@ -169,7 +169,8 @@ extension MigrationDocument {
                 SlotMoveDocument(
                     source_shard_id: move.source.description,
                     target_shard_id: move.target.description,
-                    remaining_slots: state.remaining(of: move).ranges.map(SlotRangeDocument.init))
+                    remaining_slots: state.unmovedSlots(of: move, in: job).ranges
+                        .map(SlotRangeDocument.init))
             })
     }
 }

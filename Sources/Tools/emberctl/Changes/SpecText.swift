@@ -95,9 +95,10 @@ extension SpecPlanDocument {
 }
 
 extension MembershipDocument {
+    /// Leaves out the shard's primary, which may have changed since the operation.
     func text(in topology: TopologyDocument) -> String {
         stepText(
-            action, node: topology.name(ofNode: node_id), shard: topology.name(ofShard: shard_id))
+            action, node: topology.name(ofNode: node_id), shard: "shard \(Format.id(shard_id))")
     }
 }
 

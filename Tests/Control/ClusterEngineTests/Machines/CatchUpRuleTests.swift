@@ -4,7 +4,12 @@ import Testing
 @testable import EmberCluster
 
 @Suite struct CatchUpRuleTests {
-    @Test func `an unlisted replica must have caught up since an open slot has closed`() throws {
+    enum Ending: CaseIterable { case moved, returned, sourceLost, targetLost }
+
+    @Test(arguments: Ending.allCases)
+    func `an unlisted replica must have caught up since an open slot has closed`(ending: Ending)
+        throws
+    {
         let cluster = VirtualCluster.bootstrapped(2, seed: 1)
         var state = try #require(cluster.state(0))
         let slot = try #require(HashSlot(0))
@@ -21,9 +26,16 @@ import Testing
         #expect(ageLimit(at: 0) == state.settings.lagMax)
         _ = state.apply(.openSlot(job), at: 1_000)
         #expect(ageLimit(at: 0) == nil)
-        let outcome = SlotClosing.Outcome.moved(sourceSince: source.primarySince)
+        if ending == .returned { _ = state.apply(.endJob(job.id, .cancelled, at: 0), at: 1_001) }
+        let outcome: SlotClosing.Outcome =
+            switch ending {
+            case .moved: .moved(sourceSince: source.primarySince)
+            case .returned: .returned(sourceSince: source.primarySince)
+            case .sourceLost: .sourceLost
+            case .targetLost: .targetLost
+            }
         _ = state.apply(
-            .closeSlot(SlotClosing(slot, opening: 1_000, outcome, at: 5_000)), at: 1_001)
+            .closeSlot(SlotClosing(slot, opening: 1_000, outcome, at: 5_000)), at: 1_002)
         #expect(ageLimit(at: 8_000) == .seconds(2))
         #expect(ageLimit(at: 60_000) == state.settings.lagMax)
     }
