@@ -318,8 +318,7 @@ let server: [Target] = [
         ]),
 
     Layer.server.tests(
-        "HTTPAdapterTests",
-        ["EmberCluster", "HostSystem", "HTTPServer", "APIDocuments", "HTTPAdapter"]),
+        "HTTPAdapterTests", ["HostSystem", "HTTPServer", "APIDocuments", "HTTPAdapter"]),
     Layer.server.tests(
         "RESPAdapterTests",
         [
