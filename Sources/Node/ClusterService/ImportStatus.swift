@@ -32,7 +32,8 @@ package struct ImportStatus: Equatable, Sendable {
     ) {
         let committed = state.jobRecords.migrations[job.id]?.movedKeyCount ?? 0
         let isRunning = !job.status.isEnded
-        keysCopied = isRunning ? progress?.keyCount ?? committed : committed
+        // The log has the final count only of an import that has succeeded.
+        keysCopied = job.status == .succeeded ? committed : progress?.keyCount ?? committed
         guard let progress else { return }
         let elapsed = Double(max(1, progress.copyTime.wholeMilliseconds))
         let isIncomplete = job.status != .succeeded && progress.phase == .copying
@@ -65,8 +66,10 @@ extension ClusterService {
         let answer = try? await ask(.importStatus(job.id), of: request.node)
         guard case .importStatus(var status) = answer else { return nil }
         // The other node may not have applied the end yet.
-        if job.status.isEnded {
+        if job.status == .succeeded {
             status.keysCopied = ImportStatus(of: job, request, nil, in: state).keysCopied
+        }
+        if job.status.isEnded {
             status.trouble = nil
             status.millisecondsLeft = nil
             status.nextOffset = nil

@@ -139,7 +139,9 @@ extension ImportDocument: OperationText {
     }
 
     func result(of operation: OperationDocument, in topology: TopologyDocument?) -> String? {
-        "copied \(Format.count(keys_copied, "key"))"
+        let count = Format.count(keys_copied, "key")
+        return operation.state == OperationState.succeeded.rawValue
+            ? "copied \(count)" : "counted \(count), but may have copied more"
     }
 
     func describe(_ operation: OperationDocument, in progress: inout OperationProgress) {
