@@ -94,6 +94,17 @@ def test_a_flush_is_undone_and_newer_keys_are_kept(page, cluster):
     assert key_count(cluster) == len(USERS)
 
 
+@pytest.mark.parametrize("slot_count, percent", [(200, 25), (None, 99)])
+def test_a_restore_shows_its_progress_over_the_chosen_slots(page, cluster, slot_count, percent):
+    # A real restore ends too quickly to be seen, so the page gets an edited copy of the last one.
+    (restore,) = cluster.get("/v1/operations?kind=restore")["operations"]
+    restore["state"] = "cancelled"
+    restore["archive"] |= {"slot_count": slot_count, "slots_left": 150}
+    shown = page.run("import('/console/operations.js').then(({operationsTable}) =>"
+                     f" operationsTable([{json.dumps(restore)}]).querySelector('.work').innerText)")
+    assert shown.startswith(f"{percent}%")
+
+
 def test_a_backup_is_made_verified_and_deleted(page, cluster, location):
     page.portraits("restore")
     page.open("/backups", str(location.path))

@@ -110,6 +110,14 @@ struct SpecFindingTests {
         #expect(found.first?.remedy == "raise replicas_per_shard in the spec")
     }
 
+    @Test func `a replacement is promised only if a spare is available`() throws {
+        var draft = cluster(replicas: [1, 1, 1]) { $0.repairWait = .seconds(90) }
+        draft.health[6] = .dead
+        let rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 0)
+        let remedy = try #require(rules.findings(.nodeDown).first).remedy
+        #expect(remedy.hasSuffix("once it has been down for 90 s, if a spare is available"))
+    }
+
     @Test func `no replacement is promised in a dead shard, or after the repair wait`() {
         var draft = cluster(replicas: [1, 1, 1])
         for number in [3, 5, 6] { draft.health[number] = .dead }
