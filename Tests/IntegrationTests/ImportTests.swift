@@ -105,6 +105,35 @@ extension RealProcesses {
             }
         }
 
+        @Test(arguments: [false, true])
+        func `a cancelled import keeps its key count`(isSourceFlushed: Bool) async throws {
+            let redis = try RedisServer(isCluster: false)
+            let source = Int(redis.port)
+            try await fill(through: [source], count: 200)
+            try await withNodes(1) { nodes in
+                let client = nodes[0].client
+                try await Cluster.bootstrap([client])
+                let id = try await begin(#"{"source":"127.0.0.1:\#(source)"}"#, client)
+                func shownCount() async throws -> Int? {
+                    try await client.get("/v1/operations/\(id)").json["import"]["keys_copied"].int
+                }
+                try await eventually(
+                    "all keys are copied", holds: { try await shownCount() == 200 })
+                if isSourceFlushed {
+                    try await ask(source, "flushall")
+                    try await eventually(
+                        "the copy restarts", holds: { try await shownCount() == 0 })
+                }
+
+                let reply = try await client.send("POST", "/v1/operations/\(id)/cancel")
+                #expect(try reply.json["state"].string == "cancelled", "\(reply.text)")
+                #expect(try await shownCount() == 200)
+                let list = try await client.get("/v1/operations?kind=import")
+                #expect(try list.json["operations"][0]["import"]["keys_copied"].int == 200)
+                #expect(try await client.redis("dbsize") == "200")
+            }
+        }
+
         /// The first server gets the slots up to 5000, and the second one the others.
         func formCluster(_ ports: [Int]) async throws {
             #expect(try await ask(ports[0], "cluster addslotsrange 0 5000") == "OK")

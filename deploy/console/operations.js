@@ -95,6 +95,12 @@ const keysDone = ({ request, key_operation: keys }) =>
     ? `${plural(keys.keys_changed, "key")} changed`
     : `${plural(keys.keys_matched, "key")} matched`;
 
+/** Until an import succeeds, it counts a key each time it writes it, and the count can lag. */
+const importedKeys = ({ state, import: { keys_copied } }) =>
+  state === "succeeded"
+    ? ["Keys copied", count(keys_copied)]
+    : ["Writes", `at least ${count(keys_copied)}`];
+
 const stateBadge = (operation) =>
   badge(
     operation.maintenance?.state ??
@@ -245,7 +251,7 @@ export function operationPage(id) {
         member && ["Node", nodeLink(member.node_id)],
         member && ["Shard", shardLink(member.shard_id)],
         migration && ["Keys moved", count(migration.keys_moved)],
-        operation.import && ["Keys copied", count(operation.import.keys_copied)],
+        operation.import && importedKeys(operation),
       ),
     ),
     failover && failoverCards(operation),

@@ -30,10 +30,9 @@ package struct ImportStatus: Equatable, Sendable {
     package init(
         of job: Job, _ request: ImportRequest, _ progress: ImportProgress?, in state: ClusterState
     ) {
-        let committed = state.jobRecords.migrations[job.id]?.movedKeyCount ?? 0
+        let committed = Self.recordedKeyCount(of: job.id, in: state)
         let isRunning = !job.status.isEnded
-        // The log has the final count only of an import that has succeeded.
-        keysCopied = job.status == .succeeded ? committed : progress?.keyCount ?? committed
+        keysCopied = isRunning ? progress?.keyCount ?? committed : committed
         guard let progress else { return }
         let elapsed = Double(max(1, progress.copyTime.wholeMilliseconds))
         let isIncomplete = job.status != .succeeded && progress.phase == .copying
@@ -56,6 +55,11 @@ package struct ImportStatus: Equatable, Sendable {
         guard isRunning, isIncomplete else { return }
         millisecondsLeft = Int64(min(elapsed * (1 - share) / share, 1e15))
     }
+
+    /// The count that the importing node last committed to the log, or 0 if there is none.
+    package static func recordedKeyCount(of job: JobID, in state: ClusterState) -> Int {
+        state.jobRecords.migrations[job]?.movedKeyCount ?? 0
+    }
 }
 
 extension ClusterService {
@@ -66,10 +70,8 @@ extension ClusterService {
         let answer = try? await ask(.importStatus(job.id), of: request.node)
         guard case .importStatus(var status) = answer else { return nil }
         // The other node may not have applied the end yet.
-        if job.status == .succeeded {
-            status.keysCopied = ImportStatus(of: job, request, nil, in: state).keysCopied
-        }
         if job.status.isEnded {
+            status.keysCopied = ImportStatus.recordedKeyCount(of: job.id, in: state)
             status.trouble = nil
             status.millisecondsLeft = nil
             status.nextOffset = nil

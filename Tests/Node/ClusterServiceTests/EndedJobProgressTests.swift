@@ -67,11 +67,9 @@ import Testing
         progress.totalKeyCount = 40
         progress.copiedKeyCount = 15
         progress.waitingKeyCount = 5
-        progress.keyCount = 10
 
         let report = ImportStatus(of: job, request, progress, in: draft.state)
         #expect(report.percent == (status == .succeeded ? 100 : 25))
         #expect(report.millisecondsLeft == nil)
-        if status != .succeeded { #expect(report.keysCopied == 10) }
     }
 }

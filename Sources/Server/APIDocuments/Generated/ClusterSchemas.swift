@@ -625,9 +625,8 @@ public struct ImportDocument: Codable, Hashable, Sendable {
     public var node_id: String
     /// The API URL of the node that runs the import.
     @Nullable public var node_url: String?
-    /// The number of keys copied. While the import runs, a key is counted each time it is written.
-    /// A failed or cancelled import may have written more keys than it counted, because the count
-    /// is saved only every five seconds.
+    /// The number of keys copied. Unless the import has succeeded, a key is counted each time it is
+    /// written, and the last writes may be missing from the count.
     public var keys_copied: Int
     /// The total number of keys to copy. This and the following fields are null unless the
     /// importing node has reported them.

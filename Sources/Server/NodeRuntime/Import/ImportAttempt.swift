@@ -122,6 +122,8 @@ struct ImportAttempt {
         await stopCopy()
         // A process that has taken the job over lets the writers go on, and may hold them again.
         if run.state?.status != .succeeded, !run.hasMoved { await resumeWriters() }
+        // The job may end next, and the log accepts no count after that.
+        await run.noteProgress()
         // It uses the thread of the import, which may end next.
         await poller.value
         return try result.get()
@@ -192,7 +194,7 @@ struct ImportAttempt {
             case nil: break
             }
             if countedAt.duration(to: NodeClock.now()) >= Self.countInterval,
-                await run.noteKeys(progress.keyCount)
+                await run.noteProgress()
             {
                 countedAt = NodeClock.now()
             }

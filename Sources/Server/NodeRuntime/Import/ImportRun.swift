@@ -283,12 +283,23 @@ struct ImportRun: Sendable {
         return false
     }
 
-    /// Reports the progress to the other nodes, through the log.
+    /// Records the number of key writes so far, so that every node can report it.
     ///
     /// - Returns: Whether the log has answered.
     @discardableResult
+    func noteProgress() async -> Bool {
+        let count = window.value.progress.keyCount
+        guard upload != nil else { return await noteKeys(count) }
+        // An upload that restarts counts from zero, but the keys that it has written remain.
+        let recorded = ImportStatus.recordedKeyCount(of: job, in: service.view.state)
+        return await noteKeys(max(count, recorded))
+    }
+
+    /// Replaces the key count in the log, unless the job has ended or moved to another process.
+    ///
+    /// - Returns: Whether the log has answered.
     func noteKeys(_ count: Int) async -> Bool {
-        guard !hasMoved else { return false }
+        guard hasNoEnd else { return false }
         return (try? await service.noteKeys(count, of: job)) != nil
     }
 

@@ -139,9 +139,9 @@ extension ImportDocument: OperationText {
     }
 
     func result(of operation: OperationDocument, in topology: TopologyDocument?) -> String? {
-        let count = Format.count(keys_copied, "key")
-        return operation.state == OperationState.succeeded.rawValue
-            ? "copied \(count)" : "counted \(count), but may have copied more"
+        operation.state == OperationState.succeeded.rawValue
+            ? "copied \(Format.count(keys_copied, "key"))"
+            : "made at least \(Format.count(keys_copied, "write"))"
     }
 
     func describe(_ operation: OperationDocument, in progress: inout OperationProgress) {
