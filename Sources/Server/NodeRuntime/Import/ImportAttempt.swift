@@ -288,7 +288,9 @@ struct ImportAttempt {
         }
         let count = await finalKeyCount(progress)
         // This node has applied all earlier entries when the log has answered.
-        while await !run.noteKeys(count), run.upload != nil, run.isRunning { await run.pause() }
+        while await !run.noteKeys(count), run.hasNoEnd, NodeClock.now() < deadline {
+            await run.pause()
+        }
         if let loss = run.service.view.state.lossOfKeys(since: state) { return loss }
         let isDone = await run.end(.succeeded, by: deadline)
         // The log may still take the end. After this entry it does not.

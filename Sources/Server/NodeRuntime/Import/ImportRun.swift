@@ -241,7 +241,8 @@ struct ImportRun: Sendable {
     var state: Job? { service.view.state.jobs[job] }
     /// Whether the job goes on. An operator may have cancelled it.
     var isRunning: Bool { hasNoEnd && state?.phase != ImportRequest.cancelPhase }
-    private var hasNoEnd: Bool { state?.status == .running && !hasMoved }
+    /// Whether this process still has to end the job, even if it is being cancelled.
+    var hasNoEnd: Bool { state?.status == .running && !hasMoved }
     /// Whether the leader has given the job to another process.
     var hasMoved: Bool {
         guard case .keyImport(let present)? = state?.kind else { return false }
