@@ -16,7 +16,8 @@ def test_a_successful_import_reports_its_final_key_count():
         runner, second, third = cluster.nodes
         source.ask("SET", "key", "old")
         job = cluster.begin_import(source, 60, keys_behind=1)
-        # The key is written twice, so no earlier count is equal to the final one.
+        # The snapshot has one key and there are three writes, so only a final count gives two.
+        source.ask("SET", "another key", "value")
         source.ask("SET", "key", "new")
         wait_until(lambda: runner.ask("GET", "key") == b"new", "the write arrives", 30)
 
@@ -30,4 +31,4 @@ def test_a_successful_import_reports_its_final_key_count():
                 wait_until(lambda: not runner.get("/v1/cluster")["leader_id"], "no leader", 30)
             time.sleep(OUTAGE_SECONDS)
 
-        assert cluster.finish(job)["import"]["keys_copied"] == 1
+        assert cluster.finish(job)["import"]["keys_copied"] == 2

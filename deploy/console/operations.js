@@ -96,10 +96,13 @@ const keysDone = ({ request, key_operation: keys }) =>
     : `${plural(keys.keys_matched, "key")} matched`;
 
 /** Until an import succeeds, it counts a key each time it writes it, and the count can lag. */
-const importedKeys = ({ state, import: { keys_copied } }) =>
-  state === "succeeded"
-    ? ["Keys copied", count(keys_copied)]
-    : ["Writes", `at least ${count(keys_copied)}`];
+function importedKeys({ state, request, import: { keys_copied } }) {
+  const hasSucceeded = state === "succeeded";
+  const amount = hasSucceeded ? count(keys_copied) : `at least ${count(keys_copied)}`;
+  const { merge, upload } = request?.import ?? {};
+  if (merge && upload?.keep_existing) return ["Keys created or kept", amount];
+  return [hasSucceeded ? "Keys copied" : "Writes", amount];
+}
 
 const stateBadge = (operation) =>
   badge(

@@ -135,6 +135,26 @@ import Testing
         #expect(!KeyCollector.isOfNode(CommandError(forbidden)))
     }
 
+    @Test(arguments: [
+        ("succeeded", false, "copied 3 keys"),
+        ("succeeded", true, "created or kept 3 keys"),
+        ("cancelled", false, "made at least 3 writes"),
+        ("cancelled", true, "created or kept at least 3 keys"),
+    ])
+    func `an import does not report the keys that it kept as writes`(
+        state: String, keepsExisting: Bool, result: String
+    ) throws {
+        let json = """
+            {"id": "1", "kind": "import", "state": "\(state)", "phase": "copying", "subject": "",
+             "created_by": "", "created_at": "", "revision": 1, "is_cancellable": false,
+             "blockers": [], "import": {"node_id": "a", "node_url": null, "keys_copied": 3},
+             "request": {"import": {"merge": true, "upload": {"name": "saved", "byte_count": 90,
+             "key_count": 3, "keep_existing": \(keepsExisting)}}}}
+            """
+        let operation: OperationDocument = try reply(200, json).decode()
+        #expect(operation.result(in: nil) == result)
+    }
+
     @Test func `the percentage of a migration does not go back`() throws {
         let json = """
             {"id": "1", "kind": "rebalance", "state": "running", "phase": "copying", "subject": "",

@@ -625,8 +625,10 @@ public struct ImportDocument: Codable, Hashable, Sendable {
     public var node_id: String
     /// The API URL of the node that runs the import.
     @Nullable public var node_url: String?
-    /// The number of keys copied. Unless the import has succeeded, a key is counted each time it is
-    /// written, and the last writes may be missing from the count.
+    /// The number of keys copied, including those that `keep_existing` left unchanged. Until the
+    /// import succeeds, a key is counted each time it is written, the count can lag, and it starts
+    /// again if the import restarts. After a successful import with `merge`, or if a primary did
+    /// not answer at the end, the count covers only the source's snapshot.
     public var keys_copied: Int
     /// The total number of keys to copy. This and the following fields are null unless the
     /// importing node has reported them.

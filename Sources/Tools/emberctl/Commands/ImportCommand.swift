@@ -139,9 +139,14 @@ extension ImportDocument: OperationText {
     }
 
     func result(of operation: OperationDocument, in topology: TopologyDocument?) -> String? {
-        operation.state == OperationState.succeeded.rawValue
-            ? "copied \(Format.count(keys_copied, "key"))"
-            : "made at least \(Format.count(keys_copied, "write"))"
+        let hasSucceeded = operation.state == OperationState.succeeded.rawValue
+        let keys = Format.count(keys_copied, "key")
+        let request = operation.request?.import
+        if request?.merge == true, request?.upload?.keep_existing == true {
+            return hasSucceeded ? "created or kept \(keys)" : "created or kept at least \(keys)"
+        }
+        return hasSucceeded
+            ? "copied \(keys)" : "made at least \(Format.count(keys_copied, "write"))"
     }
 
     func describe(_ operation: OperationDocument, in progress: inout OperationProgress) {
