@@ -105,6 +105,15 @@ def test_planned_failovers_say_who_asked_and_why(fresh_page, cluster):
     cluster.await_health()
 
 
+def test_an_estimated_loss_is_not_shown_as_a_fact(fresh_page):
+    with fresh_page() as page:
+        shown = page.run("import('/console/failover.js').then(({lossSummary}) =>"
+                         " ['exact', 'lower_bound', 'estimate'].map((accuracy) =>"
+                         " lossSummary({lost_bytes: 900, lost_bytes_accuracy: accuracy})))")
+    assert shown == ["900 B of writes lost", "at least 900 B of writes lost",
+                     "about 900 B of writes may be lost"]
+
+
 def test_a_shard_that_refuses_writes_is_red(fresh_page, cluster):
     shard, primary, replica = other_shard(cluster)
     cluster.configure(durability="sync")

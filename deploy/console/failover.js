@@ -59,8 +59,8 @@ export function failoverReason({ kind, failover, reason, created_by }) {
 
 export function lossSummary({ lost_bytes, lost_bytes_accuracy: accuracy }) {
   if (lost_bytes === 0) return accuracy === "exact" ? "no writes lost" : "writes may be lost";
-  const prefix = { exact: "", estimate: "about " }[accuracy] ?? "at least ";
-  return `${prefix}${bytes(lost_bytes)} of writes lost`;
+  if (accuracy === "estimate") return `about ${bytes(lost_bytes)} of writes may be lost`;
+  return `${accuracy === "exact" ? "" : "at least "}${bytes(lost_bytes)} of writes lost`;
 }
 
 export const failoverCards = (operation) => [
@@ -77,18 +77,20 @@ function loss({ lost_bytes, lost_bytes_accuracy: accuracy, writes_kept_until: ke
       "The new primary has every write that the old primary accepted.",
     );
   }
-  const amount = { exact: "Exactly", estimate: "About" }[accuracy] ?? "At least";
   return notice(
     lost_bytes > 0 ? "bad" : "warn",
-    el(
-      "strong",
-      lost_bytes > 0
-        ? `${amount} ${bytes(lost_bytes)} of writes were lost. `
-        : "Writes may be lost. ",
-    ),
+    el("strong", lossHeadline(lost_bytes, accuracy)),
     accuracy !== "exact" && "The old primary did not report its final replication offset. ",
     keptUntil && `All writes up to ${preciseClock(keptUntil)} were preserved.`,
   );
+}
+
+/** An estimate extrapolates the last write rate, so it does not prove that any write was lost. */
+function lossHeadline(lostBytes, accuracy) {
+  if (lostBytes === 0) return "Writes may be lost. ";
+  const amount = `${bytes(lostBytes)} of writes`;
+  if (accuracy === "estimate") return `About ${amount} may be lost. `;
+  return `${accuracy === "exact" ? "Exactly" : "At least"} ${amount} were lost. `;
 }
 
 function timelineCard(failover, reason) {

@@ -155,6 +155,28 @@ import Testing
         #expect(operation.result(in: nil) == result)
     }
 
+    @Test(arguments: [
+        ("exact", 0, "no write was lost"),
+        ("exact", 90, "90 B of writes were lost"),
+        ("lower_bound", 90, "at least 90 B of writes were lost"),
+        ("estimate", 90, "about 90 B of writes may have been lost"),
+        ("estimate", 0, "it is unknown whether writes were lost"),
+    ])
+    func `an estimated loss is not reported as a fact`(
+        accuracy: String, byteCount: Int, loss: String
+    ) throws {
+        let json = """
+            {"id": "1", "kind": "failover", "state": "succeeded", "phase": "", "subject": "",
+             "created_by": "", "created_at": "", "revision": 1, "is_cancellable": false,
+             "blockers": [], "failover": {"shard_id": "c", "former_primary_id": "a",
+             "primary_id": "b", "mode": "forced", "cause": "requested", "candidates": [],
+             "started_at": "", "fencing_ms": 0, "collecting_ms": 0, "is_acknowledged": false,
+             "lost_bytes": \(byteCount), "lost_bytes_accuracy": "\(accuracy)"}}
+            """
+        let operation: OperationDocument = try reply(200, json).decode()
+        #expect(operation.result(in: nil) == "b took over; \(loss)")
+    }
+
     @Test func `the percentage of a migration does not go back`() throws {
         let json = """
             {"id": "1", "kind": "rebalance", "state": "running", "phase": "copying", "subject": "",

@@ -72,8 +72,8 @@ extension FailoverDocument: OperationText {
         let amount = Format.bytes(lost_bytes)
         return switch LossAccuracy(rawValue: lost_bytes_accuracy) {
         case .exact?: lost_bytes == 0 ? "no write was lost" : "\(amount) of writes were lost"
-        case .estimate?: "about \(amount) of writes were lost"
         case _ where lost_bytes == 0: "it is unknown whether writes were lost"
+        case .estimate?: "about \(amount) of writes may have been lost"
         default: "at least \(amount) of writes were lost"
         }
     }
