@@ -16,7 +16,7 @@ extension Planner {
                 .waiting, .load, wholeCluster,
                 """
                 the autopilot measures the load for \(spec.loadWindow.wholeMilliseconds / 1_000) s \
-                before it moves any slots
+                before it moves slots to balance the load
                 """)
         }
         let typical = ShardLoads(load, shards, held: restraints.heldSlots)
