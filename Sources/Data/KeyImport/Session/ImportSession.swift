@@ -208,6 +208,22 @@ package final class ImportSession {
         }
     }
 
+    /// Counts the writes that a target acknowledges after the copy was halted. Unlike
+    /// ``received(_:on:at:)``, it starts no further work.
+    package func receivedAfterHalt(_ bytes: [UInt8], on link: ImportLink) {
+        guard isCurrent(link), case .target(let number) = link.purpose else { return }
+        targets[number].writer.receive(bytes)
+        while let answer = try? targets[number].writer.next() {
+            switch answer {
+            case .taken, .forwarded(_, isConfirmed: true): progress.keyCount += 1
+            case .returned: take(answer, of: number)
+            case .advanced, .forwarded, .listed, .scanned, .unselected, .confirmed, .unconfirmed:
+                break
+            }
+        }
+        noteProgress()
+    }
+
     /// A connection has ended, or could not be opened. A later tick opens it again.
     package func closed(
         _ link: ImportLink, _ reason: String, at now: ImportTime

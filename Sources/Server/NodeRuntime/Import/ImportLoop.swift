@@ -176,7 +176,10 @@ final class ImportLoop {
         connections[link] = ImportConnection.open(address, tls: tls, on: loop) {
             [unowned self] event in
             guard !isHalted else {
-                if case .received = event { return }
+                if case .received(let bytes) = event {
+                    session.receivedAfterHalt(bytes, on: link)
+                    return window.show(session.progress)
+                }
                 // One that opens only now has carried nothing.
                 connections[link]?.close()
                 connections[link] = nil
