@@ -190,6 +190,7 @@ extension ClusterService {
             let job = view.state.jobs[id]
             return job?.status == .running && job?.phase == ImportRequest.cancelPhase
         }
+        await waitForRunner(ofCutOver: id)
         guard view.state.jobs[id]?.status == .running else { return }
         try await commit(.advanceJob(id, phase: ImportRequest.cancelPhase))
         // A node that hears nothing of this has lost its lease for writing keys by then.
@@ -203,6 +204,27 @@ extension ClusterService {
         }
         // The node may be slow or gone, and primaries may still have requests of it.
         await imports.fence(importRoutes(view.state))
+    }
+
+    /// Waits for up to ten seconds until a live process runs an import that is in its cutover.
+    ///
+    /// Only that process ends the pause on the source, and the leader does not take over an import
+    /// that is being cancelled. A cancellation just after a crash would therefore leave the
+    /// source's writers blocked for minutes.
+    private func waitForRunner(ofCutOver id: JobID) async {
+        let phases = [ImportRequest.cutOverPhase, ImportRequest.resumeAfterCutOverPhase]
+        let end = deadline(.seconds(10))
+        while control.now() < end {
+            let state = view.state
+            guard let job = state.jobs[id], let request = job.importRequest,
+                job.status == .running, phases.contains(job.phase)
+            else { return }
+            // A node that has restarted answers too, but it knows only the count in the log.
+            if await status(ofImport: job, request, in: state)?.keysBehind != nil { return }
+            _ = await control.published.view(by: deadline(.milliseconds(200))) {
+                $0.state.jobs[id]?.revision != job.revision
+            }
+        }
     }
 
     // MARK: For the node that runs the job

@@ -5,6 +5,9 @@ import WireCodec
 extension ClusterEngine {
     /// So many members beside its own keep the access of an import.
     private static let accessHolderCount = 4
+    /// For the error of an import that ends while no node can unpause its source.
+    package static let unpauseAdvice =
+        "writes may still be paused on the source, so run CLIENT UNPAUSE there"
 
     /// An import runs in one process, which ends the job itself. When that process is gone, the
     /// leader takes the job over, or ends it.
@@ -20,10 +23,7 @@ extension ClusterEngine {
             return proposeInternally(
                 .steerImport(job.id, runner: request.node, request.boot, step), at: now)
         }
-        let advice =
-            job.phase == ImportRequest.cutOverPhase
-            ? "; writes may still be paused on the source, so run CLIENT UNPAUSE there"
-            : ""
+        let advice = job.phase == ImportRequest.cutOverPhase ? "; \(Self.unpauseAdvice)" : ""
         let error = ClusterError.notReady(
             """
             the import was running on node \(request.node), which \(reason); start the import \

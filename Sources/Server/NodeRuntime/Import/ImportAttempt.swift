@@ -236,6 +236,7 @@ struct ImportAttempt {
             }
         } else if phase != ImportProgress.Phase.following.rawValue, await run.confirm(.following) {
             await run.noteBlocker(advice)
+            await run.noteProgress()
         }
     }
 
@@ -244,7 +245,7 @@ struct ImportAttempt {
         if let blocker = await onLoop({ $0.cutOverBlocker }) { return blocker }
         await run.noteBlocker(nil)
         let paused = await onLoop { $0.sourceAddresses + ($0.topology?.candidates ?? []) }
-        await client.resumeWriters(of: held.filter { !paused.contains($0) })
+        await client.resumeWriters(of: held.filter { !paused.contains($0) }, log: run.log)
         held = paused
         heldSince = NodeClock.now()
         do throws(ImportError) {
@@ -258,7 +259,7 @@ struct ImportAttempt {
     }
 
     private mutating func resumeWriters() async {
-        await client.resumeWriters(of: held)
+        await client.resumeWriters(of: held, log: run.log)
         held = []
         heldSince = nil
     }

@@ -22,6 +22,8 @@ struct ImportRun: Sendable {
     let log: Logger
     /// Another process has begun the job.
     let isResumed: Bool
+    /// The former process may have paused the source's writers for a cutover.
+    let inheritsPause: Bool
 
     /// Copies that break one after the other, before the job gives up.
     private static let attemptLimit = 5
@@ -66,10 +68,11 @@ struct ImportRun: Sendable {
         if isResumed, credentials.source == nil, credentials.sentinels == nil,
             case .refused(let text) = error, text.hasPrefix("NOAUTH")
         {
+            let advice = inheritsPause ? "; \(ClusterEngine.unpauseAdvice)" : ""
             error = .interrupted(
                 """
                 the source's password is no longer available, because all nodes that held it \
-                have stopped; start the import again
+                have stopped; start the import again\(advice)
                 """)
         }
         log.warning("import failed", metadata: ["reason": "\(error)"])
@@ -83,8 +86,10 @@ struct ImportRun: Sendable {
     private mutating func prepare() async -> SourceTopology? {
         var access: ImportAccess?
         let end = NodeClock.now().advanced(by: ImportAttempt.fenceTime)
-        while isResumed, isRunning, NodeClock.now() < end {
+        while isResumed, hasNoEnd, NodeClock.now() < end {
             if access == nil { access = await service.importAccess(of: job) }
+            // A cancelled import still needs the password to end the pause on the source.
+            if !isRunning, access != nil || !inheritsPause { break }
             await pause(.milliseconds(500))
         }
         if let password = access?.password {
@@ -125,7 +130,9 @@ struct ImportRun: Sendable {
         var logged: ImportError?
         var advice =
             state?.phase == ImportRequest.resumeAfterCutOverPhase ? Self.cutOverAdvice : nil
-        if advice != nil { await client.resumeWriters(of: seeds?.addresses ?? []) }
+        if inheritsPause, !hasMoved {
+            await client.resumeWriters(of: seeds?.addresses ?? [], log: log)
+        }
         while isRunning {
             var reason: ImportError
             var isSteady = false

@@ -1,3 +1,4 @@
+import ClusterEngine
 package import ClusterService
 import EmberCluster
 import KeyImport
@@ -56,11 +57,13 @@ final class ImportRunner: KeyImports {
         guard isNew else { return }
         var log = log
         log[metadataKey: "job"] = "\(job)"
+        // A cancellation replaces the phase, so it may hide a cutover.
+        let inheritsPause =
+            isResumed && service.view.state.jobs[job]?.phase != ImportRequest.resumePhase
         let run = ImportRun(
             job: job, request: request, credentials: credentials, service: service, disk: disk,
             security: ImportSecurity(context: tls, request: request), window: window,
-            upload: upload,
-            log: log, isResumed: isResumed)
+            upload: upload, log: log, isResumed: isResumed, inheritsPause: inheritsPause)
         Task {
             await run.run()
             upload?.finish()

@@ -1,5 +1,6 @@
 import EmberCluster
 import KeyImport
+import Logging
 import NIOCore
 import Synchronization
 
@@ -184,15 +185,23 @@ final class SourceClient: Sendable {
     }
 
     /// Does nothing if they are not held back. No node waits for another one that is silent.
-    func resumeWriters(of addresses: [ImportAddress]) async {
+    func resumeWriters(of addresses: [ImportAddress], log: Logger) async {
         await withTaskGroup { group in
             for address in addresses {
-                group.addTask {
-                    _ = try? await self.talk(to: address) { (conversation) throws(ImportError) in
-                        try await conversation.ask("CLIENT", "UNPAUSE")
-                    }
-                }
+                group.addTask { await self.resumeWriters(at: address, log: log) }
             }
+        }
+    }
+
+    private func resumeWriters(at address: ImportAddress, log: Logger) async {
+        do throws(ImportError) {
+            _ = try await talk(to: address) { (conversation) throws(ImportError) in
+                try await conversation.ask("CLIENT", "UNPAUSE")
+            }
+        } catch {
+            log.warning(
+                "cannot resume writes on the source of the import; run CLIENT UNPAUSE there",
+                metadata: ["address": "\(address)", "reason": "\(error)"])
         }
     }
 }
