@@ -1,4 +1,8 @@
-"""An import is cancelled after its node has died during the cutover."""
+"""What happens to the pause on the source when the importing node fails during the cutover."""
+
+import concurrent.futures
+import contextlib
+import time
 
 import pytest
 import redis
@@ -10,6 +14,24 @@ from Tests.Harness.servers import Peer
 PASSWORD = "source-password"
 
 
+@pytest.fixture
+def source():
+    server = Peer(cluster_enabled="no", requirepass=PASSWORD)
+    server.login = {"password": PASSWORD}
+    with server:
+        yield server
+
+
+@pytest.fixture
+def cluster():
+    """Three primaries, and a last node without slots that runs the imports."""
+    with Cluster(shards=3) as cluster:
+        (runner,) = cluster.add_blank(1)
+        cluster.join(runner)
+        runner.wait()
+        yield cluster
+
+
 def is_paused(source):
     with source.connect(timeout=1) as connection:
         try:
@@ -19,28 +41,68 @@ def is_paused(source):
     return False
 
 
+def begin_import(runner, source, **options):
+    """Returns the path of the operation when it follows the source."""
+    request = {"source": source.address, "password": PASSWORD} | options
+    path = f"/v1/operations/{runner.call('POST', '/v1/imports', request)['id']}"
+    wait_until(lambda: runner.get(path)["phase"] == "following", "the import follows", 60)
+    return path
+
+
+@contextlib.contextmanager
+def stuck_cutover(cluster, source, path):
+    """A cutover cannot finish while a frozen primary lacks some of the keys."""
+    with cluster.nodes[1].suspended():
+        for number in range(50):
+            source.ask("SET", f"key:{number}", number)
+        wait_until(lambda: cluster.post(f"{path}/cutover"), "the cutover begins", 30)
+        wait_until(lambda: is_paused(source), "the source is paused", 30)
+        yield
+
+
 @pytest.mark.parametrize("moment", ["at once", "after the takeover"])
-def test_a_cancellation_ends_the_pause_on_the_source(moment):
-    source = Peer(cluster_enabled="no", requirepass=PASSWORD)
-    source.login = {"password": PASSWORD}
-    with source, Cluster(shards=3) as cluster:
-        _, slow, runner = cluster.nodes
-        job = runner.call("POST", "/v1/imports", {"source": source.address, "password": PASSWORD})
-        path = f"/v1/operations/{job['id']}"
-        wait_until(lambda: runner.get(path)["phase"] == "following", "the import follows", 60)
+def test_a_cancellation_after_a_crash_ends_the_pause(cluster, source, moment):
+    runner = cluster.nodes[-1]
+    path = begin_import(runner, source)
+    with stuck_cutover(cluster, source, path):
+        runner.kill()
+    wait_until(lambda: cluster.leader() not in (None, runner), "another node leads", 30)
+    if moment == "after the takeover":
+        wait_until(lambda: cluster.get(path)["phase"] == "resuming_after_a_cut_over",
+                   "another node takes over", 30)
 
-        # The cutover cannot finish while a primary lacks some of the keys.
-        with slow.suspended():
-            for number in range(50):
-                source.ask("SET", f"key:{number}", number)
-            wait_until(lambda: runner.call("POST", f"{path}/cutover"), "the cutover begins", 30)
-            wait_until(lambda: is_paused(source), "the source is paused", 30)
-            runner.kill()
-        wait_until(lambda: cluster.leader() not in (None, runner), "another node leads", 30)
-        if moment == "after the takeover":
-            wait_until(lambda: cluster.operation(job)["phase"] == "resuming_after_a_cut_over",
-                       "another node takes over", 30)
+    assert cluster.post(f"{path}/cancel")["state"] == "cancelled"
+    assert not is_paused(source)
+    runner.start()
 
-        assert cluster.post(f"{path}/cancel")["state"] == "cancelled"
+
+def test_a_cancellation_ends_the_pause_before_it_waits_for_the_last_keys(cluster, source):
+    runner = cluster.nodes[-1]
+    path = begin_import(runner, source)
+    with concurrent.futures.ThreadPoolExecutor() as pool, stuck_cutover(cluster, source, path):
+        pool.submit(cluster.post, f"{path}/cancel")
+        wait_until(lambda: runner.get(path)["phase"] == "cancelling", "the cancellation", 30)
+        # The runner waits three seconds for the frozen primary, and dies halfway.
+        time.sleep(1.5)
+        runner.kill()
         assert not is_paused(source)
-        runner.start()
+    runner.start()
+
+
+def test_a_node_that_was_frozen_does_not_end_the_pause_of_a_later_import(cluster, source):
+    runner = cluster.nodes[-1]
+    # A merge is not taken over, so it fails while its node is frozen.
+    first = begin_import(runner, source, merge=True)
+    with contextlib.ExitStack() as freeze:
+        with stuck_cutover(cluster, source, first):
+            freeze.enter_context(runner.suspended())
+        wait_until(lambda: cluster.get(first)["state"] == "failed", "the import fails", 60)
+        source.ask("CLIENT", "UNPAUSE")
+        second = begin_import(cluster.nodes[0], source, merge=True)
+        assert cluster.post(f"{second}/cutover?wait=60s")["state"] == "succeeded"
+
+    wait_until(lambda: runner.get(second)["state"] == "succeeded", "the node catches up", 30)
+    # Longer than the first import needs to end.
+    time.sleep(5)
+    assert is_paused(source)
+    source.ask("CLIENT", "UNPAUSE")

@@ -43,7 +43,7 @@ struct ImportAttempt {
     /// The targets have this long to take the last keys.
     private static let lastKeyLimit = Duration.seconds(3)
     /// Clients need some time to go to the cluster. The log has half of it to take the end.
-    private static let pauseAfterImport = Duration.seconds(600)
+    static let pauseAfterImport = Duration.seconds(600)
 
     /// - Parameter topology: Nil for a file.
     init(
@@ -119,9 +119,10 @@ struct ImportAttempt {
             result = .failure(error)
         }
         poller.cancel()
-        await stopCopy()
-        // A process that has taken the job over lets the writers go on, and may hold them again.
-        if run.state?.status != .succeeded, !run.hasMoved { await resumeWriters() }
+        await onLoop { $0.halt() }
+        // This comes first, because nobody takes over a cancelled job if this process dies.
+        await resumeWriters()
+        await drainCopy()
         // The job may end next, and the log accepts no count after that.
         await run.noteProgress()
         // It uses the thread of the import, which may end next.
@@ -153,11 +154,10 @@ struct ImportAttempt {
         return true
     }
 
-    /// Sends no more keys, and waits a little for the last ones. A slow target may execute them
-    /// later, until a ``TargetFence``.
-    private func stopCopy() async {
+    /// Waits a little for the last keys of a halted copy. A slow target may execute them later,
+    /// until a ``TargetFence``.
+    private func drainCopy() async {
         let end = NodeClock.now().advanced(by: Self.lastKeyLimit)
-        await onLoop { $0.halt() }
         while NodeClock.now() < end, await onLoop({ $0.isWriting }) {
             await run.pause(.milliseconds(10))
         }
@@ -245,7 +245,7 @@ struct ImportAttempt {
         if let blocker = await onLoop({ $0.cutOverBlocker }) { return blocker }
         await run.noteBlocker(nil)
         let paused = await onLoop { $0.sourceAddresses + ($0.topology?.candidates ?? []) }
-        await client.resumeWriters(of: held.filter { !paused.contains($0) }, log: run.log)
+        await run.resumeWriters(of: held.filter { !paused.contains($0) }, with: client)
         held = paused
         heldSince = NodeClock.now()
         do throws(ImportError) {
@@ -259,7 +259,7 @@ struct ImportAttempt {
     }
 
     private mutating func resumeWriters() async {
-        await client.resumeWriters(of: held, log: run.log)
+        await run.resumeWriters(of: held, with: client)
         held = []
         heldSince = nil
     }

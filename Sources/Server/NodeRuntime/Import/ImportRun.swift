@@ -130,9 +130,7 @@ struct ImportRun: Sendable {
         var logged: ImportError?
         var advice =
             state?.phase == ImportRequest.resumeAfterCutOverPhase ? Self.cutOverAdvice : nil
-        if inheritsPause, !hasMoved {
-            await client.resumeWriters(of: seeds?.addresses ?? [], log: log)
-        }
+        if inheritsPause { await resumeWriters(of: seeds?.addresses ?? [], with: client) }
         while isRunning {
             var reason: ImportError
             var isSteady = false
@@ -238,6 +236,30 @@ struct ImportRun: Sendable {
             }
         }
         throw failure
+    }
+
+    /// Ends the pause on these servers of the source, unless it may protect a completed import.
+    ///
+    /// `CLIENT UNPAUSE` ends every pause, whoever began it. While this process was frozen or cut
+    /// off, another one may have completed the job or a later import, and writes to the source
+    /// would now be lost. So this waits for a quorum to confirm the state of the jobs. If there is
+    /// none, the pause expires by itself.
+    func resumeWriters(of addresses: [ImportAddress], with client: SourceClient) async {
+        let expiry = NodeClock.now().advanced(by: ImportAttempt.pauseAfterImport)
+        while !addresses.isEmpty, ownsPause, NodeClock.now() < expiry {
+            if (try? await service.linearizableView()) != nil, ownsPause {
+                return await client.resumeWriters(of: addresses, log: log)
+            }
+            await pause()
+        }
+    }
+
+    /// False once the job has succeeded or moved, or a later import from a server has started.
+    private var ownsPause: Bool {
+        guard let own = state, own.status != .succeeded, !hasMoved else { return false }
+        return !service.view.state.jobs.contains {
+            $0.id != job && $0.revision > own.revision && $0.importRequest?.source.isServer == true
+        }
     }
 
     /// Nil in the keyspace `slots`.

@@ -236,7 +236,7 @@ struct OperationCommand: ParsableCommand {
             let client = try options.client()
             let operation = try steering.apply(client, options.output) { operation in
                 var request = operation.action("cancel")
-                // Cancelling an import can wait ten seconds for a takeover, and ten for its end.
+                // Cancelling an import takes over 20 seconds if its node is frozen.
                 request.timeout = .seconds(30)
                 guard self.unsafe else {
                     return (
