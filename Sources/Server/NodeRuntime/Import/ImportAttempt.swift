@@ -28,7 +28,7 @@ struct ImportAttempt {
     private static let countInterval = Duration.seconds(5)
     /// A node writes keys only for so long after the log has shown that it runs the job. The job
     /// may have ended since, or gone to another node.
-    private static let leaseTime = Duration.seconds(6)
+    static let leaseTime = Duration.seconds(6)
     private static let renewalInterval = Duration.seconds(1)
     /// After so long, a former process sends no more keys.
     static let fenceTime = leaseTime + lastKeyLimit
@@ -247,6 +247,7 @@ struct ImportAttempt {
         let paused = await onLoop { $0.sourceAddresses + ($0.topology?.candidates ?? []) }
         await run.resumeWriters(of: held.filter { !paused.contains($0) }, with: client)
         held = paused
+        guard run.isRunning else { return "the import has stopped" }
         heldSince = NodeClock.now()
         do throws(ImportError) {
             try await client.pauseWriters(of: paused, for: Self.pauseTime)
@@ -278,7 +279,7 @@ struct ImportAttempt {
         _ progress: ImportProgress, _ state: ClusterState
     ) async -> String? {
         var deadline = Instant.distantFuture
-        if let heldSince {
+        if let heldSince, run.hasNoEnd {
             deadline = await prolongPause(since: heldSince)
             guard heldSince.duration(to: NodeClock.now()) < Self.pauseTime else {
                 return """
@@ -298,6 +299,8 @@ struct ImportAttempt {
         if run.isRunning, await run.confirm(.cuttingOver) {
             return "timed out waiting for the cluster to record that the import is complete"
         }
+        // The same holds for a cancellation, which must be final before the writers resume.
+        if !isDone { await run.end(.cancelled) }
         run.log.info("import ended", metadata: ["keys": "\(count)", "succeeded": "\(isDone)"])
         return nil
     }

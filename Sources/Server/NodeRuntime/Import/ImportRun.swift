@@ -247,8 +247,10 @@ struct ImportRun: Sendable {
     func resumeWriters(of addresses: [ImportAddress], with client: SourceClient) async {
         let expiry = NodeClock.now().advanced(by: ImportAttempt.pauseAfterImport)
         while !addresses.isEmpty, ownsPause, NodeClock.now() < expiry {
+            // This process could also freeze between the check and the command.
+            let deadline = NodeClock.now().advanced(by: ImportAttempt.leaseTime)
             if (try? await service.linearizableView()) != nil, ownsPause {
-                return await client.resumeWriters(of: addresses, log: log)
+                return await client.resumeWriters(of: addresses, by: deadline, log: log)
             }
             await pause()
         }

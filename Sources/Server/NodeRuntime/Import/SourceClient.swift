@@ -1,4 +1,5 @@
 import EmberCluster
+import HostSystem
 import KeyImport
 import Logging
 import NIOCore
@@ -185,22 +186,27 @@ final class SourceClient: Sendable {
     }
 
     /// Does nothing if they are not held back. No node waits for another one that is silent.
-    func resumeWriters(of addresses: [ImportAddress], log: Logger) async {
+    ///
+    /// - Parameter deadline: The command is not sent after this time.
+    func resumeWriters(of addresses: [ImportAddress], by deadline: Instant, log: Logger) async {
         await withTaskGroup { group in
             for address in addresses {
-                group.addTask { await self.resumeWriters(at: address, log: log) }
+                group.addTask { await self.resumeWriters(at: address, by: deadline, log: log) }
             }
         }
     }
 
-    private func resumeWriters(at address: ImportAddress, log: Logger) async {
+    private func resumeWriters(at address: ImportAddress, by deadline: Instant, log: Logger) async {
         do throws(ImportError) {
             _ = try await talk(to: address) { (conversation) throws(ImportError) in
-                try await conversation.ask("CLIENT", "UNPAUSE")
+                guard NodeClock.now() < deadline else {
+                    throw ImportError.interrupted("connecting to the source took too long")
+                }
+                return try await conversation.ask("CLIENT", "UNPAUSE")
             }
         } catch {
             log.warning(
-                "cannot resume writes on the source of the import; run CLIENT UNPAUSE there",
+                "cannot resume writes on the source of the import; they may stay paused",
                 metadata: ["address": "\(address)", "reason": "\(error)"])
         }
     }
