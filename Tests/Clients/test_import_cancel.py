@@ -1,4 +1,4 @@
-"""What happens to the pause on the source when the importing node fails during the cutover."""
+"""Imports that end early: their key count, and what happens to the pause on the source."""
 
 import concurrent.futures
 import contextlib
@@ -58,6 +58,17 @@ def stuck_cutover(cluster, source, path):
         wait_until(lambda: cluster.post(f"{path}/cutover"), "the cutover begins", 30)
         wait_until(lambda: is_paused(source), "the source is paused", 30)
         yield
+
+
+def test_a_cancelled_import_counts_the_writes_that_were_in_flight(cluster, source):
+    def key_count():
+        return sum(node.ask("DBSIZE") for node in cluster.nodes)
+
+    source.ask("EVAL", "for i = 1, 200000 do redis.call('set', i, string.rep('x', 500)) end", 0)
+    job = cluster.post("/v1/imports", {"source": source.address, "password": PASSWORD})
+    wait_until(lambda: key_count() > 10_000, "keys arrive", 60)
+    cancelled = cluster.post(f"/v1/operations/{job['id']}/cancel")
+    assert cancelled["import"]["keys_copied"] == key_count()
 
 
 @pytest.mark.parametrize("moment", ["at once", "after the takeover"])

@@ -100,9 +100,6 @@ extension RealProcesses {
                 let reply = try await client.send("POST", "/v1/operations/\(id)/cancel")
                 #expect(try reply.json["state"].string == "cancelled", "\(reply.text)")
                 #expect(slow.ask(["CLIENT", "GETNAME"], in: "") != "ember-import")
-                // The count includes the writes that were in flight.
-                let keyCount = Int(try await client.redis("dbsize"))
-                #expect(try reply.json["import"]["keys_copied"].int == keyCount)
                 #expect(try await client.redis("flushall") == "OK")
                 for _ in 0..<20 { #expect(try await client.redis("dbsize") == "0") }
             }
