@@ -9,9 +9,13 @@ import redis
 
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import wait_until
-from Tests.Harness.servers import Peer
+from Tests.Harness.servers import Peer, Problem
 
 PASSWORD = "source-password"
+# A node acts on a quorum's confirmation for 6 seconds, and waits 10 seconds for the source.
+LATE_SECONDS = 7
+# By then, an earlier import has stopped sending commands.
+FENCE_SECONDS = 9
 
 
 @pytest.fixture
@@ -117,3 +121,75 @@ def test_a_node_that_was_frozen_does_not_end_the_pause_of_a_later_import(cluster
     time.sleep(5)
     assert is_paused(source)
     source.ask("CLIENT", "UNPAUSE")
+
+
+def test_a_cancellation_ends_the_pause_of_a_source_that_answers_late(cluster, source):
+    runner = cluster.nodes[-1]
+    path = begin_import(runner, source)
+    with concurrent.futures.ThreadPoolExecutor() as pool, stuck_cutover(cluster, source, path):
+        with source.suspended():
+            pool.submit(runner.call, "POST", f"{path}/cancel")
+            wait_until(lambda: runner.get(path)["phase"] == "cancelling", "the cancellation", 30)
+            time.sleep(LATE_SECONDS + 1)
+        wait_until(lambda: not is_paused(source), "the pause ends", 15)
+    assert "timed out resuming writes on the source" in runner.log_text()
+
+
+def test_a_node_that_froze_while_ending_the_pause_leaves_a_later_pause_alone(cluster, source):
+    runner = cluster.nodes[-1]
+    first = begin_import(runner, source, merge=True)
+    with concurrent.futures.ThreadPoolExecutor() as pool, contextlib.ExitStack() as freeze:
+        # The runner has its confirmation, and freezes while it logs in to the source.
+        with stuck_cutover(cluster, source, first), source.suspended():
+            pool.submit(cluster.post, f"{first}/cancel")
+            wait_until(lambda: runner.get(first)["phase"] == "cancelling", "the cancellation", 30)
+            time.sleep(2)
+            freeze.enter_context(runner.suspended())
+        wait_until(lambda: cluster.get(first)["state"] != "running", "the import ends", 60)
+        source.ask("CLIENT", "UNPAUSE")
+        second = begin_import(cluster.nodes[0], source, merge=True)
+        assert cluster.post(f"{second}/cutover?wait=60s")["state"] == "succeeded"
+
+    wait_until(lambda: runner.get(second)["state"] == "succeeded", "the node catches up", 30)
+    time.sleep(2)
+    assert is_paused(source)
+    source.ask("CLIENT", "UNPAUSE")
+
+
+def test_without_a_quorum_the_node_warns_and_ends_the_pause_later(cluster, source):
+    runner = cluster.nodes[-1]
+    path = begin_import(runner, source)
+    with stuck_cutover(cluster, source, path):
+        with cluster.nodes[0].suspended(), cluster.nodes[2].suspended():
+            # The cutover gives up after one minute, and the pause would expire after two.
+            wait_until(lambda: "stay paused until there is a quorum" in runner.log_text(),
+                       "the warning", 85)
+            assert is_paused(source)
+        wait_until(lambda: not is_paused(source), "the pause ends", 20)
+
+
+def test_the_import_after_a_cancelled_one_waits_before_it_pauses_the_source(cluster, source):
+    runner = cluster.nodes[-1]
+    cluster.post(f"{begin_import(runner, source)}/cancel")
+    began = time.monotonic()
+    cluster.post(f"{begin_import(runner, source)}/cutover")
+    wait_until(lambda: is_paused(source), "the source is paused", 30)
+    assert time.monotonic() - began > FENCE_SECONDS
+    source.ask("CLIENT", "UNPAUSE")
+
+
+def test_a_cutover_that_races_with_a_cancellation_keeps_the_pause_only_if_it_wins(cluster, source):
+    outcomes = set()
+    # The runner looks for requests every 100 ms, and needs as long again to finish.
+    for delay in (2, 0.25, 0.2, 0.15, 0.1, 0.05, 0):
+        path = begin_import(cluster.nodes[-1], source, merge=True)
+        if ("cancelled", False) in outcomes:
+            time.sleep(FENCE_SECONDS)
+        cluster.post(f"{path}/cutover")
+        time.sleep(delay)
+        with contextlib.suppress(Problem):
+            cluster.post(f"{path}/cancel")
+        wait_until(lambda: cluster.get(path)["state"] != "running", "the import ends", 30)
+        outcomes.add((cluster.get(path)["state"], is_paused(source)))
+        source.ask("CLIENT", "UNPAUSE")
+    assert outcomes == {("succeeded", True), ("cancelled", False)}

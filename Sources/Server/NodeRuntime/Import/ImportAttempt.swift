@@ -227,6 +227,7 @@ struct ImportAttempt {
         followsSince = followsSince ?? NodeClock.now()
         let phase = run.state?.phase
         if phase == ImportRequest.cutOverPhase {
+            guard run.isPauseSafe else { return }
             let since = cutOverSince ?? NodeClock.now()
             cutOverSince = since
             guard let reason = await cutOver() else { return }

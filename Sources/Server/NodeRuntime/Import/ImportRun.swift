@@ -24,6 +24,7 @@ struct ImportRun: Sendable {
     let isResumed: Bool
     /// The former process may have paused the source's writers for a cutover.
     let inheritsPause: Bool
+    let startedAt = NodeClock.now()
 
     /// Copies that break one after the other, before the job gives up.
     private static let attemptLimit = 5
@@ -246,13 +247,29 @@ struct ImportRun: Sendable {
     /// none, the pause expires by itself.
     func resumeWriters(of addresses: [ImportAddress], with client: SourceClient) async {
         let expiry = NodeClock.now().advanced(by: ImportAttempt.pauseAfterImport)
-        while !addresses.isEmpty, ownsPause, NodeClock.now() < expiry {
+        var remaining = addresses
+        var hasWarned = false
+        while !remaining.isEmpty, ownsPause, NodeClock.now() < expiry {
             // This process could also freeze between the check and the command.
             let deadline = NodeClock.now().advanced(by: ImportAttempt.leaseTime)
-            if (try? await service.linearizableView()) != nil, ownsPause {
-                return await client.resumeWriters(of: addresses, by: deadline, log: log)
+            do throws(ClusterError) {
+                _ = try await service.linearizableView()
+                guard ownsPause else { return }
+                remaining = await client.resumeWriters(of: remaining, by: deadline, log: log)
+                for address in remaining {
+                    log.warning(
+                        "timed out resuming writes on the source of the import; retrying",
+                        metadata: ["address": "\(address)"])
+                }
+            } catch {
+                if !hasWarned {
+                    log.warning(
+                        "writes on the source of the import stay paused until there is a quorum",
+                        metadata: ["source": "\(request.source)", "reason": "\(error)"])
+                }
+                hasWarned = true
+                await pause()
             }
-            await pause()
         }
     }
 
@@ -262,6 +279,15 @@ struct ImportRun: Sendable {
         return !service.view.state.jobs.contains {
             $0.id != job && $0.revision > own.revision && $0.importRequest?.source.isServer == true
         }
+    }
+
+    /// Whether an import that failed or was cancelled can no longer send `CLIENT UNPAUSE`. Its node
+    /// may have checked ``ownsPause`` just before this import started.
+    var isPauseSafe: Bool {
+        startedAt.duration(to: NodeClock.now()) >= ImportAttempt.fenceTime
+            || !service.view.state.jobs.contains {
+                $0.id != job && $0.status != .succeeded && $0.importRequest?.source.isServer == true
+            }
     }
 
     /// Nil in the keyspace `slots`.

@@ -188,26 +188,37 @@ final class SourceClient: Sendable {
     /// Does nothing if they are not held back. No node waits for another one that is silent.
     ///
     /// - Parameter deadline: The command is not sent after this time.
-    func resumeWriters(of addresses: [ImportAddress], by deadline: Instant, log: Logger) async {
-        await withTaskGroup { group in
+    /// - Returns: The servers that were not sent the command because of the deadline.
+    func resumeWriters(
+        of addresses: [ImportAddress], by deadline: Instant, log: Logger
+    ) async -> [ImportAddress] {
+        await withTaskGroup(of: ImportAddress?.self) { group in
             for address in addresses {
-                group.addTask { await self.resumeWriters(at: address, by: deadline, log: log) }
+                group.addTask {
+                    await self.resumeWriters(at: address, by: deadline, log: log) ? nil : address
+                }
             }
+            var late: [ImportAddress] = []
+            for await case let address? in group { late.append(address) }
+            return late
         }
     }
 
-    private func resumeWriters(at address: ImportAddress, by deadline: Instant, log: Logger) async {
+    /// - Returns: False if the deadline passed before the command could be sent.
+    private func resumeWriters(
+        at address: ImportAddress, by deadline: Instant, log: Logger
+    ) async -> Bool {
         do throws(ImportError) {
-            _ = try await talk(to: address) { (conversation) throws(ImportError) in
-                guard NodeClock.now() < deadline else {
-                    throw ImportError.interrupted("connecting to the source took too long")
-                }
-                return try await conversation.ask("CLIENT", "UNPAUSE")
+            return try await talk(to: address) { (conversation) throws(ImportError) in
+                guard NodeClock.now() < deadline else { return false }
+                _ = try await conversation.ask("CLIENT", "UNPAUSE")
+                return true
             }
         } catch {
             log.warning(
                 "cannot resume writes on the source of the import; they may stay paused",
                 metadata: ["address": "\(address)", "reason": "\(error)"])
+            return true
         }
     }
 }
