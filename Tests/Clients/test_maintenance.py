@@ -8,7 +8,9 @@ import contextlib
 import json
 import os
 import pathlib
+import pty
 import random
+import subprocess
 import threading
 import time
 
@@ -17,7 +19,7 @@ import pytest
 from Tests.Harness.processes import REFUSALS, Repeater, end, entered, wait_until
 from Tests.Harness.resp import SLOTS, tags
 from Tests.Harness.servers import DEFAULT_TIMINGS, Problem, credentials, with_tls, with_token
-from Tests.Harness.tools import REPOSITORY, attempt, prepared, report
+from Tests.Harness.tools import REPOSITORY, attempt, prepared, product, report
 from Tests.Harness.workloads import lossless_writes
 from Tests.Harness.zones import ZONES, ZonedCluster, zone_of
 
@@ -192,10 +194,15 @@ def test_scripts_race_for_maintenances_and_kill_what_they_get(
 
 
 class Supervisor(Repeater):
-    """Stands in for systemd. Its `systemctl restart ember@PORT…` returns when the nodes start."""
+    """Stands in for systemd. Its `systemctl restart ember@PORT…` returns when the nodes start.
+
+    It starts nodes only a second after the last kill. Real nodes start on machines of their own.
+    Here, eight starts would take all cores from the nodes whose reaction to the kills is measured.
+    """
 
     def __init__(self, cluster, directory):
         super().__init__(pause=0.02)
+        self.last_kill = 0
         self.cluster = cluster
         self.directory = directory
         self.restarts = []
@@ -207,8 +214,13 @@ class Supervisor(Repeater):
 
     def step(self):
         for node in self.cluster.nodes:
-            if (request := self.directory / f"ember@{node.port}").exists():
+            request = self.directory / f"ember@{node.port}"
+            if not request.exists():
+                continue
+            if node.child:
                 self.cluster.kill([node])
+                self.last_kill = time.monotonic()
+            elif time.monotonic() - self.last_kill > 1:
                 node.start()
                 self.restarts.append(node)
                 request.unlink()
@@ -227,7 +239,8 @@ def test_three_zones_restart_in_three_waves(served, pytestconfig, tmp_path):
         cluster.emberctl("rolling-restart", "--yes", "--exec",
                          f"{supervisor.program} restart ember@$NODE_PORT")
         ended = time.monotonic()
-        waves = cluster.maintenances()
+        # The waves are planned again if the young cluster is still choosing its voters.
+        waves = [wave for wave in cluster.maintenances() if wave["state"] != "cancelled"]
         assert [(wave["state"], len(wave["nodes"])) for wave in waves] == [("ended", shards)] * 3
         assert collections.Counter(supervisor.restarts) == collections.Counter(cluster.nodes)
         after_waves = primaries_by_zone(cluster)
@@ -237,6 +250,72 @@ def test_three_zones_restart_in_three_waves(served, pytestconfig, tmp_path):
                f"{after_waves} primaries then, and {counts} after {seconds:.0f} s")
         assert max(counts) - min(counts) <= 1 and seconds <= 60
         cluster.assert_quiet()
+
+
+@contextlib.contextmanager
+def rolling_restart_at_prompt(cluster, supervisor, log):
+    """Gives a function that confirms the plan. The restart must succeed after the block."""
+    terminal, its_end = pty.openpty()
+    words = [product("emberctl"), "rolling-restart", "--timeout", "60s", "--exec",
+             f"{supervisor.program} restart ember@$NODE_PORT"]
+    environment = os.environ | {"EMBER_ENDPOINTS": cluster.nodes[0].url}
+    with (log.open("w") as output,
+          subprocess.Popen(words, stdin=its_end, stdout=output, stderr=output,
+                           env=environment) as emberctl):
+        try:
+            wait_until(lambda: "Apply this plan?" in log.read_text(), "the prompt", 30)
+            yield lambda: os.write(terminal, b"y\n")
+            assert emberctl.wait(240) == 0, log.read_text()
+        finally:
+            emberctl.kill()
+            os.close(terminal)
+            os.close(its_end)
+
+
+def ids_with_raft_role(cluster, *roles):
+    return {node["id"] for node in cluster.members().values() if node["raft_role"] in roles}
+
+
+def give_majority_of_votes(cluster, candidates):
+    """Raises the number of voters from three to five. One of the candidates must vote already."""
+    voters = ids_with_raft_role(cluster, "voter")
+    chosen = candidates & voters | set(sorted(candidates - voters)[:2])
+    for node_id in chosen:
+        cluster.call("PUT", f"/v1/nodes/{node_id}/voting", {"voting": "prefer"})
+    wait_until(lambda: chosen <= ids_with_raft_role(cluster, "voter", "learner"), "standbys", 60)
+    cluster.configure(voters="5")
+    wait_until(lambda: chosen <= ids_with_raft_role(cluster, "voter"), "the new voters", 60)
+
+
+@pytest.mark.parametrize("moment", ["at the prompt", "while the first wave waits"])
+def test_a_rolling_restart_plans_again_when_the_voters_change(moment, tmp_path):
+    log = tmp_path / "emberctl.log"
+    with (RestartingCluster(shards=6, replicas=1) as cluster,
+          Supervisor(cluster, tmp_path) as supervisor):
+        cluster.configure(voters="3")
+        wait_until(lambda: len(ids_with_raft_role(cluster, "voter")) == 3
+                   and cluster.can_lose_any_zone(), "three voters", 60)
+        cluster.await_shape()
+        plan = cluster.emberctl("rolling-restart", "--exec", "true", "--dry-run", "-o", "json")
+        first_wave = set(json.loads(plan)["waves"][0])
+
+        with rolling_restart_at_prompt(cluster, supervisor, log) as confirm:
+            if moment == "at the prompt":
+                give_majority_of_votes(cluster, first_wave)
+                confirm()
+            else:
+                # Another client holds a node of the first wave.
+                held = min(first_wave - ids_with_raft_role(cluster, "voter"))
+                other = cluster.post("/v1/maintenance_windows?wait=60s", {"nodes": [held]})
+                confirm()
+                wait_until(lambda: len(cluster.maintenances()) == 4, "three waves wait", 30)
+                give_majority_of_votes(cluster, first_wave - {held})
+                wait_until(lambda: "planned again" in log.read_text(), "a new plan", 30)
+                cluster.call("DELETE", f"/v1/maintenance_windows/{other['id']}")
+
+        assert "planned again" in log.read_text()
+        assert {each["state"] for each in cluster.maintenances()} <= {"ended", "cancelled"}
+        assert collections.Counter(supervisor.restarts) == collections.Counter(cluster.nodes)
 
 
 @pytest.fixture(scope="module")

@@ -133,7 +133,7 @@ struct MaintenanceCommand: ParsableCommand {
                 let session = MaintenanceSession(client: client, options: holding)
                 session.hold(maintenance)
                 do {
-                    maintenance = try Interrupt.catching(session.waitForGrant)
+                    maintenance = try Interrupt.catching { try session.waitForGrant() }
                 } catch var error as CommandError where error.status != .failure {
                     error.hint = """
                         the request is still queued; withdraw it with 'emberctl maintenance end \

@@ -44,13 +44,17 @@ final class MaintenanceSession {
     func hold(_ maintenance: MaintenanceWindowDocument) { held.append(maintenance) }
 
     /// Returns the first maintenance that is granted, and says why none is yet.
-    func waitForGrant() throws -> MaintenanceWindowDocument {
+    ///
+    /// - Parameter check: Runs repeatedly while none is granted, and throws to end the wait.
+    func waitForGrant(checking check: () throws -> Void = {}) throws -> MaintenanceWindowDocument {
         try wait(failure: "the maintenance window is not granted") {
             try refresh { APIRequest("GET", $0.path) }
             // The node that has answered may lag. A renewal goes through the log.
             if held.contains(where: \.isGranted) { try refresh(by: \.renewal) }
             if let closed = held.first(where: { !$0.isOpen }) { throw Self.loss(of: closed) }
-            return held.contains(where: \.isGranted) ? nil : held[0].reasons
+            if held.contains(where: \.isGranted) { return nil }
+            try check()
+            return held[0].reasons
         }
         let granted = held.first(where: \.isGranted) ?? held[0]
         // Renewals should not depend on a node that is about to stop.
@@ -133,9 +137,11 @@ final class MaintenanceSession {
     }
 
     /// Cancels the maintenances, so that none counts as done. One that it cannot cancel expires.
-    func cancel(except kept: MaintenanceWindowDocument? = nil) {
+    func cancel(except kept: [MaintenanceWindowDocument] = []) {
+        let keptIDs = Set(kept.map(\.id))
         // The last goes first, or it would be granted when an earlier one goes.
-        for maintenance in held.reversed() where maintenance.id != kept?.id && maintenance.isOpen {
+        for maintenance in held.reversed()
+        where !keptIDs.contains(maintenance.id) && maintenance.isOpen {
             var request = APIRequest("POST", "/v1/operations/\(maintenance.id)/cancel")
             request.needsKey = false
             do {
@@ -144,13 +150,13 @@ final class MaintenanceSession {
                 warn("could not cancel maintenance window \(maintenance.shortID): \(error)")
             }
         }
-        held.removeAll { $0.id != kept?.id }
+        held.removeAll { !keptIDs.contains($0.id) }
     }
 
     /// Cleans up after an error. The maintenance in use stays, because its nodes may be down.
     func abandon(keeping used: MaintenanceWindowDocument?) {
         Interrupt.reset()
-        cancel(except: used)
+        cancel(except: used.map { [$0] } ?? [])
         guard let used, isHeld(used) else { return }
         Terminal.note("Maintenance window \(used.shortID) remains open until it expires.")
     }

@@ -16,6 +16,9 @@ final class RollingRestart {
         var skipped_node_count: Int
     }
 
+    /// Thrown when a wave that is waiting would stop too many voters.
+    private struct OutdatedPlan: Error {}
+
     private static let ownerPrefix = "rolling-restart-"
 
     private let command: RollingRestartCommand
@@ -25,6 +28,8 @@ final class RollingRestart {
     private var nodes: [NodeDocument]
     /// The ids of the nodes that are left. One that joins meanwhile is new, and needs no restart.
     private var pending: Set<String>
+    /// The voters that the latest plan has assumed.
+    private var plannedVoterIDs: Set<String> = []
     /// The maintenances that an earlier run has left open, the oldest first.
     private let inherited: [MaintenanceWindowDocument]
 
@@ -88,7 +93,7 @@ final class RollingRestart {
 
     /// Shows the waves and asks. Returns whether they are to be run.
     func review() throws -> Bool {
-        let waves = try plan(after: adopted.map(\.nodes))
+        let waves = try adopted.map(\.nodes) + plan(after: adopted)
         report.waves = waves
         guard !waves.isEmpty else {
             try output.print(report) { ["Nothing to do: \(report.owner) has restarted all nodes."] }
@@ -131,14 +136,15 @@ final class RollingRestart {
         return [StyledText("Plan:", .bold)] + lines.map { "  \($0)" }
     }
 
-    /// The waves that are left. They begin with those that are granted, and then the nodes that are
-    /// down, which other waves may have to wait for.
-    private func plan(after granted: [[String]]) throws -> [[String]] {
-        let first = Set(granted.joined())
+    /// The waves that follow these maintenances. They begin with the nodes that are down, which
+    /// other waves may have to wait for.
+    private func plan(after granted: [MaintenanceWindowDocument]) throws -> [[String]] {
+        let first = Set(granted.flatMap(\.nodes))
         let down = nodes.filter { $0.health != "alive" && !first.contains($0.id) }.map(\.id)
             .filter(pending.contains)
         let rest = try planner(without: first.union(down)).waves
-        return (granted + [down] + rest).filter { !$0.isEmpty }
+        plannedVoterIDs = nodes.voterIDs
+        return ([down] + rest).filter { !$0.isEmpty }
     }
 
     private func planner(without earlier: Set<String> = []) throws -> WavePlanner {
@@ -184,7 +190,7 @@ final class RollingRestart {
                 // The plan begins with their waves.
                 try enqueue(Array(planned.dropFirst(adopted.count)))
                 while !session.held.isEmpty {
-                    let wave = try session.waitForGrant()
+                    guard let wave = try nextWave() else { continue }
                     used = wave
                     try restart(wave)
                     try replanIfNeeded(after: wave)
@@ -206,9 +212,29 @@ final class RollingRestart {
         }
     }
 
-    /// If the cluster refuses a wave, no node has restarted yet.
+    /// Requests the maintenances of these waves, behind those that are granted.
     private func enqueue(_ waves: [[String]]) throws {
-        for wave in waves { session.hold(try request(for: wave).send(with: client)) }
+        let granted = session.held
+        do {
+            for wave in waves { session.hold(try request(for: wave).send(with: client)) }
+        } catch let error as CommandError where error.code == .blocked {
+            guard try newVotersRuleOut(waves) else { throw error }
+            try replan(after: granted)
+        }
+    }
+
+    /// Waits until a wave is granted.
+    ///
+    /// - Returns: Nil if the waves had to be planned again.
+    private func nextWave() throws -> MaintenanceWindowDocument? {
+        do {
+            return try session.waitForGrant {
+                if try newVotersRuleOut(session.held.map(\.nodes)) { throw OutdatedPlan() }
+            }
+        } catch is OutdatedPlan {
+            try replan(after: [])
+            return nil
+        }
     }
 
     private func restart(_ wave: MaintenanceWindowDocument) throws {
@@ -231,20 +257,41 @@ final class RollingRestart {
         report.waves.append(wave.nodes)
     }
 
+    // MARK: Planning again
+
     /// Voters and the members of shards may have changed, so that a wave would never be granted.
     private func replanIfNeeded(after wave: MaintenanceWindowDocument) throws {
         nodes = try client.nodesThroughLeader()
         let planner = try planner()
         let later = session.held.filter { $0.id != wave.id }
         guard !later.allSatisfy({ $0.isOpen && planner.allows($0.nodes) }) else { return }
+        try replan(after: [wave])
+    }
+
+    /// Reads the nodes again. A new cluster is still choosing its voters, and any cluster may
+    /// change them while the user reviews the plan.
+    ///
+    /// - Returns: Whether the voters have changed so that one of these waves cannot stop.
+    private func newVotersRuleOut(_ waves: [[String]]) throws -> Bool {
+        nodes = try client.nodesThroughLeader()
+        guard nodes.voterIDs != plannedVoterIDs else { return false }
+        return try !waves.allSatisfy(planner().allows)
+    }
+
+    /// Replaces all maintenances except `granted`.
+    private func replan(after granted: [MaintenanceWindowDocument]) throws {
         output.say(
             """
             The cluster state changed, so the restart order of the remaining nodes was planned \
             again.
             """)
-        session.cancel(except: wave)
-        try enqueue(plan(after: []))
+        session.cancel(except: granted)
+        try enqueue(plan(after: granted))
     }
+}
+
+extension [NodeDocument] {
+    fileprivate var voterIDs: Set<String> { Set(filter { $0.raft_role == "voter" }.map(\.id)) }
 }
 
 extension NodeDocument {
