@@ -1,4 +1,4 @@
-"""Imports that end early: their key count, and what happens to the pause on the source."""
+"""Imports that are cancelled or disturbed: their key count, and the pause on the source."""
 
 import concurrent.futures
 import contextlib
@@ -7,8 +7,9 @@ import time
 import pytest
 import redis
 
-from Tests.Harness.cluster import Cluster
+from Tests.Harness.cluster import Cluster, PeerCluster
 from Tests.Harness.processes import wait_until
+from Tests.Harness.resp import Client
 from Tests.Harness.servers import Peer, Problem
 
 PASSWORD = "source-password"
@@ -18,11 +19,15 @@ LATE_SECONDS = 7
 FENCE_SECONDS = 9
 
 
-@pytest.fixture
-def source():
+def make_source():
     server = Peer(cluster_enabled="no", requirepass=PASSWORD)
     server.login = {"password": PASSWORD}
-    with server:
+    return server
+
+
+@pytest.fixture
+def source():
+    with make_source() as server:
         yield server
 
 
@@ -47,7 +52,7 @@ def is_paused(source):
 
 def begin_import(runner, source, **options):
     """Returns the path of the operation when it follows the source."""
-    request = {"source": source.address, "password": PASSWORD} | options
+    request = {"source": source.address} | source.login | options
     path = f"/v1/operations/{runner.call('POST', '/v1/imports', request)['id']}"
     wait_until(lambda: runner.get(path)["phase"] == "following", "the import follows", 60)
     return path
@@ -178,18 +183,86 @@ def test_the_import_after_a_cancelled_one_waits_before_it_pauses_the_source(clus
     source.ask("CLIENT", "UNPAUSE")
 
 
-def test_a_cutover_that_races_with_a_cancellation_keeps_the_pause_only_if_it_wins(cluster, source):
+def test_a_cutover_that_races_with_a_cancellation_keeps_the_pause_only_if_it_wins(cluster):
     outcomes = set()
     # The runner looks for requests every 100 ms, and needs as long again to finish.
     for delay in (2, 0.25, 0.2, 0.15, 0.1, 0.05, 0):
-        path = begin_import(cluster.nodes[-1], source, merge=True)
-        if ("cancelled", False) in outcomes:
-            time.sleep(FENCE_SECONDS)
-        cluster.post(f"{path}/cutover")
-        time.sleep(delay)
-        with contextlib.suppress(Problem):
-            cluster.post(f"{path}/cancel")
-        wait_until(lambda: cluster.get(path)["state"] != "running", "the import ends", 30)
-        outcomes.add((cluster.get(path)["state"], is_paused(source)))
-        source.ask("CLIENT", "UNPAUSE")
+        with make_source() as source:
+            path = begin_import(cluster.nodes[-1], source, merge=True)
+            if ("cancelled", False) in outcomes:
+                time.sleep(FENCE_SECONDS)
+            cluster.post(f"{path}/cutover")
+            time.sleep(delay)
+            with contextlib.suppress(Problem):
+                cluster.post(f"{path}/cancel")
+            wait_until(lambda: cluster.get(path)["state"] != "running", "the import ends", 30)
+            outcomes.add((cluster.get(path)["state"], is_paused(source)))
+            source.ask("CLIENT", "UNPAUSE")
     assert outcomes == {("succeeded", True), ("cancelled", False)}
+
+
+def test_a_cancellation_keeps_the_pause_of_an_import_that_has_succeeded(cluster, source):
+    runner = cluster.nodes[-1]
+    assert cluster.post(f"{begin_import(runner, source)}/cutover?wait=60s")["state"] == "succeeded"
+    second = begin_import(runner, source, merge=True)
+    with concurrent.futures.ThreadPoolExecutor() as pool, source.suspended():
+        cluster.post(f"{second}/cutover")
+        time.sleep(0.5)
+        pool.submit(cluster.post, f"{second}/cancel")
+        wait_until(lambda: runner.get(second)["phase"] == "cancelling", "the cancellation", 30)
+
+    wait_until(lambda: cluster.get(second)["state"] == "cancelled", "the import ends", 30)
+    assert is_paused(source)
+    assert "to protect an import that has succeeded" in runner.log_text()
+    source.ask("CLIENT", "UNPAUSE")
+
+
+@contextlib.contextmanager
+def failing_cutover(cluster, path, reason):
+    """In the block, the cluster has all keys, but a frozen primary keeps it from counting them."""
+    runner = cluster.nodes[-1]
+    wait_until(lambda: runner.get(path)["import"]["keys_behind"] == 0, "all keys are copied", 30)
+    key_count = sum(node.ask("DBSIZE") for node in cluster.nodes)
+    with cluster.nodes[1].suspended():
+        runner.call("POST", f"{path}/cutover")
+        time.sleep(1)
+        yield
+    wait_until(lambda: cluster.get(path)["state"] != "running", "the import ends", 60)
+    job = cluster.get(path)
+    assert job["state"] == "failed" and reason in str(job["error"]), job
+    assert sum(node.ask("DBSIZE") for node in cluster.nodes) == key_count > 0
+
+
+def test_a_cutover_fails_and_keeps_the_keys_if_the_source_restarts(cluster, source):
+    source.ask("SET", "key", "value")
+    path = begin_import(cluster.nodes[-1], source)
+    with failing_cutover(cluster, path, "restarted during the cutover"):
+        source.kill()
+        source.start()
+        source.await_start()
+    assert not is_paused(source)
+
+
+def test_a_cutover_fails_and_keeps_the_keys_if_a_source_cluster_fails_over(cluster):
+    with PeerCluster(replicas=1) as peers:
+        Client(peers.nodes)("SET", "key", "value")
+        replica = peers.replicas()[peers.nodes[0]]
+        path = begin_import(cluster.nodes[-1], peers.nodes[0])
+        with failing_cutover(cluster, path, "became a primary during the cutover"):
+            replica.ask("CLUSTER", "FAILOVER", "TAKEOVER")
+            wait_until(lambda: replica in peers.primaries(), "the failover", 10)
+
+
+def test_a_cutover_succeeds_only_after_it_has_extended_the_pause(cluster, source):
+    runner = cluster.nodes[-1]
+    path = begin_import(runner, source)
+    with contextlib.ExitStack() as freeze:
+        with stuck_cutover(cluster, source, path):
+            freeze.enter_context(source.suspended())
+        wait_until(lambda: "cannot extend the write pause" in str(runner.get(path)["blockers"]),
+                   "the import reports the silent source", 45)
+        assert runner.get(path)["state"] == "running"
+
+    assert cluster.get(f"{path}?wait=60s")["state"] == "succeeded"
+    assert is_paused(source)
+    source.ask("CLIENT", "UNPAUSE")

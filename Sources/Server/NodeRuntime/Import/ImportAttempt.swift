@@ -22,6 +22,8 @@ struct ImportAttempt {
     private var heldSince: Instant?
     /// The nodes of the source that may hold them back.
     private var held: [ImportAddress] = []
+    /// The `run_id` that each of them had when it was paused.
+    private var heldRunIDs: [ImportAddress: String] = [:]
     private var libraries = ImportedLibraries()
 
     /// The number of keys is written to the log at this interval. Each report is an entry.
@@ -189,7 +191,8 @@ struct ImportAttempt {
             switch end {
             case .anew(let reason): return reason
             case .failed(let error): throw error
-            case .finished where libraries.isWritten: return await recordSuccess(progress, state)
+            case .finished where libraries.isWritten:
+                return try await recordSuccess(progress, state)
             case .finished: continue
             case nil: break
             }
@@ -248,10 +251,14 @@ struct ImportAttempt {
         let paused = await onLoop { $0.sourceAddresses + ($0.topology?.candidates ?? []) }
         await run.resumeWriters(of: held.filter { !paused.contains($0) }, with: client)
         held = paused
+        heldRunIDs = [:]
         guard run.isRunning else { return "the import has stopped" }
         heldSince = NodeClock.now()
         do throws(ImportError) {
-            try await client.pauseWriters(of: paused, for: Self.pauseTime)
+            for address in paused {
+                heldRunIDs[address] = try await client.pauseWriters(
+                    at: address, for: Self.pauseTime)
+            }
         } catch {
             return "\(error)"
         }
@@ -278,21 +285,20 @@ struct ImportAttempt {
     /// - Returns: Why the copy must begin anew, if it must.
     private func recordSuccess(
         _ progress: ImportProgress, _ state: ClusterState
-    ) async -> String? {
+    ) async throws(ImportError) -> String? {
         var deadline = Instant.distantFuture
-        if let heldSince, run.hasNoEnd {
-            deadline = await prolongPause(since: heldSince)
-            guard heldSince.duration(to: NodeClock.now()) < Self.pauseTime else {
-                return """
-                    the write pause (CLIENT PAUSE) on the source expired before the cutover \
-                    finished
-                    """
-            }
+        if let heldSince {
+            deadline = try await prolongPause(by: heldSince.advanced(by: Self.pauseTime * 3 / 4))
         }
         let count = await finalKeyCount(progress)
         // This node has applied all earlier entries when the log has answered.
         while await !run.noteKeys(count), run.hasNoEnd, NodeClock.now() < deadline {
             await run.pause()
+        }
+        if heldSince != nil {
+            // The source may have restarted or failed over during those waits.
+            deadline = try await prolongPause(by: deadline)
+            guard run.isRunning else { return nil }
         }
         if let loss = run.service.view.state.lossOfKeys(since: state) { return loss }
         let isDone = await run.end(.succeeded, by: deadline)
@@ -312,14 +318,59 @@ struct ImportAttempt {
         return count ?? progress.copiedKeyCount
     }
 
-    /// - Returns: By when the log must have the end, while the writers of all sources wait.
-    private func prolongPause(since heldSince: Instant) async -> Instant {
-        let now = NodeClock.now()
-        do throws(ImportError) {
-            try await client.pauseWriters(of: held, for: Self.pauseAfterImport)
-            return now.advanced(by: Self.pauseAfterImport / 2)
-        } catch {
-            return heldSince.advanced(by: Self.pauseTime * 3 / 4)
+    /// Pauses the source for ``pauseAfterImport``, and checks that it has been paused all along.
+    ///
+    /// - Parameter deadline: A time at which the present pause has certainly not expired.
+    /// - Returns: By when the log must have the end of the job.
+    /// - Throws: If the source may have accepted writes. The import then fails instead of copying
+    ///   again, because the cluster may have keys that the source has just lost.
+    private func prolongPause(by deadline: Instant) async throws(ImportError) -> Instant {
+        var obstacle = "the cutover took too long"
+        while run.isRunning {
+            let start = NodeClock.now()
+            guard start < deadline else { throw Self.brokenPause(obstacle) }
+            var runIDs: [ImportAddress: String] = [:]
+            for address in held {
+                // Only the primaries must answer.
+                runIDs[address] = try? await client.pauseWriters(
+                    at: address, for: Self.pauseAfterImport)
+            }
+            let primaries = await presentPrimaries()
+            for address in primaries ?? [] {
+                guard let earlier = heldRunIDs[address] else {
+                    throw Self.brokenPause("\(address) became a primary during the cutover")
+                }
+                guard runIDs[address] ?? earlier == earlier else {
+                    throw Self.brokenPause("\(address) restarted during the cutover")
+                }
+            }
+            if let primaries, primaries.allSatisfy({ runIDs[$0] != nil }) {
+                guard NodeClock.now() < deadline else { throw Self.brokenPause(obstacle) }
+                return start.advanced(by: Self.pauseAfterImport / 2)
+            }
+            obstacle = "a primary of the source does not answer"
+            await run.noteBlocker("cannot extend the write pause, because \(obstacle)")
+            await run.pause(Self.pollInterval)
         }
+        return deadline
+    }
+
+    /// The servers of the source that would accept writes without a pause; nil if that is unknown.
+    private func presentPrimaries() async -> [ImportAddress]? {
+        guard run.request.sentinels == nil else {
+            // Sentinels take a paused primary for dead, so their view does not help.
+            let promoted = await client.poll(held).reports.filter(\.isPrimary).map(\.address)
+            return await onLoop { $0.sourceAddresses } + promoted
+        }
+        guard var known = await topology else { return nil }
+        return try? await client.findPrimaries(in: &known, followsReplica: true).map(\.address)
+    }
+
+    private static func brokenPause(_ reason: String) -> ImportError {
+        .interrupted(
+            """
+            \(reason), so the source may have accepted writes that were not copied; the cluster \
+            keeps the keys that it has; check the source, and import again
+            """)
     }
 }

@@ -255,6 +255,11 @@ struct ImportRun: Sendable {
             do throws(ClusterError) {
                 _ = try await service.linearizableView()
                 guard ownsPause else { return }
+                guard !sharesPauseWithEarlierImport else {
+                    return log.warning(
+                        "writes on the source stay paused to protect an import that has succeeded",
+                        metadata: ["source": "\(request.source)"])
+                }
                 remaining = await client.resumeWriters(of: remaining, by: deadline, log: log)
                 for address in remaining {
                     log.warning(
@@ -278,6 +283,15 @@ struct ImportRun: Sendable {
         guard let own = state, own.status != .succeeded, !hasMoved else { return false }
         return !service.view.state.jobs.contains {
             $0.id != job && $0.revision > own.revision && $0.importRequest?.source.isServer == true
+        }
+    }
+
+    /// Whether an import from the same source succeeded so recently that its pause may still last.
+    private var sharesPauseWithEarlierImport: Bool {
+        let since = service.wallMilliseconds() - ImportAttempt.pauseAfterImport.wholeMilliseconds
+        return service.view.state.jobs.contains {
+            $0.status == .succeeded && $0.importRequest?.source == request.source
+                && $0.endedAt ?? 0 > since
         }
     }
 

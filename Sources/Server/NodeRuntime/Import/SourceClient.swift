@@ -177,11 +177,15 @@ final class SourceClient: Sendable {
     // MARK: Cutting over
 
     /// Holds writers back for so long, unless they are let go before.
-    func pauseWriters(of addresses: [ImportAddress], for time: Duration) async throws(ImportError) {
-        for address in addresses {
-            _ = try await talk(to: address) { (conversation) throws(ImportError) in
-                try await conversation.ask("CLIENT", "PAUSE", "\(time.wholeMilliseconds)", "WRITE")
-            }
+    ///
+    /// - Returns: The server's `run_id`. It changes with a restart, which ends the pause.
+    func pauseWriters(
+        at address: ImportAddress, for time: Duration
+    ) async throws(ImportError) -> String {
+        try await talk(to: address) { (conversation) throws(ImportError) in
+            try await conversation.ask("CLIENT", "PAUSE", "\(time.wholeMilliseconds)", "WRITE")
+            let info = try await conversation.ask("INFO").text ?? ""
+            return String(SourceReport.fields(in: info)["run_id"] ?? "")
         }
     }
 
