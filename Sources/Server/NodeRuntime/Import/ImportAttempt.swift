@@ -325,10 +325,10 @@ struct ImportAttempt {
     /// - Throws: If the source may have accepted writes. The import then fails instead of copying
     ///   again, because the cluster may have keys that the source has just lost.
     private func prolongPause(by deadline: Instant) async throws(ImportError) -> Instant {
-        var obstacle = "the cutover took too long"
+        var blocker = "the cutover took too long"
         while run.isRunning {
             let start = NodeClock.now()
-            guard start < deadline else { throw Self.brokenPause(obstacle) }
+            guard start < deadline else { throw Self.brokenPause(blocker) }
             var runIDs: [ImportAddress: String] = [:]
             for address in held {
                 // Only the primaries must answer.
@@ -345,11 +345,11 @@ struct ImportAttempt {
                 }
             }
             if let primaries, primaries.allSatisfy({ runIDs[$0] != nil }) {
-                guard NodeClock.now() < deadline else { throw Self.brokenPause(obstacle) }
+                guard NodeClock.now() < deadline else { throw Self.brokenPause(blocker) }
                 return start.advanced(by: Self.pauseAfterImport / 2)
             }
-            obstacle = "a primary of the source does not answer"
-            await run.noteBlocker("cannot extend the write pause, because \(obstacle)")
+            blocker = "a primary of the source does not answer"
+            await run.noteBlocker("cannot extend the write pause, because \(blocker)")
             await run.pause(Self.pollInterval)
         }
         return deadline
