@@ -283,7 +283,7 @@ struct ImportAttempt {
     /// The cluster has every key. Writers of the source wait until the log knows that, too.
     ///
     /// - Returns: Why the copy must begin anew, if it must.
-    private func recordSuccess(
+    private mutating func recordSuccess(
         _ progress: ImportProgress, _ state: ClusterState
     ) async throws(ImportError) -> String? {
         var deadline = Instant.distantFuture
@@ -304,7 +304,9 @@ struct ImportAttempt {
         let isDone = await run.end(.succeeded, by: deadline)
         // The log may still take the end. After this entry it does not.
         if run.isRunning, await run.confirm(.cuttingOver) {
-            return "timed out waiting for the cluster to record that the import is complete"
+            let reason = "timed out waiting for the cluster to record that the import is complete"
+            guard heldSince == nil else { throw Self.brokenPause(reason) }
+            return reason
         }
         // The same holds for a cancellation, which must be final before the writers resume.
         if !isDone { await run.end(.cancelled) }
@@ -324,46 +326,63 @@ struct ImportAttempt {
     /// - Returns: By when the log must have the end of the job.
     /// - Throws: If the source may have accepted writes. The import then fails instead of copying
     ///   again, because the cluster may have keys that the source has just lost.
-    private func prolongPause(by deadline: Instant) async throws(ImportError) -> Instant {
+    private mutating func prolongPause(by deadline: Instant) async throws(ImportError) -> Instant {
         var blocker = "the cutover took too long"
         while run.isRunning {
             let start = NodeClock.now()
             guard start < deadline else { throw Self.brokenPause(blocker) }
-            var runIDs: [ImportAddress: String] = [:]
-            for address in held {
-                // Only the primaries must answer.
-                runIDs[address] = try? await client.pauseWriters(
-                    at: address, for: Self.pauseAfterImport)
+            do throws(ImportError) {
+                try await renewPause()
+            } catch {
+                if case .interrupted = error { throw error }
+                blocker = "cannot extend the write pause on the source (\(error))"
+                await run.noteBlocker(blocker)
+                await run.pause(Self.pollInterval)
+                continue
             }
-            let primaries = await presentPrimaries()
-            for address in primaries ?? [] {
-                guard let earlier = heldRunIDs[address] else {
-                    throw Self.brokenPause("\(address) became a primary during the cutover")
-                }
-                guard runIDs[address] ?? earlier == earlier else {
-                    throw Self.brokenPause("\(address) restarted during the cutover")
-                }
-            }
-            if let primaries, primaries.allSatisfy({ runIDs[$0] != nil }) {
-                guard NodeClock.now() < deadline else { throw Self.brokenPause(blocker) }
-                return start.advanced(by: Self.pauseAfterImport / 2)
-            }
-            blocker = "a primary of the source does not answer"
-            await run.noteBlocker("cannot extend the write pause, because \(blocker)")
-            await run.pause(Self.pollInterval)
+            guard NodeClock.now() < deadline else { throw Self.brokenPause(blocker) }
+            return start.advanced(by: Self.pauseAfterImport / 2)
         }
         return deadline
     }
 
-    /// The servers of the source that would accept writes without a pause; nil if that is unknown.
-    private func presentPrimaries() async -> [ImportAddress]? {
+    /// One attempt of ``prolongPause(by:)``. Only the primaries must answer.
+    ///
+    /// - Throws: ``ImportError/interrupted(_:)`` if the pause had a gap. Other errors may pass.
+    private mutating func renewPause() async throws(ImportError) {
+        var runIDs: [ImportAddress: Result<String, ImportError>] = [:]
+        for address in held {
+            do throws(ImportError) {
+                runIDs[address] = .success(
+                    try await client.pauseWriters(at: address, for: Self.pauseAfterImport))
+            } catch {
+                runIDs[address] = .failure(error)
+                run.log.warning(
+                    "cannot extend the write pause on a server of the source",
+                    metadata: ["address": "\(address)", "reason": "\(error)"])
+            }
+        }
+        for address in try await presentPrimaries() {
+            guard let earlier = heldRunIDs[address] else {
+                throw Self.brokenPause("\(address) became a primary during the cutover")
+            }
+            guard try runIDs[address]?.get() == earlier else {
+                throw Self.brokenPause("\(address) restarted during the cutover")
+            }
+        }
+        // The pause of these replicas may expire, so a later promotion must not go unnoticed.
+        for case (let address, .failure) in runIDs { heldRunIDs[address] = nil }
+    }
+
+    /// The servers of the source that would accept writes without a pause.
+    private func presentPrimaries() async throws(ImportError) -> [ImportAddress] {
         guard run.request.sentinels == nil else {
             // Sentinels take a paused primary for dead, so their view does not help.
             let promoted = await client.poll(held).reports.filter(\.isPrimary).map(\.address)
             return await onLoop { $0.sourceAddresses } + promoted
         }
-        guard var known = await topology else { return nil }
-        return try? await client.findPrimaries(in: &known, followsReplica: true).map(\.address)
+        guard var known = await topology else { preconditionFailure("a file was paused") }
+        return try await client.findPrimaries(in: &known, followsReplica: true).map(\.address)
     }
 
     private static func brokenPause(_ reason: String) -> ImportError {
