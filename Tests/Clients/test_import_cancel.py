@@ -7,16 +7,18 @@ import time
 import pytest
 import redis
 
-from Tests.Harness.cluster import Cluster, PeerCluster
-from Tests.Harness.processes import wait_until
+from Tests.Harness.cluster import Cluster, Group, PeerCluster
+from Tests.Harness.processes import HOST, wait_until
 from Tests.Harness.resp import Client
-from Tests.Harness.servers import Peer, Problem
+from Tests.Harness.servers import Peer, PeerSentinel, Problem
 
 PASSWORD = "source-password"
 # A node acts on a quorum's confirmation for 6 seconds, and waits 10 seconds for the source.
 LATE_SECONDS = 7
 # By then, an earlier import has stopped sending commands.
 FENCE_SECONDS = 9
+# By then, a leader that has lost its quorum has stepped down.
+STEP_DOWN_SECONDS = 6
 
 
 def make_source():
@@ -50,9 +52,16 @@ def is_paused(source):
     return False
 
 
+def key_count(cluster):
+    return sum(node.ask("DBSIZE") for node in cluster.nodes)
+
+
 def begin_import(runner, source, **options):
-    """Returns the path of the operation when it follows the source."""
-    request = {"source": source.address} | source.login | options
+    return start_following(runner, {"source": source.address} | source.login | options)
+
+
+def start_following(runner, request):
+    """Starts an import, and returns the path of the operation when it follows the source."""
     path = f"/v1/operations/{runner.call('POST', '/v1/imports', request)['id']}"
     wait_until(lambda: runner.get(path)["phase"] == "following", "the import follows", 60)
     return path
@@ -70,14 +79,11 @@ def stuck_cutover(cluster, source, path):
 
 
 def test_a_cancelled_import_counts_the_writes_that_were_in_flight(cluster, source):
-    def key_count():
-        return sum(node.ask("DBSIZE") for node in cluster.nodes)
-
     source.ask("EVAL", "for i = 1, 200000 do redis.call('set', i, string.rep('x', 500)) end", 0)
     job = cluster.post("/v1/imports", {"source": source.address, "password": PASSWORD})
-    wait_until(lambda: key_count() > 10_000, "keys arrive", 60)
+    wait_until(lambda: key_count(cluster) > 10_000, "keys arrive", 60)
     cancelled = cluster.post(f"/v1/operations/{job['id']}/cancel")
-    assert cancelled["import"]["keys_copied"] == key_count()
+    assert cancelled["import"]["keys_copied"] == key_count(cluster)
 
 
 @pytest.mark.parametrize("moment", ["at once", "after the takeover"])
@@ -218,28 +224,59 @@ def test_a_cancellation_keeps_the_pause_of_an_import_that_has_succeeded(cluster,
 
 
 @contextlib.contextmanager
-def failing_cutover(cluster, path, reason):
+def without_quorum(cluster):
+    with contextlib.ExitStack() as freeze:
+        for node in cluster.nodes[:-1]:
+            freeze.enter_context(node.suspended())
+        yield
+
+
+@contextlib.contextmanager
+def uncounted_cutover(cluster, path):
     """In the block, the cluster has all keys, but a frozen primary keeps it from counting them."""
     runner = cluster.nodes[-1]
     wait_until(lambda: runner.get(path)["import"]["keys_behind"] == 0, "all keys are copied", 30)
-    key_count = sum(node.ask("DBSIZE") for node in cluster.nodes)
     with cluster.nodes[1].suspended():
         runner.call("POST", f"{path}/cutover")
         time.sleep(1)
         yield
+
+
+@contextlib.contextmanager
+def unrecorded_cutover(cluster, path):
+    """In the block, the cluster has all keys, but no quorum to record that."""
+    with uncounted_cutover(cluster, path), without_quorum(cluster):
+        yield
+
+
+@contextlib.contextmanager
+def failing_import(cluster, path, reason):
+    """After the block, the import fails for this reason and keeps the keys that it has copied."""
+    wait_until(lambda: key_count(cluster), "the key arrives", 30)
+    yield
     wait_until(lambda: cluster.get(path)["state"] != "running", "the import ends", 60)
     job = cluster.get(path)
     assert job["state"] == "failed" and reason in str(job["error"]), job
-    assert sum(node.ask("DBSIZE") for node in cluster.nodes) == key_count > 0
+    assert key_count(cluster) > 0
+
+
+def restart(source):
+    source.kill()
+    source.start()
+    source.await_start()
+
+
+def await_silent_source(runner, path):
+    wait_until(lambda: "cannot confirm the write pause" in str(runner.get(path)["blockers"]),
+               "the import reports the silent source", 45)
 
 
 def test_a_cutover_fails_and_keeps_the_keys_if_the_source_restarts(cluster, source):
     source.ask("SET", "key", "value")
     path = begin_import(cluster.nodes[-1], source)
-    with failing_cutover(cluster, path, "restarted during the cutover"):
-        source.kill()
-        source.start()
-        source.await_start()
+    with failing_import(cluster, path, "restarted during the cutover"):
+        with uncounted_cutover(cluster, path):
+            restart(source)
     assert not is_paused(source)
 
 
@@ -248,9 +285,10 @@ def test_a_cutover_fails_and_keeps_the_keys_if_a_source_cluster_fails_over(clust
         Client(peers.nodes)("SET", "key", "value")
         replica = peers.replicas()[peers.nodes[0]]
         path = begin_import(cluster.nodes[-1], peers.nodes[0])
-        with failing_cutover(cluster, path, "became a primary during the cutover"):
-            replica.ask("CLUSTER", "FAILOVER", "TAKEOVER")
-            wait_until(lambda: replica in peers.primaries(), "the failover", 10)
+        with failing_import(cluster, path, "became a primary during the cutover"):
+            with uncounted_cutover(cluster, path):
+                replica.ask("CLUSTER", "FAILOVER", "TAKEOVER")
+                wait_until(lambda: replica in peers.primaries(), "the failover", 10)
 
 
 def test_a_cutover_succeeds_only_after_it_has_extended_the_pause(cluster, source):
@@ -259,10 +297,132 @@ def test_a_cutover_succeeds_only_after_it_has_extended_the_pause(cluster, source
     with contextlib.ExitStack() as freeze:
         with stuck_cutover(cluster, source, path):
             freeze.enter_context(source.suspended())
-        wait_until(lambda: "cannot extend the write pause" in str(runner.get(path)["blockers"]),
-                   "the import reports the silent source", 45)
+        await_silent_source(runner, path)
         assert runner.get(path)["state"] == "running"
 
     assert cluster.get(f"{path}?wait=60s")["state"] == "succeeded"
     assert is_paused(source)
     source.ask("CLIENT", "UNPAUSE")
+
+
+def test_a_cutover_checks_the_source_before_each_attempt_to_record_its_success(cluster, source):
+    runner = cluster.nodes[-1]
+    source.ask("SET", "key", "value")
+    path = begin_import(runner, source)
+    with failing_import(cluster, path, "restarted during the cutover"):
+        with contextlib.ExitStack() as freeze:
+            with uncounted_cutover(cluster, path):
+                freeze.enter_context(source.suspended())
+            await_silent_source(runner, path)
+            # The next check has its quorum by then, and waits ten seconds for the source.
+            time.sleep(2)
+            for node in cluster.nodes[:-1]:
+                node.kill()
+            # A leader would keep the proposal in its log, and commit it when the others are back.
+            time.sleep(STEP_DOWN_SECONDS)
+        wait_until(lambda: "cannot record the result" in runner.log_text(), "a failed attempt", 60)
+        restart(source)
+        # Another node may have the job by now, so the runner must not pause the source again.
+        time.sleep(STEP_DOWN_SECONDS)
+        assert not is_paused(source)
+        for node in cluster.nodes[:-1]:
+            node.start()
+        for node in cluster.nodes[:-1]:
+            node.await_start()
+    assert not is_paused(source)
+
+
+def test_a_cutover_that_cannot_be_recorded_for_five_minutes_fails(cluster, source):
+    source.ask("SET", "key", "value")
+    path = begin_import(cluster.nodes[-1], source)
+    with failing_import(cluster, path, "timed out waiting for the cluster to record"):
+        with unrecorded_cutover(cluster, path):
+            time.sleep(305)
+            assert is_paused(source)
+    assert not is_paused(source)
+
+
+class WatchedSource(Group):
+    """A primary with one key, its replica, and a sentinel that knows both."""
+
+    def launch(self):
+        self.primary = Peer(cluster_enabled="no")
+        self.start_all([self.primary])
+        self.primary.ask("SET", "key", "value")
+        self.replica = self.add_replica()
+        self.sentinel = PeerSentinel(self.primary)
+        self.start_all([self.sentinel])
+        wait_until(lambda: self.sentinel.knows(1, 0), "the sentinel knows the replica", 30)
+
+    def add_replica(self):
+        replica = Peer(cluster_enabled="no", replicaof=f"{HOST} {self.primary.port}")
+        self.start_all([replica])
+        wait_until(replica.is_linked, "the replica follows", 30)
+        return replica
+
+    def prevent_failovers(self):
+        self.sentinel.ask("SENTINEL", "SET", "mymaster", "quorum", 2)
+
+    def begin_import(self, cluster):
+        sentinel = {"name": "mymaster", "addresses": [self.sentinel.address]}
+        return start_following(cluster.nodes[-1], {"sentinel": sentinel})
+
+
+@pytest.fixture
+def watched():
+    with WatchedSource() as source:
+        yield source
+
+
+@pytest.mark.parametrize("is_silent", [False, True])
+def test_a_cutover_fails_if_sentinel_promotes_a_replica_that_was_down(cluster, watched, is_silent):
+    replica = watched.replica
+    replica.kill()
+    wait_until(lambda: "s_down" in str(watched.sentinel.ask("SENTINEL", "REPLICAS", "mymaster")),
+               "the sentinel takes the replica for dead", 30)
+    path = watched.begin_import(cluster)
+    with contextlib.ExitStack() as freeze:
+        with failing_import(cluster, path, f"{replica.address} became a primary"):
+            with unrecorded_cutover(cluster, path):
+                replica.start()
+                wait_until(lambda: watched.sentinel.names(replica), "the failover", 90)
+                replica.ask("SET", "not copied", 1)
+                if is_silent:
+                    freeze.enter_context(replica.suspended())
+
+
+def test_a_cutover_fails_if_a_replica_is_promoted_after_its_pause_lapsed(cluster, watched):
+    runner, replica = cluster.nodes[-1], watched.replica
+    watched.prevent_failovers()
+    path = watched.begin_import(cluster)
+    with failing_import(cluster, path, f"{replica.address} became a primary"):
+        with contextlib.ExitStack() as freeze, replica.connect() as connection:
+            with stuck_cutover(cluster, watched.primary, path):
+                connection("CONFIG", "SET", "requirepass", PASSWORD)
+                freeze.enter_context(watched.primary.suspended())
+            await_silent_source(runner, path)
+            connection("REPLICAOF", "NO", "ONE")
+            connection("CONFIG", "SET", "requirepass", "")
+
+
+def test_a_cutover_pauses_a_new_replica_and_ignores_a_dead_one(cluster, watched):
+    watched.prevent_failovers()
+    path = watched.begin_import(cluster)
+    with unrecorded_cutover(cluster, path):
+        watched.replica.kill()
+        newcomer = watched.add_replica()
+
+    assert cluster.get(f"{path}?wait=60s")["state"] == "succeeded"
+    newcomer.ask("REPLICAOF", "NO", "ONE")
+    assert is_paused(newcomer)
+
+
+def test_a_cutover_waits_for_a_silent_sentinel(cluster, watched):
+    path = watched.begin_import(cluster)
+    with contextlib.ExitStack() as freeze:
+        with uncounted_cutover(cluster, path):
+            freeze.enter_context(watched.sentinel.suspended())
+        wait_until(lambda: "too few sentinels respond" in str(cluster.get(path)["blockers"]),
+                   "the import reports the silent sentinel", 45)
+
+    assert cluster.get(f"{path}?wait=60s")["state"] == "succeeded"

@@ -285,13 +285,10 @@ extension ClusterService {
         try await commit(.blockJob(job, blockers))
     }
 
-    /// - Returns: Whether the job has ended in this way, and not in another one before.
-    package func endImport(
-        _ job: JobID, _ status: Job.Status
-    ) async throws(ClusterError) -> Bool {
+    /// Does nothing if the job has already ended, or has moved to another process.
+    package func endImport(_ job: JobID, _ status: Job.Status) async throws(ClusterError) {
         let time = control.wallMilliseconds()
         try await commit(own(.end(status, at: time), of: job))
-        return view.state.jobs[job]?.status == status
     }
 }
 

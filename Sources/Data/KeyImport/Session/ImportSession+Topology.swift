@@ -181,7 +181,7 @@ extension ImportSession {
     /// Why the writers of the source should not be held back now; nil if nothing is in the way.
     package var cutOverBlocker: String? {
         guard let topology else { return nil }
-        if let blocker = topology.blocker { return blocker }
+        if let blocker = topology.blocker ?? topology.doubtAboutPrimary { return blocker }
         if let second = topology.secondPrimary {
             return """
                 both \(second) and \(topology.addresses[0]) accept writes as primaries; stop one \

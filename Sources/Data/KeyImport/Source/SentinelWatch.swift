@@ -65,23 +65,46 @@ struct SentinelWatch: Sendable {
     private(set) var replicas: [ImportAddress] = []
     /// The replicas that have the priority 0 for every sentinel that has answered.
     private(set) var neverPromoted: Set<ImportAddress> = []
-    /// Why another server may be the primary now, or soon; nil if nothing suggests that.
-    private(set) var blocker: String?
+    /// The number of sentinels that have answered in the latest round.
+    private var answerCount = 0
+    private var isOutdated = false
+    private var isFailingOver = false
 
     init(sentinelCount: Int) { self.sentinelCount = sentinelCount }
+
+    /// Why another server may be the primary now, or soon; nil if nothing suggests that.
+    var blocker: String? {
+        guard !isOutdated else { return doubt }
+        return isFailingOver ? "a Sentinel failover is in progress" : nil
+    }
+
+    /// Why a failover may have gone unnoticed; nil if enough sentinels are up to date.
+    ///
+    /// A failover needs a majority of the sentinels, so any half of them has one that took part.
+    var doubt: String? {
+        guard answerCount * 2 >= sentinelCount else {
+            return """
+                too few sentinels respond (\(answerCount) of \(sentinelCount)), so a failover \
+                could go unnoticed; make at least half of them reachable from this node
+                """
+        }
+        guard isOutdated else { return nil }
+        return """
+            the responding sentinels have an outdated view of the source's primary; check that all \
+            sentinels are reachable
+            """
+    }
 
     /// Takes the reports of the sentinels that have answered in one round.
     ///
     /// A sentinel that was cut off names a former primary. So a lower epoch counts only if all have
     /// answered: then they were set up anew.
     mutating func update(_ reports: [SentinelReport]) {
+        answerCount = reports.count
         guard let newest = reports.map(\.epoch).max(),
             newest >= epoch || reports.count == sentinelCount
         else {
-            blocker = """
-                the responding sentinels have an outdated view of the source's primary; check that \
-                all sentinels are reachable
-                """
+            isOutdated = true
             return
         }
         let named = reports.filter { $0.epoch == newest }.map(\.primary)
@@ -91,7 +114,7 @@ struct SentinelWatch: Sendable {
             $0.intersection($1.neverPromoted)
         }
         epoch = newest
-        blocker =
-            reports.contains(where: \.isFailingOver) ? "a Sentinel failover is in progress" : nil
+        isOutdated = false
+        isFailingOver = reports.contains(where: \.isFailingOver)
     }
 }

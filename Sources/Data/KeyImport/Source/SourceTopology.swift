@@ -99,6 +99,20 @@ package struct SourceTopology: Sendable {
         return (listed + answered).filter { !isPrimary($0) }.withoutRepeats
     }
 
+    /// The servers to which clients may send writes.
+    ///
+    /// - Parameter former: The primaries of an earlier time. After a Sentinel failover, some
+    ///   clients stay connected to those.
+    func possiblePrimaries(formerly former: [ImportAddress]) -> [ImportAddress] {
+        let present = primaries.map(\.address)
+        guard let watch else { return present }
+        return (former + [watch.primary].compactMap { $0 } + writableAddresses).withoutRepeats
+    }
+
+    /// Why sentinels may have promoted a server unnoticed. A failover that is only being attempted
+    /// is no reason, because sentinels keep attempting one while the primary is paused.
+    var doubtAboutPrimary: String? { watch?.doubt }
+
     var isCluster: Bool { !ids.isEmpty }
 
     /// A primary that has not answered in the latest round, or the first seed.

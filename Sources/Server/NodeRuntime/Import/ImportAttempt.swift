@@ -21,9 +21,9 @@ struct ImportAttempt {
     /// When the writers of the source were held back; nil while they write.
     private var heldSince: Instant?
     /// The nodes of the source that may hold them back.
-    private var held: [ImportAddress] = []
-    /// The `run_id` that each of them had when it was paused.
-    private var heldRunIDs: [ImportAddress: String] = [:]
+    private var held = WritePause()
+    /// Whether this node has asked the log to record the success.
+    private var hasProposedSuccess = false
     private var libraries = ImportedLibraries()
 
     /// The number of keys is written to the log at this interval. Each report is an entry.
@@ -116,12 +116,22 @@ struct ImportAttempt {
                 await run.pause(Self.pollInterval)
             }
         }
-        let result: Result<String?, ImportError>
+        var result: Result<String?, ImportError>
         do throws(ImportError) { result = .success(try await watch(advice)) } catch {
             result = .failure(error)
         }
         poller.cancel()
         await onLoop { $0.halt() }
+        if hasProposedSuccess, await settleSuccess() {
+            let problem: String?
+            do throws(ImportError) { problem = try result.get() } catch { problem = "\(error)" }
+            if let problem {
+                run.log.error(
+                    "the import was recorded as succeeded before this node noticed a problem",
+                    metadata: ["reason": "\(problem)"])
+            }
+            result = .success(nil)
+        }
         // This comes first, because nobody takes over a cancelled job if this process dies.
         await resumeWriters()
         await drainCopy()
@@ -151,7 +161,7 @@ struct ImportAttempt {
     /// - Returns: Whether the log has answered.
     private func renewLease() async -> Bool {
         let deadline = NodeClock.now().advanced(by: Self.leaseTime)
-        guard (try? await run.service.linearizableView()) != nil else { return false }
+        guard await run.hasQuorum() else { return false }
         if run.isRunning { loop.execute { [copy] in copy.value.write(until: deadline) } }
         return true
     }
@@ -248,16 +258,18 @@ struct ImportAttempt {
     private mutating func cutOver() async -> String? {
         if let blocker = await onLoop({ $0.cutOverBlocker }) { return blocker }
         await run.noteBlocker(nil)
-        let paused = await onLoop { $0.sourceAddresses + ($0.topology?.candidates ?? []) }
-        await run.resumeWriters(of: held.filter { !paused.contains($0) }, with: client)
-        held = paused
-        heldRunIDs = [:]
+        let pause = await onLoop {
+            WritePause(primaries: $0.sourceAddresses, replicas: $0.topology?.candidates ?? [])
+        }
+        let paused = pause.addresses
+        await run.resumeWriters(of: held.addresses.filter { !paused.contains($0) }, with: client)
+        held = pause
         guard run.isRunning else { return "the import has stopped" }
         heldSince = NodeClock.now()
         do throws(ImportError) {
             for address in paused {
-                heldRunIDs[address] = try await client.pauseWriters(
-                    at: address, for: Self.pauseTime)
+                let runID = try await client.pauseWriters(at: address, for: Self.pauseTime)
+                held.begin(at: address, runID: runID)
             }
         } catch {
             return "\(error)"
@@ -268,8 +280,8 @@ struct ImportAttempt {
     }
 
     private mutating func resumeWriters() async {
-        await run.resumeWriters(of: held, with: client)
-        held = []
+        await run.resumeWriters(of: held.addresses, with: client)
+        held = WritePause()
         heldSince = nil
     }
 
@@ -295,23 +307,32 @@ struct ImportAttempt {
         while await !run.noteKeys(count), run.hasNoEnd, NodeClock.now() < deadline {
             await run.pause()
         }
-        if heldSince != nil {
-            // The source may have restarted or failed over during those waits.
-            deadline = try await prolongPause(by: deadline)
-            guard run.isRunning else { return nil }
+        while run.isRunning {
+            guard NodeClock.now() < deadline else {
+                throw .pauseBroken("timed out waiting for the cluster to record the cutover")
+            }
+            // The source may have restarted or failed over while this node waited for the log.
+            if heldSince != nil { try await prolongPause(by: deadline) }
+            guard run.isRunning else { break }
+            if let loss = run.service.view.state.lossOfKeys(since: state) { return loss }
+            hasProposedSuccess = true
+            if await run.tryToEnd(.succeeded) { break }
+            await run.pause(.seconds(1))
         }
-        if let loss = run.service.view.state.lossOfKeys(since: state) { return loss }
-        let isDone = await run.end(.succeeded, by: deadline)
-        // The log may still take the end. After this entry it does not.
-        if run.isRunning, await run.confirm(.cuttingOver) {
-            let reason = "timed out waiting for the cluster to record that the import is complete"
-            guard heldSince == nil else { throw Self.brokenPause(reason) }
-            return reason
-        }
-        // The same holds for a cancellation, which must be final before the writers resume.
-        if !isDone { await run.end(.cancelled) }
+        let isDone = run.state?.status == .succeeded
         run.log.info("import ended", metadata: ["keys": "\(count)", "succeeded": "\(isDone)"])
         return nil
+    }
+
+    /// Waits until a proposed success has been recorded, or can no longer be. Only then may writes
+    /// on the source resume.
+    ///
+    /// - Returns: Whether the job has succeeded.
+    private func settleSuccess() async -> Bool {
+        // The log does not take an earlier proposal after a later one of the same node.
+        if await run.confirm(heldSince == nil ? .copying : .cuttingOver) { return false }
+        await run.end(.cancelled)
+        return run.state?.status == .succeeded
     }
 
     private func finalKeyCount(_ progress: ImportProgress) async -> Int {
@@ -324,72 +345,51 @@ struct ImportAttempt {
     ///
     /// - Parameter deadline: A time at which the present pause has certainly not expired.
     /// - Returns: By when the log must have the end of the job.
-    /// - Throws: If the source may have accepted writes. The import then fails instead of copying
-    ///   again, because the cluster may have keys that the source has just lost.
+    /// - Throws: ``ImportError/pauseBroken(_:)`` if the source may have accepted writes.
+    @discardableResult
     private mutating func prolongPause(by deadline: Instant) async throws(ImportError) -> Instant {
         var blocker = "the cutover took too long"
         while run.isRunning {
+            guard NodeClock.now() < deadline else { throw .pauseBroken(blocker) }
+            // If this node is cut off, another one may have the job and have ended the pause.
+            guard await run.hasQuorum(), run.isRunning else {
+                blocker = "the cluster had no quorum to record the cutover"
+                await run.pause()
+                continue
+            }
             let start = NodeClock.now()
-            guard start < deadline else { throw Self.brokenPause(blocker) }
             do throws(ImportError) {
                 try await renewPause()
             } catch {
                 if case .interrupted = error { throw error }
-                blocker = "cannot extend the write pause on the source (\(error))"
+                blocker = "cannot confirm the write pause on the source (\(error))"
                 await run.noteBlocker(blocker)
                 await run.pause(Self.pollInterval)
                 continue
             }
-            guard NodeClock.now() < deadline else { throw Self.brokenPause(blocker) }
+            guard NodeClock.now() < deadline else { throw .pauseBroken(blocker) }
             return start.advanced(by: Self.pauseAfterImport / 2)
         }
         return deadline
     }
 
-    /// One attempt of ``prolongPause(by:)``. Only the primaries must answer.
+    /// One attempt of ``prolongPause(by:)``.
     ///
     /// - Throws: ``ImportError/interrupted(_:)`` if the pause had a gap. Other errors may pass.
     private mutating func renewPause() async throws(ImportError) {
-        var runIDs: [ImportAddress: Result<String, ImportError>] = [:]
-        for address in held {
-            do throws(ImportError) {
-                runIDs[address] = .success(
-                    try await client.pauseWriters(at: address, for: Self.pauseAfterImport))
-            } catch {
-                runIDs[address] = .failure(error)
-                run.log.warning(
-                    "cannot extend the write pause on a server of the source",
-                    metadata: ["address": "\(address)", "reason": "\(error)"])
-            }
-        }
-        for address in try await presentPrimaries() {
-            guard let earlier = heldRunIDs[address] else {
-                throw Self.brokenPause("\(address) became a primary during the cutover")
-            }
-            guard try runIDs[address]?.get() == earlier else {
-                throw Self.brokenPause("\(address) restarted during the cutover")
-            }
-        }
-        // The pause of these replicas may expire, so a later promotion must not go unnoticed.
-        for case (let address, .failure) in runIDs { heldRunIDs[address] = nil }
-    }
-
-    /// The servers of the source that would accept writes without a pause.
-    private func presentPrimaries() async throws(ImportError) -> [ImportAddress] {
-        guard run.request.sentinels == nil else {
-            // Sentinels take a paused primary for dead, so their view does not help.
-            let promoted = await client.poll(held).reports.filter(\.isPrimary).map(\.address)
-            return await onLoop { $0.sourceAddresses } + promoted
+        let results = await client.pauseWriters(of: held.addresses, for: Self.pauseAfterImport)
+        for case (let address, .failure(let error)) in results {
+            run.log.warning(
+                "cannot extend the write pause on a server of the source",
+                metadata: ["address": "\(address)", "reason": "\(error)"])
         }
         guard var known = await topology else { preconditionFailure("a file was paused") }
-        return try await client.findPrimaries(in: &known, followsReplica: true).map(\.address)
-    }
-
-    private static func brokenPause(_ reason: String) -> ImportError {
-        .interrupted(
-            """
-            \(reason), so the source may have accepted writes that were not copied; the cluster \
-            keeps the keys that it has; check the source, and import again
-            """)
+        if run.request.sentinels == nil {
+            _ = try await client.findPrimaries(in: &known, followsReplica: true)
+        } else {
+            // Sentinels keep trying to replace a paused primary, which would block `findPrimaries`.
+            await client.refresh(&known, including: held.addresses)
+        }
+        try held.check(results, against: known)
     }
 }

@@ -320,24 +320,33 @@ struct ImportRun: Sendable {
         return present.node != request.node || present.boot != request.boot
     }
 
+    /// Whether a quorum has confirmed that ``state`` is up to date.
+    func hasQuorum() async -> Bool { (try? await service.linearizableView()) != nil }
+
     func pause(_ time: Duration = checkInterval) async { try? await Task.sleep(for: time) }
 
     /// Repeats this until the log has the end. It may have no leader for a while.
     ///
     /// - Returns: Whether the job has ended like this, and not in another way before.
     @discardableResult
-    func end(_ status: Job.Status, by deadline: Instant = .distantFuture) async -> Bool {
-        while hasNoEnd, NodeClock.now() < deadline {
-            do throws(ClusterError) {
-                return try await service.endImport(job, status)
-            } catch {
-                log.warning(
-                    "cannot record the result of the import in the Raft log; retrying",
-                    metadata: ["reason": "\(error)"])
-                await pause(.seconds(1))
-            }
-        }
+    func end(_ status: Job.Status) async -> Bool {
+        while hasNoEnd, await !tryToEnd(status) { await pause(.seconds(1)) }
         return state?.status == status
+    }
+
+    /// One attempt of ``end(_:)``. If it times out, the log may still take the entry later.
+    ///
+    /// - Returns: Whether the log has answered.
+    func tryToEnd(_ status: Job.Status) async -> Bool {
+        do throws(ClusterError) {
+            try await service.endImport(job, status)
+            return true
+        } catch {
+            log.warning(
+                "cannot record the result of the import in the Raft log; retrying",
+                metadata: ["reason": "\(error)"])
+            return false
+        }
     }
 
     /// Repeats this until the log has the phase.

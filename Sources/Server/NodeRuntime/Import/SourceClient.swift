@@ -35,22 +35,31 @@ final class SourceClient: Sendable {
         return try await body(conversation)
     }
 
-    // MARK: Reports
-
-    /// Asks all nodes at once. The results have the order of the addresses.
-    func poll(_ addresses: [ImportAddress], timeout: Duration = pollTimeout) async -> Round {
+    /// Sends a request to all servers at once. The results have the order of the addresses.
+    private func ask<Value: Sendable>(
+        _ addresses: [ImportAddress],
+        _ request: @escaping @Sendable (ImportAddress) async throws(ImportError) -> Value
+    ) async -> [Result<Value, ImportError>] {
         let tasks = addresses.map { address in
-            Task { () -> Result<SourceReport, ImportError> in
-                do throws(ImportError) {
-                    return .success(try await report(of: address, timeout: timeout))
-                } catch {
+            Task { () -> Result<Value, ImportError> in
+                do throws(ImportError) { return .success(try await request(address)) } catch {
                     return .failure(error)
                 }
             }
         }
-        var round: Round = []
-        for (address, task) in zip(addresses, tasks) { round.append((address, await task.value)) }
-        return round
+        var results: [Result<Value, ImportError>] = []
+        for task in tasks { results.append(await task.value) }
+        return results
+    }
+
+    // MARK: Reports
+
+    /// Asks all nodes at once. The results have the order of the addresses.
+    func poll(_ addresses: [ImportAddress], timeout: Duration = pollTimeout) async -> Round {
+        let results = await ask(addresses) { (address) throws(ImportError) in
+            try await self.report(of: address, timeout: timeout)
+        }
+        return zip(addresses, results).map { ($0, $1) }
     }
 
     /// Asks all sentinels at once. Empty if the import request names none.
@@ -58,20 +67,24 @@ final class SourceClient: Sendable {
         SentinelReport, ImportError
     >] {
         guard let sentinels = security.request?.sentinels else { return [] }
-        let tasks = sentinels.addresses.map { sentinel in
-            Task { () -> Result<SentinelReport, ImportError> in
-                let address = ImportAddress(host: sentinel.host, port: sentinel.port)
-                do throws(ImportError) {
-                    return .success(try await report(on: sentinels.name, of: address, timeout))
-                } catch {
-                    guard case .refused(let text) = error else { return .failure(error) }
-                    return .failure(.refused("\(text) (the sentinel \(address))"))
-                }
+        let addresses = sentinels.addresses.map { ImportAddress(host: $0.host, port: $0.port) }
+        return await ask(addresses) { (address) throws(ImportError) in
+            do throws(ImportError) {
+                return try await self.report(on: sentinels.name, of: address, timeout)
+            } catch {
+                guard case .refused(let text) = error else { throw error }
+                throw .refused("\(text) (the sentinel \(address))")
             }
         }
-        var results: [Result<SentinelReport, ImportError>] = []
-        for task in tasks { results.append(await task.value) }
-        return results
+    }
+
+    /// Updates the topology with one round of the sentinels, and then one of the servers.
+    ///
+    /// - Parameter others: Servers to ask even if the topology no longer lists them.
+    func refresh(_ topology: inout SourceTopology, including others: [ImportAddress]) async {
+        topology.update(sentinels: await pollSentinels().compactMap { try? $0.get() })
+        let listed = topology.addresses
+        topology.update(await poll(listed + others.filter { !listed.contains($0) }).reports)
     }
 
     /// Updates the topology until all its primaries have answered.
@@ -187,6 +200,15 @@ final class SourceClient: Sendable {
             let info = try await conversation.ask("INFO").text ?? ""
             return String(SourceReport.fields(in: info)["run_id"] ?? "")
         }
+    }
+
+    /// Pauses all these servers at once, so that a silent one delays no other.
+    func pauseWriters(of addresses: [ImportAddress], for time: Duration) async -> WritePause.Results
+    {
+        let results = await ask(addresses) { (address) throws(ImportError) in
+            try await self.pauseWriters(at: address, for: time)
+        }
+        return Dictionary(zip(addresses, results)) { first, _ in first }
     }
 
     /// Does nothing if they are not held back. No node waits for another one that is silent.
