@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import datetime
 import time
 
 import pytest
@@ -52,6 +53,10 @@ def is_paused(source):
     return False
 
 
+def pause_statistics(source):
+    return source.info("commandstats").get("cmdstat_client|pause", "")
+
+
 def key_count(cluster):
     return sum(node.ask("DBSIZE") for node in cluster.nodes)
 
@@ -65,6 +70,17 @@ def start_following(runner, request):
     path = f"/v1/operations/{runner.call('POST', '/v1/imports', request)['id']}"
     wait_until(lambda: runner.get(path)["phase"] == "following", "the import follows", 60)
     return path
+
+
+def await_end(cluster, path):
+    wait_until(lambda: cluster.get(path)["state"] != "running", "the import ends", 60)
+    return cluster.get(path)
+
+
+def await_success(cluster, path):
+    job = await_end(cluster, path)
+    assert job["state"] == "succeeded", job
+    return job
 
 
 @contextlib.contextmanager
@@ -232,20 +248,23 @@ def without_quorum(cluster):
 
 
 @contextlib.contextmanager
-def uncounted_cutover(cluster, path):
+def uncounted_cutover(cluster, source, path):
     """In the block, the cluster has all keys, but a frozen primary keeps it from counting them."""
     runner = cluster.nodes[-1]
     wait_until(lambda: runner.get(path)["import"]["keys_behind"] == 0, "all keys are copied", 30)
     with cluster.nodes[1].suspended():
+        source.ask("CONFIG", "RESETSTAT")
         runner.call("POST", f"{path}/cutover")
+        wait_until(lambda: "calls=2," in pause_statistics(source), "the pause is extended", 30)
+        # The import checks the source after the extension.
         time.sleep(1)
         yield
 
 
 @contextlib.contextmanager
-def unrecorded_cutover(cluster, path):
+def unrecorded_cutover(cluster, source, path):
     """In the block, the cluster has all keys, but no quorum to record that."""
-    with uncounted_cutover(cluster, path), without_quorum(cluster):
+    with uncounted_cutover(cluster, source, path), without_quorum(cluster):
         yield
 
 
@@ -254,8 +273,7 @@ def failing_import(cluster, path, reason):
     """After the block, the import fails for this reason and keeps the keys that it has copied."""
     wait_until(lambda: key_count(cluster), "the key arrives", 30)
     yield
-    wait_until(lambda: cluster.get(path)["state"] != "running", "the import ends", 60)
-    job = cluster.get(path)
+    job = await_end(cluster, path)
     assert job["state"] == "failed" and reason in str(job["error"]), job
     assert key_count(cluster) > 0
 
@@ -275,7 +293,7 @@ def test_a_cutover_fails_and_keeps_the_keys_if_the_source_restarts(cluster, sour
     source.ask("SET", "key", "value")
     path = begin_import(cluster.nodes[-1], source)
     with failing_import(cluster, path, "restarted during the cutover"):
-        with uncounted_cutover(cluster, path):
+        with uncounted_cutover(cluster, source, path):
             restart(source)
     assert not is_paused(source)
 
@@ -286,7 +304,7 @@ def test_a_cutover_fails_and_keeps_the_keys_if_a_source_cluster_fails_over(clust
         replica = peers.replicas()[peers.nodes[0]]
         path = begin_import(cluster.nodes[-1], peers.nodes[0])
         with failing_import(cluster, path, "became a primary during the cutover"):
-            with uncounted_cutover(cluster, path):
+            with uncounted_cutover(cluster, peers.nodes[0], path):
                 replica.ask("CLUSTER", "FAILOVER", "TAKEOVER")
                 wait_until(lambda: replica in peers.primaries(), "the failover", 10)
 
@@ -300,7 +318,7 @@ def test_a_cutover_succeeds_only_after_it_has_extended_the_pause(cluster, source
         await_silent_source(runner, path)
         assert runner.get(path)["state"] == "running"
 
-    assert cluster.get(f"{path}?wait=60s")["state"] == "succeeded"
+    await_success(cluster, path)
     assert is_paused(source)
     source.ask("CLIENT", "UNPAUSE")
 
@@ -311,7 +329,7 @@ def test_a_cutover_checks_the_source_before_each_attempt_to_record_its_success(c
     path = begin_import(runner, source)
     with failing_import(cluster, path, "restarted during the cutover"):
         with contextlib.ExitStack() as freeze:
-            with uncounted_cutover(cluster, path):
+            with uncounted_cutover(cluster, source, path):
                 freeze.enter_context(source.suspended())
             await_silent_source(runner, path)
             # The next check has its quorum by then, and waits ten seconds for the source.
@@ -336,7 +354,7 @@ def test_a_cutover_that_cannot_be_recorded_for_five_minutes_fails(cluster, sourc
     source.ask("SET", "key", "value")
     path = begin_import(cluster.nodes[-1], source)
     with failing_import(cluster, path, "timed out waiting for the cluster to record"):
-        with unrecorded_cutover(cluster, path):
+        with unrecorded_cutover(cluster, source, path):
             time.sleep(305)
             assert is_paused(source)
     assert not is_paused(source)
@@ -383,7 +401,7 @@ def test_a_cutover_fails_if_sentinel_promotes_a_replica_that_was_down(cluster, w
     path = watched.begin_import(cluster)
     with contextlib.ExitStack() as freeze:
         with failing_import(cluster, path, f"{replica.address} became a primary"):
-            with unrecorded_cutover(cluster, path):
+            with unrecorded_cutover(cluster, watched.primary, path):
                 replica.start()
                 wait_until(lambda: watched.sentinel.names(replica), "the failover", 90)
                 replica.ask("SET", "not copied", 1)
@@ -408,11 +426,11 @@ def test_a_cutover_fails_if_a_replica_is_promoted_after_its_pause_lapsed(cluster
 def test_a_cutover_pauses_a_new_replica_and_ignores_a_dead_one(cluster, watched):
     watched.prevent_failovers()
     path = watched.begin_import(cluster)
-    with unrecorded_cutover(cluster, path):
+    with unrecorded_cutover(cluster, watched.primary, path):
         watched.replica.kill()
         newcomer = watched.add_replica()
 
-    assert cluster.get(f"{path}?wait=60s")["state"] == "succeeded"
+    await_success(cluster, path)
     newcomer.ask("REPLICAOF", "NO", "ONE")
     assert is_paused(newcomer)
 
@@ -420,9 +438,38 @@ def test_a_cutover_pauses_a_new_replica_and_ignores_a_dead_one(cluster, watched)
 def test_a_cutover_waits_for_a_silent_sentinel(cluster, watched):
     path = watched.begin_import(cluster)
     with contextlib.ExitStack() as freeze:
-        with uncounted_cutover(cluster, path):
+        with uncounted_cutover(cluster, watched.primary, path):
             freeze.enter_context(watched.sentinel.suspended())
         wait_until(lambda: "too few sentinels respond" in str(cluster.get(path)["blockers"]),
                    "the import reports the silent sentinel", 45)
 
-    assert cluster.get(f"{path}?wait=60s")["state"] == "succeeded"
+    await_success(cluster, path)
+
+
+def test_a_cutover_does_not_pause_the_primary_while_a_replica_is_silent(cluster, watched):
+    runner = cluster.nodes[-1]
+    healthy = watched.add_replica()
+    wait_until(lambda: watched.sentinel.knows(2, 0), "the sentinel knows both replicas", 30)
+    path = watched.begin_import(cluster)
+    # The import has not noticed the silence yet, and waits ten seconds for the pause.
+    with watched.replica.suspended():
+        runner.call("POST", f"{path}/cutover")
+        for _ in range(8):
+            time.sleep(1)
+            assert not is_paused(watched.primary)
+        wait_until(lambda: "the cutover failed" in str(runner.get(path)["blockers"]),
+                   "the import gives the cutover up", 60)
+    assert watched.sentinel.names(watched.primary)
+    healthy.ask("REPLICAOF", "NO", "ONE")
+    assert not is_paused(healthy)
+
+
+def test_a_cutover_ends_at_the_time_of_its_last_check(cluster, watched):
+    watched.prevent_failovers()
+    path = watched.begin_import(cluster)
+    with contextlib.ExitStack() as freeze:
+        with uncounted_cutover(cluster, watched.primary, path):
+            freeze.enter_context(watched.replica.suspended())
+        # The check waits more than ten seconds for the replica.
+        job = await_success(cluster, path)
+    assert datetime.datetime.fromisoformat(job["ended_at"]).timestamp() < time.time() - 10

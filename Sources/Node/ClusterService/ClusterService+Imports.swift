@@ -286,8 +286,11 @@ extension ClusterService {
     }
 
     /// Does nothing if the job has already ended, or has moved to another process.
-    package func endImport(_ job: JobID, _ status: Job.Status) async throws(ClusterError) {
-        let time = control.wallMilliseconds()
+    ///
+    /// - Parameter time: In milliseconds since 1970.
+    package func endImport(
+        _ job: JobID, _ status: Job.Status, at time: Int64
+    ) async throws(ClusterError) {
         try await commit(own(.end(status, at: time), of: job))
     }
 }

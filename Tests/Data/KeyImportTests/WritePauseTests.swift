@@ -6,9 +6,7 @@ import Testing
 @Suite struct WritePauseTests {
     private var pause = WritePause(primaries: [server(1)], replicas: [server(2)])
 
-    init() {
-        for address in pause.addresses { pause.begin(at: address, runID: "\(address.port)") }
-    }
+    init() throws { try pause.begin([server(1): .success("1"), server(2): .success("2")]) }
 
     /// Extends the pause on the servers that answer.
     ///

@@ -203,7 +203,7 @@ extension ImportSession {
         return topology.candidates.first { topology.report(of: $0) == nil }.map {
             """
             the replica \($0) is not responding, and the sentinels could promote it; make it \
-            reachable from this node, or stop it
+            reachable from this node, or stop it and wait until the sentinels mark it as down
             """
         }
     }

@@ -80,7 +80,7 @@ struct SentinelWatch: Sendable {
 
     /// Why a failover may have gone unnoticed; nil if enough sentinels are up to date.
     ///
-    /// A failover needs a majority of the sentinels, so any half of them has one that took part.
+    /// Once a majority of the sentinels knows of a failover, any half of them has one that knows.
     var doubt: String? {
         guard answerCount * 2 >= sentinelCount else {
             return """

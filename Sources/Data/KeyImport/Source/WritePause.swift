@@ -26,9 +26,19 @@ package struct WritePause: Sendable {
         addresses = primaries + replicas
     }
 
-    /// Records that the server has confirmed its first pause.
-    package mutating func begin(at address: ImportAddress, runID: String) {
-        states[address] = .paused(runID: runID)
+    /// The servers in the order in which to pause them. All of a group must confirm before the next
+    /// is paused, because sentinels replace a paused primary with any replica that is not paused.
+    package var groups: [[ImportAddress]] {
+        [addresses.filter { !primaries.contains($0) }, primaries]
+    }
+
+    /// Records the first pause of one of the ``groups``.
+    ///
+    /// - Throws: The error of the first server that has not confirmed it.
+    package mutating func begin(_ results: Results) throws(ImportError) {
+        for address in addresses {
+            if let runID = try results[address]?.get() { states[address] = .paused(runID: runID) }
+        }
     }
 
     /// Checks an extension of the pause. A dead replica does not make it fail.

@@ -22,6 +22,9 @@ struct ImportAttempt {
     private var heldSince: Instant?
     /// The nodes of the source that may hold them back.
     private var held = WritePause()
+    /// When the last check of the pause began, in milliseconds since 1970. A success ends the job
+    /// at this time, because a silent server can delay the rest of the check by seconds.
+    private var pauseCheckedAt: Int64?
     /// Whether this node has asked the log to record the success.
     private var hasProposedSuccess = false
     private var libraries = ImportedLibraries()
@@ -122,7 +125,7 @@ struct ImportAttempt {
         }
         poller.cancel()
         await onLoop { $0.halt() }
-        if hasProposedSuccess, await settleSuccess() {
+        if hasProposedSuccess, await resolveProposedSuccess() {
             let problem: String?
             do throws(ImportError) { problem = try result.get() } catch { problem = "\(error)" }
             if let problem {
@@ -267,9 +270,8 @@ struct ImportAttempt {
         guard run.isRunning else { return "the import has stopped" }
         heldSince = NodeClock.now()
         do throws(ImportError) {
-            for address in paused {
-                let runID = try await client.pauseWriters(at: address, for: Self.pauseTime)
-                held.begin(at: address, runID: runID)
+            for group in pause.groups {
+                try held.begin(await client.pauseWriters(of: group, for: Self.pauseTime))
             }
         } catch {
             return "\(error)"
@@ -316,7 +318,7 @@ struct ImportAttempt {
             guard run.isRunning else { break }
             if let loss = run.service.view.state.lossOfKeys(since: state) { return loss }
             hasProposedSuccess = true
-            if await run.tryToEnd(.succeeded) { break }
+            if await run.tryToEnd(.succeeded, at: pauseCheckedAt) { break }
             await run.pause(.seconds(1))
         }
         let isDone = run.state?.status == .succeeded
@@ -328,7 +330,7 @@ struct ImportAttempt {
     /// on the source resume.
     ///
     /// - Returns: Whether the job has succeeded.
-    private func settleSuccess() async -> Bool {
+    private func resolveProposedSuccess() async -> Bool {
         // The log does not take an earlier proposal after a later one of the same node.
         if await run.confirm(heldSince == nil ? .copying : .cuttingOver) { return false }
         await run.end(.cancelled)
@@ -362,7 +364,8 @@ struct ImportAttempt {
                 try await renewPause()
             } catch {
                 if case .interrupted = error { throw error }
-                blocker = "cannot confirm the write pause on the source (\(error))"
+                let cause = if case .busy(let text) = error { text } else { "\(error)" }
+                blocker = "cannot confirm the write pause on the source (\(cause))"
                 await run.noteBlocker(blocker)
                 await run.pause(Self.pollInterval)
                 continue
@@ -377,6 +380,7 @@ struct ImportAttempt {
     ///
     /// - Throws: ``ImportError/interrupted(_:)`` if the pause had a gap. Other errors may pass.
     private mutating func renewPause() async throws(ImportError) {
+        pauseCheckedAt = run.service.wallMilliseconds()
         let results = await client.pauseWriters(of: held.addresses, for: Self.pauseAfterImport)
         for case (let address, .failure(let error)) in results {
             run.log.warning(

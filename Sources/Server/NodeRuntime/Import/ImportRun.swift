@@ -336,10 +336,11 @@ struct ImportRun: Sendable {
 
     /// One attempt of ``end(_:)``. If it times out, the log may still take the entry later.
     ///
+    /// - Parameter time: When the job has ended, in milliseconds since 1970; nil for now.
     /// - Returns: Whether the log has answered.
-    func tryToEnd(_ status: Job.Status) async -> Bool {
+    func tryToEnd(_ status: Job.Status, at time: Int64? = nil) async -> Bool {
         do throws(ClusterError) {
-            try await service.endImport(job, status)
+            try await service.endImport(job, status, at: time ?? service.wallMilliseconds())
             return true
         } catch {
             log.warning(

@@ -189,24 +189,17 @@ final class SourceClient: Sendable {
 
     // MARK: Cutting over
 
-    /// Holds writers back for so long, unless they are let go before.
+    /// Pauses writes on all these servers at once, for so long or until they are resumed.
     ///
-    /// - Returns: The server's `run_id`. It changes with a restart, which ends the pause.
-    func pauseWriters(
-        at address: ImportAddress, for time: Duration
-    ) async throws(ImportError) -> String {
-        try await talk(to: address) { (conversation) throws(ImportError) in
-            try await conversation.ask("CLIENT", "PAUSE", "\(time.wholeMilliseconds)", "WRITE")
-            let info = try await conversation.ask("INFO").text ?? ""
-            return String(SourceReport.fields(in: info)["run_id"] ?? "")
-        }
-    }
-
-    /// Pauses all these servers at once, so that a silent one delays no other.
+    /// - Returns: Each server's `run_id`. It changes with a restart, which ends the pause.
     func pauseWriters(of addresses: [ImportAddress], for time: Duration) async -> WritePause.Results
     {
         let results = await ask(addresses) { (address) throws(ImportError) in
-            try await self.pauseWriters(at: address, for: time)
+            try await self.talk(to: address) { (conversation) throws(ImportError) in
+                try await conversation.ask("CLIENT", "PAUSE", "\(time.wholeMilliseconds)", "WRITE")
+                let info = try await conversation.ask("INFO").text ?? ""
+                return String(SourceReport.fields(in: info)["run_id"] ?? "")
+            }
         }
         return Dictionary(zip(addresses, results)) { first, _ in first }
     }
