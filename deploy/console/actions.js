@@ -309,7 +309,15 @@ export function steering(operation) {
     isDangerous: () => verb === "cancel",
   });
   return [
-    (keyImport || (migration && migration.options.cutover !== "automatic")) &&
+    keyImport &&
+      action(
+        "cutover",
+        "Cut over",
+        "Pauses writes on the source for ten minutes, and copies the remaining changes. " +
+          "Once the import has succeeded, switch your clients before the pause expires.",
+      ),
+    migration &&
+      migration.options.cutover !== "automatic" &&
       action("cutover", "Cut over", "Switches over to the target as soon as the copy is complete."),
     migration &&
       (migration.is_paused

@@ -55,6 +55,9 @@ public struct ImportRequest: Hashable, Sendable {
     package static let resumePhase = "resuming"
     /// The same, when the former process may have held the writers of the source back.
     package static let resumeAfterCutOverPhase = "resuming after a cut-over"
+    /// How long writes on the source stay paused after a successful job has ended. Clients need
+    /// this time to switch to the cluster.
+    package static let pauseAfterSuccess = Duration.seconds(600)
 
     /// Creates the request for ``Job/Kind/keyImport(_:)``. By default the cluster must be empty,
     /// and every key must be of a supported type.

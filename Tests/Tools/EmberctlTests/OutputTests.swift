@@ -61,6 +61,33 @@ import Testing
         }
     }
 
+    @Test func `the advice after a cutover says how much of the pause is left`() {
+        func advice(_ request: ImportRequestDocument, after seconds: Int64) -> [String] {
+            let operation = OperationDocument(
+                id: "1", kind: "import", state: "succeeded", phase: "", subject: "cluster",
+                request: OperationRequestDocument(import: request), created_by: "",
+                created_at: "", ended_at: "1970-01-01T00:01:00.000Z", revision: 1, blockers: [],
+                is_cancellable: false)
+            return plain(operation.adviceAfterCutOver(now: (60 + seconds) * 1_000))
+        }
+        let server = ImportRequestDocument(source: "old:6379")
+        #expect(
+            advice(server, after: 415) == [
+                "The write pause on the source expires in 3m05s, at 1970-01-01T00:11:00.000Z.",
+                "Before then, switch the clients to this cluster, and stop the source.",
+            ])
+        #expect(
+            advice(server, after: 600) == [
+                "The write pause on the source expired at 1970-01-01T00:11:00.000Z.",
+                "If your clients still write to the source, import again before you switch them.",
+            ])
+        let sentinel = ImportSentinelDocument(addresses: ["s1:26379"], name: "mymaster")
+        #expect(
+            advice(ImportRequestDocument(sentinel: sentinel), after: 1).last?
+                .hasSuffix("stop the sentinels and then the source.") == true)
+        #expect(advice(ImportRequestDocument(file: "dump.rdb"), after: 1).isEmpty)
+    }
+
     @Test func `quantities are short`() {
         #expect(
             [0, 999, 1_000, -1_234_567].map { Format.count($0) } == [

@@ -47,8 +47,6 @@ struct ImportAttempt {
     private static let pauseTime = Duration.seconds(120)
     /// The targets have this long to take the last keys.
     private static let lastKeyLimit = Duration.seconds(3)
-    /// Clients need some time to go to the cluster. The log has half of it to take the end.
-    static let pauseAfterImport = Duration.seconds(600)
 
     /// - Parameter topology: Nil for a file.
     init(
@@ -343,10 +341,10 @@ struct ImportAttempt {
         return count ?? progress.copiedKeyCount
     }
 
-    /// Pauses the source for ``pauseAfterImport``, and checks that it has been paused all along.
+    /// Extends the pause to its final length, and checks that the source has been paused all along.
     ///
     /// - Parameter deadline: A time at which the present pause has certainly not expired.
-    /// - Returns: By when the log must have the end of the job.
+    /// - Returns: By when the log must have the end of the job: halfway through the pause.
     /// - Throws: ``ImportError/pauseBroken(_:)`` if the source may have accepted writes.
     @discardableResult
     private mutating func prolongPause(by deadline: Instant) async throws(ImportError) -> Instant {
@@ -371,7 +369,7 @@ struct ImportAttempt {
                 continue
             }
             guard NodeClock.now() < deadline else { throw .pauseBroken(blocker) }
-            return start.advanced(by: Self.pauseAfterImport / 2)
+            return start.advanced(by: ImportRequest.pauseAfterSuccess / 2)
         }
         return deadline
     }
@@ -381,7 +379,8 @@ struct ImportAttempt {
     /// - Throws: ``ImportError/interrupted(_:)`` if the pause had a gap. Other errors may pass.
     private mutating func renewPause() async throws(ImportError) {
         pauseCheckedAt = run.service.wallMilliseconds()
-        let results = await client.pauseWriters(of: held.addresses, for: Self.pauseAfterImport)
+        let results = await client.pauseWriters(
+            of: held.addresses, for: ImportRequest.pauseAfterSuccess)
         for case (let address, .failure(let error)) in results {
             run.log.warning(
                 "cannot extend the write pause on a server of the source",

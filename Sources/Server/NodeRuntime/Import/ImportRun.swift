@@ -246,7 +246,7 @@ struct ImportRun: Sendable {
     /// would now be lost. So this waits for a quorum to confirm the state of the jobs. If there is
     /// none, the pause expires by itself.
     func resumeWriters(of addresses: [ImportAddress], with client: SourceClient) async {
-        let expiry = NodeClock.now().advanced(by: ImportAttempt.pauseAfterImport)
+        let expiry = NodeClock.now().advanced(by: ImportRequest.pauseAfterSuccess)
         var remaining = addresses
         var hasWarned = false
         while !remaining.isEmpty, ownsPause, NodeClock.now() < expiry {
@@ -288,7 +288,7 @@ struct ImportRun: Sendable {
 
     /// Whether an import from the same source succeeded so recently that its pause may still last.
     private var sharesPauseWithEarlierImport: Bool {
-        let since = service.wallMilliseconds() - ImportAttempt.pauseAfterImport.wholeMilliseconds
+        let since = service.wallMilliseconds() - ImportRequest.pauseAfterSuccess.wholeMilliseconds
         return service.view.state.jobs.contains {
             $0.status == .succeeded && $0.importRequest?.source == request.source
                 && $0.endedAt ?? 0 > since

@@ -1,6 +1,8 @@
 import APIDocuments
 import ArgumentParser
+import EmberCluster
 import Glibc
+import HostSystem
 
 struct ImportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -166,15 +168,33 @@ extension ImportDocument: OperationText {
 
     func advice(after operation: OperationDocument) -> [StyledText] {
         let lines: [StyledText] = (left_out ?? []).map { "  Left out: \($0)" }
-        if operation.request?.import?.sentinel != nil {
-            return lines + [
-                "Switch the clients to this cluster within ten minutes.",
-                "Then stop the sentinels before you stop the source.",
+        return lines + operation.adviceAfterCutOver(now: NodeClock.wallMilliseconds())
+    }
+}
+
+extension OperationDocument {
+    /// What to do after an import from a running server has succeeded. Empty for other imports.
+    ///
+    /// Part of the pause may be over, because a success can be recorded or read long after it.
+    ///
+    /// - Parameter now: In milliseconds since 1970.
+    func adviceAfterCutOver(now: Int64) -> [StyledText] {
+        guard let request = request?.import, request.source != nil || request.sentinel != nil,
+            let end = ended_at.flatMap(RFC3339.milliseconds)
+        else { return [] }
+        let expiry = end + ImportRequest.pauseAfterSuccess.wholeMilliseconds
+        let time = RFC3339.string(milliseconds: expiry)
+        guard now < expiry else {
+            return [
+                "The write pause on the source \("expired", .yellow) at \(time).",
+                "If your clients still write to the source, import again before you switch them.",
             ]
         }
-        guard operation.request?.import?.source != nil else { return lines }
-        return lines + [
-            "Switch the clients to this cluster within ten minutes, and stop the source."
+        let left = Format.duration(.milliseconds(expiry - now))
+        let servers = request.sentinel == nil ? "the source" : "the sentinels and then the source"
+        return [
+            "The write pause on the source expires in \(left), at \(time).",
+            "Before then, switch the clients to this cluster, and stop \(servers).",
         ]
     }
 }
