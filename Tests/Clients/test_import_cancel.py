@@ -223,10 +223,12 @@ def test_a_cutover_that_races_with_a_cancellation_keeps_the_pause_only_if_it_win
     assert outcomes == {("succeeded", True), ("cancelled", False)}
 
 
-def test_a_cancellation_keeps_the_pause_of_an_import_that_has_succeeded(cluster, source):
+@pytest.mark.parametrize("host", [HOST, "localhost"])
+def test_a_cancellation_keeps_the_pause_of_an_import_that_has_succeeded(cluster, source, host):
     runner = cluster.nodes[-1]
     assert cluster.post(f"{begin_import(runner, source)}/cutover?wait=60s")["state"] == "succeeded"
-    second = begin_import(runner, source, merge=True)
+    address = source.address.replace(HOST, host)
+    second = start_following(runner, {"source": address, "merge": True} | source.login)
     with concurrent.futures.ThreadPoolExecutor() as pool, source.suspended():
         cluster.post(f"{second}/cutover")
         time.sleep(0.5)
@@ -236,6 +238,31 @@ def test_a_cancellation_keeps_the_pause_of_an_import_that_has_succeeded(cluster,
     wait_until(lambda: cluster.get(second)["state"] == "cancelled", "the import ends", 30)
     assert is_paused(source)
     assert "to protect an import that has succeeded" in runner.log_text()
+    source.ask("CLIENT", "UNPAUSE")
+
+
+def test_a_cancellation_ends_the_pause_once_the_earlier_source_has_stopped(cluster, source):
+    runner = cluster.nodes[-1]
+    with make_source() as earlier:
+        first = begin_import(runner, earlier)
+        assert cluster.post(f"{first}/cutover?wait=60s")["state"] == "succeeded"
+    second = begin_import(runner, source, merge=True)
+    with concurrent.futures.ThreadPoolExecutor() as pool, stuck_cutover(cluster, source, second):
+        pool.submit(runner.call, "POST", f"{second}/cancel")
+        wait_until(lambda: not is_paused(source), "the pause ends", 15)
+
+
+def test_a_failed_cutover_says_that_it_leaves_the_source_paused(cluster, source):
+    runner = cluster.nodes[-1]
+    with make_source() as earlier:
+        first = begin_import(runner, earlier)
+        assert cluster.post(f"{first}/cutover?wait=60s")["state"] == "succeeded"
+        second = begin_import(runner, source, merge=True)
+        with stuck_cutover(cluster, source, second):
+            # The cutover gives up after one minute, and the pause expires after two.
+            wait_until(lambda: "send CLIENT UNPAUSE" in str(runner.get(second)["blockers"]),
+                       "the advice", 85)
+            assert is_paused(source)
     source.ask("CLIENT", "UNPAUSE")
 
 

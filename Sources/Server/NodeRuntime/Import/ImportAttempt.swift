@@ -289,7 +289,9 @@ struct ImportAttempt {
         run.log.warning("import cutover failed", metadata: ["reason": "\(reason)"])
         await resumeWriters()
         cutOverSince = nil
-        if await run.confirm(.following) { await run.noteBlocker("the cutover failed: \(reason)") }
+        var blocker = "the cutover failed: \(reason)"
+        if await run.maySharePause(client) { blocker += "; \(ImportRun.sharedPauseAdvice)" }
+        if await run.confirm(.following) { await run.noteBlocker(blocker) }
     }
 
     /// The cluster has every key. Writers of the source wait until the log knows that, too.

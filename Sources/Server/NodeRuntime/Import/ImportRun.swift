@@ -36,6 +36,11 @@ struct ImportRun: Sendable {
         """
         the import had to restart, which cancelled the requested cutover; request the cutover again
         """
+    static let sharedPauseAdvice =
+        """
+        writes on the source may stay paused to protect an import that has succeeded in the last \
+        ten minutes; if that import was from a different Redis, send CLIENT UNPAUSE to this one
+        """
     static let checkInterval = Duration.milliseconds(100)
 
     func run() async {
@@ -255,10 +260,9 @@ struct ImportRun: Sendable {
             do throws(ClusterError) {
                 _ = try await service.linearizableView()
                 guard ownsPause else { return }
-                guard !sharesPauseWithEarlierImport else {
+                if await maySharePause(client) {
                     return log.warning(
-                        "writes on the source stay paused to protect an import that has succeeded",
-                        metadata: ["source": "\(request.source)"])
+                        "\(Self.sharedPauseAdvice)", metadata: ["source": "\(request.source)"])
                 }
                 remaining = await client.resumeWriters(of: remaining, by: deadline, log: log)
                 for address in remaining {
@@ -286,13 +290,17 @@ struct ImportRun: Sendable {
         }
     }
 
-    /// Whether an import from the same source succeeded so recently that its pause may still last.
-    private var sharesPauseWithEarlierImport: Bool {
+    /// Returns true if the source may still be paused for an import that has succeeded.
+    ///
+    /// One Redis can have many addresses, so an import from another address counts too, until the
+    /// operator has stopped that source.
+    func maySharePause(_ client: SourceClient) async -> Bool {
         let since = service.wallMilliseconds() - ImportRequest.pauseAfterSuccess.wholeMilliseconds
-        return service.view.state.jobs.contains {
-            $0.status == .succeeded && $0.importRequest?.source == request.source
-                && $0.endedAt ?? 0 > since
-        }
+        let sources = service.view.state.jobs
+            .filter { $0.status == .succeeded && $0.endedAt ?? 0 > since }
+            .compactMap { $0.importRequest?.source }
+        if sources.contains(request.source) { return true }
+        return await !client.haveStopped(sources)
     }
 
     /// Whether an import that failed or was cancelled can no longer send `CLIENT UNPAUSE`. Its node

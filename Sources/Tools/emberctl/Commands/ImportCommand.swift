@@ -173,9 +173,10 @@ extension ImportDocument: OperationText {
 }
 
 extension OperationDocument {
-    /// What to do after an import from a running server has succeeded. Empty for other imports.
+    /// Tells the operator how long the source of a successful import stays paused. Returns no lines
+    /// if the source was a file.
     ///
-    /// Part of the pause may be over, because a success can be recorded or read long after it.
+    /// Part of the pause may be over, because the result can be recorded or read much later.
     ///
     /// - Parameter now: In milliseconds since 1970.
     func adviceAfterCutOver(now: Int64) -> [StyledText] {
