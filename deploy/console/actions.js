@@ -299,7 +299,9 @@ export const resumeAutopilot = () =>
 
 /** What can be done to an operation that runs. */
 export function steering(operation) {
-  const { id, kind, migration, import: keyImport, key_operation, is_cancellable } = operation;
+  const { id, kind, phase, request, migration, key_operation, is_cancellable } = operation;
+  const isFollowingServer =
+    phase === "following" && Boolean(request?.import?.source ?? request?.import?.sentinel);
   const action = (verb, label, about) => ({
     label,
     about,
@@ -309,13 +311,15 @@ export function steering(operation) {
     isDangerous: () => verb === "cancel",
   });
   return [
-    keyImport &&
-      action(
+    isFollowingServer && {
+      ...action(
         "cutover",
         "Cut over",
         "Pauses writes on the source for ten minutes, and copies the remaining changes. " +
           "Once the import has succeeded, switch your clients before the pause expires.",
       ),
+      role: "admin",
+    },
     migration &&
       migration.options.cutover !== "automatic" &&
       action("cutover", "Cut over", "Switches over to the target as soon as the copy is complete."),
