@@ -79,7 +79,8 @@ import Testing
         #expect(
             advice(server, after: 600) == [
                 "The write pause on the source expired at 1970-01-01T00:11:00.000Z.",
-                "If your clients still write to the source, import again before you switch them.",
+                "Any writes that the source has accepted since then are not in this cluster.",
+                "If no client has switched yet, delete the imported keys and import again.",
             ])
         let sentinel = ImportSentinelDocument(addresses: ["s1:26379"], name: "mymaster")
         #expect(

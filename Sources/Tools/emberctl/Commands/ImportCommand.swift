@@ -188,7 +188,8 @@ extension OperationDocument {
         guard now < expiry else {
             return [
                 "The write pause on the source \("expired", .yellow) at \(time).",
-                "If your clients still write to the source, import again before you switch them.",
+                "Any writes that the source has accepted since then are not in this cluster.",
+                "If no client has switched yet, delete the imported keys and import again.",
             ]
         }
         let left = Format.duration(.milliseconds(expiry - now))
