@@ -34,13 +34,19 @@ def source():
         yield server
 
 
-@pytest.fixture
-def cluster():
+@contextlib.contextmanager
+def make_cluster():
     """Three primaries, and a last node without slots that runs the imports."""
     with Cluster(shards=3) as cluster:
         (runner,) = cluster.add_blank(1)
         cluster.join(runner)
         runner.wait()
+        yield cluster
+
+
+@pytest.fixture
+def cluster():
+    with make_cluster() as cluster:
         yield cluster
 
 
@@ -205,14 +211,13 @@ def test_the_import_after_a_cancelled_one_waits_before_it_pauses_the_source(clus
     source.ask("CLIENT", "UNPAUSE")
 
 
-def test_a_cutover_that_races_with_a_cancellation_keeps_the_pause_only_if_it_wins(cluster):
+def test_a_cutover_that_races_with_a_cancellation_keeps_the_pause_only_if_it_wins():
     outcomes = set()
     # The runner looks for requests every 100 ms, and needs as long again to finish.
     for delay in (2, 0.25, 0.2, 0.15, 0.1, 0.05, 0):
-        with make_source() as source:
+        # After a success, the same cluster would keep every pause for ten minutes.
+        with make_cluster() as cluster, make_source() as source:
             path = begin_import(cluster.nodes[-1], source, merge=True)
-            if ("cancelled", False) in outcomes:
-                time.sleep(FENCE_SECONDS)
             cluster.post(f"{path}/cutover")
             time.sleep(delay)
             with contextlib.suppress(Problem):
@@ -232,37 +237,28 @@ def test_a_cancellation_keeps_the_pause_of_an_import_that_has_succeeded(cluster,
     with concurrent.futures.ThreadPoolExecutor() as pool, source.suspended():
         cluster.post(f"{second}/cutover")
         time.sleep(0.5)
-        pool.submit(cluster.post, f"{second}/cancel")
+        output = pool.submit(cluster.emberctl, "operation", "cancel", second.split("/")[-1], "-y")
         wait_until(lambda: runner.get(second)["phase"] == "cancelling", "the cancellation", 30)
 
+    assert "Check that the source accepts writes." in output.result()
     wait_until(lambda: cluster.get(second)["state"] == "cancelled", "the import ends", 30)
     assert is_paused(source)
     assert "to protect an import that has succeeded" in runner.log_text()
     source.ask("CLIENT", "UNPAUSE")
 
 
-def test_a_cancellation_ends_the_pause_once_the_earlier_source_has_stopped(cluster, source):
+def test_a_cutover_soon_after_a_successful_one_says_that_its_pause_remains(cluster, source):
     runner = cluster.nodes[-1]
+    # An address that no longer answers may have been a tunnel to the same Redis.
     with make_source() as earlier:
         first = begin_import(runner, earlier)
         assert cluster.post(f"{first}/cutover?wait=60s")["state"] == "succeeded"
     second = begin_import(runner, source, merge=True)
-    with concurrent.futures.ThreadPoolExecutor() as pool, stuck_cutover(cluster, source, second):
-        pool.submit(runner.call, "POST", f"{second}/cancel")
-        wait_until(lambda: not is_paused(source), "the pause ends", 15)
-
-
-def test_a_failed_cutover_says_that_it_leaves_the_source_paused(cluster, source):
-    runner = cluster.nodes[-1]
-    with make_source() as earlier:
-        first = begin_import(runner, earlier)
-        assert cluster.post(f"{first}/cutover?wait=60s")["state"] == "succeeded"
-        second = begin_import(runner, source, merge=True)
-        with stuck_cutover(cluster, source, second):
-            # The cutover gives up after one minute, and the pause expires after two.
-            wait_until(lambda: "send CLIENT UNPAUSE" in str(runner.get(second)["blockers"]),
-                       "the advice", 85)
-            assert is_paused(source)
+    with stuck_cutover(cluster, source, second):
+        # The cutover gives up after one minute, and the pause expires after two.
+        wait_until(lambda: "CLIENT UNPAUSE" in str(runner.get(second)["blockers"]),
+                   "the advice", 85)
+        assert is_paused(source)
     source.ask("CLIENT", "UNPAUSE")
 
 

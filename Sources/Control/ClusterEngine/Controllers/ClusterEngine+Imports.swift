@@ -5,9 +5,12 @@ import WireCodec
 extension ClusterEngine {
     /// So many members beside its own keep the access of an import.
     private static let accessHolderCount = 4
-    /// For the error of an import that ends while no node can unpause its source.
+    /// Tells the operator what to do when an import may have left its source paused.
     package static let unpauseAdvice =
-        "writes may still be paused on the source, so run CLIENT UNPAUSE there"
+        """
+        writes may still be paused on the source, so run CLIENT UNPAUSE there, unless an earlier \
+        import from the same Redis has succeeded
+        """
 
     /// An import runs in one process, which ends the job itself. When that process is gone, the
     /// leader takes the job over, or ends it.

@@ -52,20 +52,6 @@ struct Conversation: Sendable {
         return conversation
     }
 
-    /// Returns true only if the host refuses a connection. A silent server may still be running.
-    static func isRefused(
-        at address: ImportAddress, timeout: Duration, on loop: any EventLoop
-    ) async -> Bool {
-        do {
-            try await ClientBootstrap(group: loop).connectTimeout(TimeAmount(timeout))
-                .connect(host: address.socket.host, port: Int(address.socket.port)).get()
-                .close(promise: nil)
-            return false
-        } catch {
-            return ReachFailure(error) == .refused
-        }
-    }
-
     /// - Throws: ``ImportError/refused(_:)`` or ``ImportError/busy(_:)`` for errors of the server,
     ///   and ``ImportError/notReached(_:_:)`` if the connection breaks.
     @discardableResult

@@ -290,7 +290,7 @@ struct ImportAttempt {
         await resumeWriters()
         cutOverSince = nil
         var blocker = "the cutover failed: \(reason)"
-        if await run.maySharePause(client) { blocker += "; \(ImportRun.sharedPauseAdvice)" }
+        if run.maySharePause { blocker += "; \(ClusterEngine.unpauseAdvice)" }
         if await run.confirm(.following) { await run.noteBlocker(blocker) }
     }
 

@@ -36,11 +36,6 @@ struct ImportRun: Sendable {
         """
         the import had to restart, which cancelled the requested cutover; request the cutover again
         """
-    static let sharedPauseAdvice =
-        """
-        writes on the source may stay paused to protect an import that has succeeded in the last \
-        ten minutes; if that import was from a different Redis, send CLIENT UNPAUSE to this one
-        """
     static let checkInterval = Duration.milliseconds(100)
 
     func run() async {
@@ -260,9 +255,10 @@ struct ImportRun: Sendable {
             do throws(ClusterError) {
                 _ = try await service.linearizableView()
                 guard ownsPause else { return }
-                if await maySharePause(client) {
+                guard !maySharePause else {
                     return log.warning(
-                        "\(Self.sharedPauseAdvice)", metadata: ["source": "\(request.source)"])
+                        "writes on the source stay paused to protect an import that has succeeded",
+                        metadata: ["source": "\(request.source)"])
                 }
                 remaining = await client.resumeWriters(of: remaining, by: deadline, log: log)
                 for address in remaining {
@@ -290,17 +286,15 @@ struct ImportRun: Sendable {
         }
     }
 
-    /// Returns true if the source may still be paused for an import that has succeeded.
+    /// True if another import succeeded so recently that its pause may still last.
     ///
-    /// One Redis can have many addresses, so an import from another address counts too, until the
-    /// operator has stopped that source.
-    func maySharePause(_ client: SourceClient) async -> Bool {
+    /// The sources are not compared, because one Redis can be reached through many addresses.
+    var maySharePause: Bool {
         let since = service.wallMilliseconds() - ImportRequest.pauseAfterSuccess.wholeMilliseconds
-        let sources = service.view.state.jobs
-            .filter { $0.status == .succeeded && $0.endedAt ?? 0 > since }
-            .compactMap { $0.importRequest?.source }
-        if sources.contains(request.source) { return true }
-        return await !client.haveStopped(sources)
+        return service.view.state.jobs.contains {
+            $0.status == .succeeded && $0.importRequest?.source.isServer == true
+                && $0.endedAt ?? 0 > since
+        }
     }
 
     /// Whether an import that failed or was cancelled can no longer send `CLIENT UNPAUSE`. Its node

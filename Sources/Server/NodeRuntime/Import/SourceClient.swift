@@ -204,24 +204,6 @@ final class SourceClient: Sendable {
         return Dictionary(zip(addresses, results)) { first, _ in first }
     }
 
-    /// Returns true if every address that these import requests name refuses connections.
-    ///
-    /// It sends nothing, because the credentials belong to another source.
-    func haveStopped(_ sources: [ImportRequest.Source]) async -> Bool {
-        let addresses = sources.flatMap { source -> [ImportAddress] in
-            switch source {
-            case .server(let host, let port): [ImportAddress(host: host, port: port)]
-            case .sentinels(let sentinels):
-                sentinels.addresses.map { ImportAddress(host: $0.host, port: $0.port) }
-            case .file, .upload: []
-            }
-        }
-        let refusals = await ask(addresses) { (address) throws(ImportError) in
-            await Conversation.isRefused(at: address, timeout: Self.pollTimeout, on: self.loop)
-        }
-        return refusals.allSatisfy { $0 == .success(true) }
-    }
-
     /// Does nothing if they are not held back. No node waits for another one that is silent.
     ///
     /// - Parameter deadline: The command is not sent after this time.

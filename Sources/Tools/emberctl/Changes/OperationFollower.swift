@@ -78,7 +78,7 @@ struct OperationFollower {
         let last = try follow(operation)
         guard last.isRunning else { return try report(last) }
         throw CommandError(
-            "the cut-over was aborted, so keep your clients on the source",
+            "the cut-over was aborted",
             details: last.blockers.map(\.message),
             hint: "try again with 'emberctl operation cutover \(last.id)'")
     }

@@ -234,7 +234,14 @@ struct OperationCommand: ParsableCommand {
 
         func run() throws {
             let client = try options.client()
+            var advice: [StyledText] = []
             let operation = try steering.apply(client, options.output) { operation in
+                if operation.import != nil, operation.phase == "cutting_over" {
+                    advice = [
+                        "Check that the source accepts writes. If not, send it CLIENT UNPAUSE,",
+                        "unless an earlier import from the same Redis has succeeded.",
+                    ]
+                }
                 var request = operation.action("cancel")
                 // Cancelling an import takes over 20 seconds if its node is frozen.
                 request.timeout = .seconds(30)
@@ -256,7 +263,7 @@ struct OperationCommand: ParsableCommand {
                 client: client, output: options.output, stopsAtCutOver: false)
             let ended = try follower.follow(operation)
             guard ended.state == "cancelled" else { return try follower.report(ended) }
-            try options.output.print(ended) { ["The \(ended.noun) is cancelled."] }
+            try options.output.print(ended) { ["The \(ended.noun) is cancelled."] + advice }
         }
     }
 
