@@ -58,7 +58,8 @@ extension DataDirectory {
             """
             WARNING: Do not run this command on any other node. Never start the other former \
             voters with their old Raft logs: they could form a separate quorum. Delete log-* \
-            from their data directories first; they will then rejoin and keep their keys.
+            from their data directories first; they will then rejoin with the keys that are on \
+            their disks.
             """,
             """
             Next, start this node and add new nodes. Remove a lost node from the cluster only \
