@@ -2,6 +2,9 @@
 ///
 /// Without this record, a node that freezes every few seconds would look well between its freezes.
 /// It would get its shard back each time, and would never be down for long enough to be replaced.
+/// A clean stop has a record too, because its downtime counts if the node keeps stopping. It may be
+/// a planned restart, so it begins no probation.
+///
 /// All times are wall-clock milliseconds, as the leaders have read them.
 package struct FailureRecord: Identifiable, Hashable, Sendable {
     /// An impairment, with the work that the node was doing when it began.
@@ -51,6 +54,12 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
 
     package func isOnProbation(at now: Int64) -> Bool { healthyTime(at: now) < probation }
 
+    /// The recent failures, as the probation has counted them by doubling: from 1 to 5.
+    package var failureCount: Int {
+        let shortest = Self.probationRange.lowerBound
+        return 1 + (0..<4).count { shortest * (1 << $0) < probation }
+    }
+
     /// The time that the node has spent failing since it was last healthy for a whole repair wait.
     package func failedTime(at now: Int64, repairWait: Duration) -> Duration {
         guard healthyTime(at: now) < repairWait else { return .zero }
@@ -58,7 +67,8 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
             earlierLength + Duration(between: beganAt, and: endedAt ?? now), Self.lengthLimit)
     }
 
-    private func healthyTime(at now: Int64) -> Duration {
+    /// Zero while the node is failing.
+    package func healthyTime(at now: Int64) -> Duration {
         endedAt.map { Duration(between: $0, and: now) } ?? .zero
     }
 
@@ -72,8 +82,13 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
         isFailing || Duration(between: beganAt, and: now) < Self.repeatGapMin
     }
 
-    fileprivate func hasExpired(at now: Int64) -> Bool {
-        decayedProbation(at: now) < Self.probationRange.lowerBound
+    fileprivate func hasExpired(at now: Int64, repairWait: Duration) -> Bool {
+        healthyTime(at: now) >= max(probation, repairWait)
+            && decayedProbation(at: now) < Self.probationRange.lowerBound
+    }
+
+    fileprivate func remainingProbation(at now: Int64) -> Duration {
+        max(.zero, probation - healthyTime(at: now))
     }
 
     /// The probation after another failure that begins now.
@@ -113,27 +128,36 @@ extension ClusterState {
         return impairments[node].flatMap { $0.isWidespread ? nil : $0 }
     }
 
-    /// These members are failing, and all others are not.
-    mutating func noteFailures(of failing: [NodeID], at time: Int64, _ index: Revision) {
+    /// These members are failing or have stopped cleanly, and all others are well.
+    mutating func noteFailures(
+        of failing: [NodeID], stopped: [NodeID], at time: Int64, _ index: Revision
+    ) {
+        guard let spec = automation.spec else { return }
+        let unwell = Set(failing + stopped)
         for record in failures where nodes[record.id] != nil {
-            if record.hasExpired(at: time) {
+            if record.hasExpired(at: time, repairWait: spec.repairWait) {
                 failures[record.id] = nil
-            } else if record.isFailing, !failing.contains(record.id) {
+            } else if record.isFailing, !unwell.contains(record.id) {
                 failures[record.id]?.endedAt = time
             }
         }
         for node in failing { noteFailure(of: node, at: time, index) }
+        for node in stopped { noteFailure(of: node, isCleanStop: true, at: time, index) }
     }
 
     /// A failure of the member begins, unless it is failing already.
-    mutating func noteFailure(of id: NodeID, at time: Int64, _ index: Revision) {
+    mutating func noteFailure(
+        of id: NodeID, isCleanStop: Bool = false, at time: Int64, _ index: Revision
+    ) {
         let last = failures[id]
         guard let spec = automation.spec, let node = nodes[id] else { return }
         let symptom = impairments[id].map {
             FailureRecord.Symptom($0.cause, in: node.shard, isOfPrimary: role(of: id) == .primary)
         }
+        let probationMin = isCleanStop ? .zero : FailureRecord.probationRange.lowerBound
         if var record = last, record.goesOn(at: time) {
             record.endedAt = nil
+            record.probation = max(record.probation, probationMin)
             record.symptom = record.symptom ?? symptom
             failures[id] = record
             return
@@ -142,7 +166,9 @@ extension ClusterState {
         record.revision = index
         record.beganAt = time
         record.earlierLength = last?.failedTime(at: time, repairWait: spec.repairWait) ?? .zero
-        record.probation = last?.nextProbation(at: time) ?? FailureRecord.probationRange.lowerBound
+        let probation =
+            isCleanStop ? last?.remainingProbation(at: time) : last?.nextProbation(at: time)
+        record.probation = probation ?? probationMin
         record.symptom = record.earlierLength > .zero ? last?.symptom ?? symptom : symptom
         record.zone = node.zone
         record.memberCount = countedMembers.count {

@@ -122,9 +122,9 @@ public enum AutomationChange: Hashable, Sendable {
     case diagnose([Impairment], clocks: [ClockSkew], links: [CutLink] = [])
     /// Replaces the spec; nil removes it.
     case specify(ClusterSpec?)
-    /// These members are down or impaired, and no others. The time is in wall-clock milliseconds
-    /// since 1970.
-    case noteFailures([NodeID], at: Int64)
+    /// These members are down or impaired, and no others. The `stopped` ones show no sign of a
+    /// fault. The time is in wall-clock milliseconds since 1970.
+    case noteFailures([NodeID], stopped: [NodeID], at: Int64)
 }
 
 extension ClusterState {
@@ -140,7 +140,8 @@ extension ClusterState {
             if spec != automation.spec { automation.specRevision = index }
             automation.spec = spec
             if spec == nil { failures = OrderedTable() }
-        case .noteFailures(let nodes, let time): noteFailures(of: nodes, at: time, index)
+        case .noteFailures(let nodes, let stopped, let time):
+            noteFailures(of: nodes, stopped: stopped, at: time, index)
         case .skip(var skipped):
             guard let shard = shards[skipped.shard] else {
                 return .refused(.unknownShard(skipped.shard))

@@ -28,7 +28,7 @@ extension Draw {
         marked.isLeaving = bool()
         let commands: [ClusterCommand] = [
             .automate(.specify(spec())), .automate(.specify(nil)),
-            .automate(.noteFailures([node()], at: time())),
+            .automate(.noteFailures([node()], stopped: [node()], at: time())),
             .automate(.pause(pause(of: .autopilot))), .automate(.resume(.autopilot)),
             .describeNode(node(), labelled), .describeNode(node(), marked),
             .updateJob(jobID(), .maintenance(.grant(inSyncMembers(), at: time()))),

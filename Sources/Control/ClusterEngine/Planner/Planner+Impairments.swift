@@ -221,23 +221,37 @@ extension ClusterView {
         let granted = state.nodesUnderMaintenance
         let all = state.nodes.map(\.id)
         let known = all.filter { state.failures[$0]?.isFailing == true }
-        let failing = all.filter { node in
-            guard granted[node] == nil else { return false }
-            if state.ownImpairment(of: node) != nil { return true }
-            switch health(of: node) {
-            case .alive: return false
-            case .suspect: return known.contains(node)
-            case .dead: return true
-            case .left:
-                // A planned restart is no failure, unless the node stays away.
-                let absence = members[node]?.since.duration(to: now) ?? .zero
-                return known.contains(node) || absence >= spec.repairWait
+        var failing: [NodeID] = []
+        var stopped: [NodeID] = []
+        for node in all where granted[node] == nil {
+            if hasFault(node, repairWait: spec.repairWait, at: now) {
+                failing.append(node)
+            } else if health(of: node) == .left
+                || health(of: node) == .suspect && known.contains(node)
+            {
+                stopped.append(node)
             }
         }
-        let lacksSymptom = failing.contains {
-            state.impairments[$0] != nil && state.failures[$0]?.symptom == nil
+        let isIncomplete = failing.contains { node in
+            guard let record = state.failures[node] else { return true }
+            return record.probation < FailureRecord.probationRange.lowerBound
+                || record.symptom == nil && state.impairments[node] != nil
         }
-        guard failing != known || lacksSymptom else { return nil }
-        return .automate(.noteFailures(failing, at: wallMilliseconds))
+        guard (failing + stopped).sorted() != known.sorted() || isIncomplete else { return nil }
+        return .automate(.noteFailures(failing, stopped: stopped, at: wallMilliseconds))
+    }
+
+    /// A clean stop is taken for a planned restart, until the node's downtime adds up to the wait.
+    private func hasFault(_ node: NodeID, repairWait: Duration, at now: Instant) -> Bool {
+        if state.ownImpairment(of: node) != nil { return true }
+        switch health(of: node) {
+        case .alive, .suspect: return false
+        case .dead: return true
+        case .left:
+            let absence = members[node]?.since.duration(to: now) ?? .zero
+            let total = state.failures[node]?.failedTime(
+                at: wallMilliseconds, repairWait: repairWait)
+            return max(absence, total ?? .zero) >= repairWait
+        }
     }
 }

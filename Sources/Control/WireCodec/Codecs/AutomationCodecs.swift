@@ -125,8 +125,9 @@ extension AutomationChange: WireCodable {
         case .specify(let spec):
             writer.uint8(5)
             writer.optional(spec)
-        case .noteFailures(let nodes, let time):
+        case .noteFailures(let nodes, let stopped, let time):
             writer.kind(7, list: nodes)
+            writer.list(stopped)
             writer.signedVarint(time)
         }
     }
@@ -147,6 +148,7 @@ extension AutomationChange: WireCodable {
         case 7:
             self = .noteFailures(
                 try reader.list("failing nodes", limit: ClusterState.nodeLimit),
+                stopped: try reader.list("stopped nodes", limit: ClusterState.nodeLimit),
                 at: try reader.signedVarint("time"))
         case let kind: throw reader.error("automation change", .unknownKind(UInt64(kind)))
         }

@@ -91,6 +91,46 @@ import Testing
         #expect(cluster.history == steps)
     }
 
+    @Test(arguments: [(2, ["add 4", "release 1"]), (60, [])])
+    func `repeated clean stops add up`(pause: Int, steps: [String]) {
+        var cluster = cluster("ab ba", spares: "b")
+        for _ in 0..<4 {
+            cluster.stop(1)
+            cluster.wait(seconds: 20)
+            cluster.run()
+            cluster.revive(1)
+            cluster.wait(seconds: pause)
+            cluster.run()
+        }
+        #expect(cluster.history == steps)
+    }
+
+    @Test(arguments: [(2, false), (3, true)])
+    func `clean stops begin no probation until they add up to the repair wait`(
+        count: Int, isOnProbation: Bool
+    ) {
+        var cluster = cluster("ab")
+        for _ in 0..<count {
+            cluster.stop(1)
+            cluster.wait(seconds: 20)
+            cluster.revive(1)
+            cluster.wait(seconds: 2)
+        }
+        let record = cluster.state.failures[PlannedCluster.id(1)]
+        #expect(record?.isOnProbation(at: cluster.wallTime) == isOnProbation)
+        #expect(cluster.view.failureUpdate(at: cluster.now) == nil)
+    }
+
+    @Test func `a clean stop neither ends a probation nor begins it again`() {
+        var cluster = cluster("ab")
+        cluster.kill(1)
+        cluster.revive(1)
+        cluster.wait(seconds: 200)
+        cluster.stop(1)
+        cluster.revive(1)
+        #expect(cluster.state.failures[PlannedCluster.id(1)]?.probation == .seconds(100))
+    }
+
     @Test func `probation does not keep a leaving primary in place`() {
         var cluster = cluster("ab ba")
         cluster.kill(1)

@@ -141,6 +141,12 @@ struct PlannedCluster {
         noteFailures()
     }
 
+    /// A replica or a spare exits cleanly.
+    mutating func stop(_ number: Int) {
+        reports[Self.id(number)] = MemberReport(id: Self.id(number), health: .left, since: now)
+        noteFailures()
+    }
+
     /// - Parameter boot: Another one than that of the log is a process that may have no keys.
     mutating func revive(_ number: Int, boot: Boot = .none) {
         reports[Self.id(number)] = MemberReport(id: Self.id(number), boot: boot, since: now)
@@ -165,7 +171,10 @@ struct PlannedCluster {
         if let update = view.failureUpdate(at: now) { apply(update) }
     }
 
-    mutating func wait(seconds: Int) { now = now.advanced(by: .seconds(seconds)) }
+    mutating func wait(seconds: Int) {
+        now = now.advanced(by: .seconds(seconds))
+        noteFailures()
+    }
 
     /// Starts a job, as a client by default.
     @discardableResult
