@@ -7,7 +7,8 @@ package enum ClusterHealth: String, Hashable, Sendable, CaseIterable {
     /// Nothing of the following is the case.
     case healthy
     /// Not failing, but a node is not alive or is impaired, a shard lacks a replica or one is not
-    /// in sync, a link is cut, or a node is joining or waits for its role.
+    /// in sync, a shard is on one of several hosts, a link is cut, or a node is joining or waits
+    /// for its role.
     case degraded
     /// No leader is known, or there are two, or some slot has no owner, is not served or takes no
     /// writes.
@@ -37,6 +38,9 @@ package struct ClusterSummary: Hashable, Sendable {
     package let wantedReplicaCount: Int
     /// Shards with slots that have fewer replicas than that.
     package let shardsLackingReplicas: [ShardID]
+    /// Shards with slots and replicas whose members are all on one host. Empty if the cluster has
+    /// no other host.
+    package let shardsOnOneHost: [ShardID]
     /// Shards that serve slots and refuse writes.
     package let readOnlyShards: [ShardID]
 
@@ -70,6 +74,7 @@ package struct ClusterSummary: Hashable, Sendable {
         failureTolerance = impact.failureTolerance
         wantedReplicaCount = impact.wantedReplicaCount
         shardsLackingReplicas = impact.shardsLackingReplicas
+        shardsOnOneHost = impact.shardsOnOneHost
         replicaCount = view.state.shards.reduce(0) { $0 + $1.replicas.count }
         replicasBehind = view.state.shards.flatMap { shard in
             shard.replicas.filter { !view.isInSync($0, in: shard) }
@@ -81,7 +86,7 @@ package struct ClusterSummary: Hashable, Sendable {
         } else if nodes[0] < view.state.nodes.count || !shardsLackingReplicas.isEmpty
             || view.state.seal != nil || !replicasBehind.isEmpty || !view.impairments.isEmpty
             || view.condition.notFormed != nil || !view.state.waitingNewcomers.isEmpty
-            || !view.state.cutLinks.isEmpty
+            || !view.state.cutLinks.isEmpty || !shardsOnOneHost.isEmpty
         {
             health = .degraded
         } else {

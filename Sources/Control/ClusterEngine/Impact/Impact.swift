@@ -100,6 +100,23 @@ package struct Impact: Sendable {
         let wanted = wantedReplicaCount
         return shards.filter { $0.replicaCount < wanted }.map(\.id)
     }
+
+    /// The shards that have replicas, and all their members on one host. Empty if the cluster has
+    /// no other host, apart from those of leaving nodes.
+    package var shardsOnOneHost: [ShardID] {
+        let hosts = Set(state.nodes.filter { !$0.isLeaving && $0.address != .none }.map(\.host))
+        guard hosts.count > 1 else { return [] }
+        var table = SiteTable(failureDomain: state.shapingSpec?.failureDomain ?? .zone)
+        return shards.filter { shard in
+            let sites = shard.members.compactMap { state.nodes[$0] }.map { table.site(of: $0) }
+            return sites.count > 1 && sites.allSatisfy { $0.isOnHost(of: sites[0]) }
+        }.map(\.id)
+    }
+}
+
+extension Site {
+    /// Nodes in different failure domains count as apart, whatever their hosts are called.
+    func isOnHost(of other: Site) -> Bool { host == other.host && domain == other.domain }
 }
 
 extension ClusterState {

@@ -57,7 +57,8 @@ package struct ClusterPlan: Hashable, Sendable {
             case needsShards = "needs_shards"
             /// The step would stop writes or lose keys.
             case risky
-            /// A node has the same impairment as the node that it has replaced.
+            /// A node has the same impairment as the node that it has replaced, so the next attempt
+            /// waits for a back-off.
             case impairmentPersists = "impairment_persists"
             /// The step needs a link between two nodes that is cut.
             case linkCut = "link_cut"

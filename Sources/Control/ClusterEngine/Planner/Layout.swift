@@ -18,6 +18,8 @@ struct Layout {
         let status: Status
         /// For how long it has been alive without a doubt; nil if it is not.
         let aliveFor: Duration?
+        /// For how long it has been down; nil if it is not.
+        let downFor: Duration?
         /// How the log lists it in the shard that it has in the model; nil unless it is alive and
         /// has all data.
         var inSync: InSyncMember?
@@ -192,7 +194,7 @@ private struct Census {
     private let spec: ClusterSpec
     private let time: Instant
     private var sites: SiteTable
-    /// Lost members whose address a newcomer has taken over. That one replaces them.
+    /// Lost members whose address a healthy newcomer has taken over. That one replaces them.
     private let predecessors: Set<NodeID>
     private let maintenances: [NodeID: Maintenance.State]
 
@@ -203,6 +205,7 @@ private struct Census {
         sites = SiteTable(failureDomain: spec.failureDomain)
         let newcomers = view.state.formation.newcomers.filter {
             view.state.nodes[$0.id] != nil && view.health(of: $0.id).isPresent
+                && view.state.ownImpairment(of: $0.id) == nil
         }
         predecessors = Set(newcomers.flatMap(\.predecessors))
         maintenances = view.state.maintenanceStates
@@ -246,6 +249,7 @@ private struct Census {
         return Layout.Member(
             node: node, site: sites.site(of: node), status: status,
             aliveFor: health == .alive ? age : nil,
+            downFor: view.health(of: node.id).isPresent ? nil : age,
             inSync: isCopy ? shard.inSync.first { $0.node == node.id } : nil,
             maintenance: maintenance, isOnProbation: isOnProbation)
     }

@@ -1,5 +1,5 @@
-// The first two goals: each shard has its copies, and these are in different failure domains.
-// Both add a member first, and drop the one that is too many when the new one is in sync.
+// The first goal: each shard has its copies. The planner adds a member first, and drops the one
+// that is too many when the new one is in sync.
 
 import EmberCluster
 
@@ -29,12 +29,7 @@ extension Planner {
             differ(
                 .copies, "node:\(member.id)", "node \(member.id.short) has been down for too long")
         }
-        // A cluster on one machine can match its spec. Its shards still have their blockers.
-        let nodes = (layout.spares + layout.groups.flatMap(\.members)).filter(\.isStaying)
-        let domainCount = Set(nodes.map(\.domain)).count
-        for group in layout.groups where group.isServing && isCrowded(group, within: domainCount) {
-            differ(.failureDomains, group.subject, crowding(of: group))
-        }
+        noteCrowding()
         noteShardCount()
     }
 
@@ -88,12 +83,12 @@ extension Planner {
             trim(index)
         }
         // The shards with the fewest copies get the spares.
-        var lacking = layout.serving.filter { layout.groups[$0].stayingCount < copyCount }
+        var lacking = layout.serving.filter { expectedCopyCount(of: layout.groups[$0]) < copyCount }
         for count in 0..<copyCount where !lacking.isEmpty {
-            for index in lacking where layout.groups[index].stayingCount == count {
+            for index in lacking where expectedCopyCount(of: layout.groups[index]) == count {
                 repair(index, among: lacking)
             }
-            lacking.removeAll { layout.groups[$0].stayingCount == copyCount }
+            lacking.removeAll { expectedCopyCount(of: layout.groups[$0]) >= copyCount }
         }
         for index in layout.serving {
             relievePrimary(of: index)
@@ -102,6 +97,34 @@ extension Planner {
         }
         reinforceForMaintenances()
         removeLostSpares()
+    }
+
+    /// The members that are copies, or will be without another step.
+    ///
+    /// The planner usually waits for a member that is away, for example under a maintenance. But a
+    /// shard that needs a replica to take writes cannot wait, so there such members do not count.
+    private func expectedCopyCount(of group: Layout.Group) -> Int {
+        lacksFollower(group) ? min(1, group.stayingCount) : group.stayingCount
+    }
+
+    /// Whether the group needs a replica to confirm its writes, and none of them is going to.
+    ///
+    /// A primary that has lost its keys gets none. It would take writes, and those would be lost if
+    /// the operator then promoted the replica that still has the keys.
+    private func lacksFollower(_ group: Layout.Group) -> Bool {
+        view.state.settings.requiresReplicas && !group.replicas.contains(where: mayFollowSoon)
+            && !hasLostKeys(group)
+    }
+
+    /// Whether the replica is in sync, is catching up, or has only just failed.
+    private func mayFollowSoon(_ replica: Layout.Member) -> Bool {
+        guard replica.isStaying else { return false }
+        if let downFor = replica.downFor { return downFor < Layout.urgentWait }
+        guard let impairment = view.state.ownImpairment(of: replica.id),
+            view.state.shards[replica.node.shard]?.isInSync(anyOf: [replica.id]) != true
+        else { return true }
+        return Duration(between: impairment.noticedAt, and: view.wallMilliseconds)
+            < Layout.urgentWait
     }
 
     /// Adds the replicas without which a waiting maintenance could not be granted (DESIGN D27).
@@ -153,12 +176,17 @@ extension Planner {
 
     /// Gives the group one more member: a spare, or else one of a shard that waits for slots.
     private mutating func repair(_ index: Int, among lacking: [Int]) {
+        guard layout.groups[index].primary.status == .up else { return }
+        releaseFailedReplacement(in: index)
+        guard !hasFailedReplacement(layout.groups[index]) else { return }
+        fetchReplicaFromOtherHost(for: index)
         let group = layout.groups[index]
-        guard group.primary.status == .up, !hasFailedReplacement(group) else { return }
         let gone = group.members.first { !$0.isStaying }
-        let reason =
-            gone.map(departure)
-            ?? "\(group.name) has \(group.members.count) of \(copyCount.of("copy", "copies"))"
+        let lack =
+            group.members.count < copyCount
+            ? "\(group.members.count) of \(copyCount.of("copy", "copies"))"
+            : "no replica that can confirm writes"
+        let reason = gone.map(departure) ?? "\(group.name) has \(lack)"
         if bestSpare(for: group) == nil, spec.shardCount != nil {
             let donor = layout.idle.last { donor in
                 layout.groups[donor].members.contains { $0.isUsable && canJoin($0, group) }
@@ -178,6 +206,28 @@ extension Planner {
     /// Such a shard must not use up all spares, as one would whose keys crash every new replica.
     private func hasFailedReplacement(_ group: Layout.Group) -> Bool {
         group.replicas.count { $0.defect != nil } > copyCount
+    }
+
+    /// After a back-off, the newest of the failed replicas makes room for another spare.
+    private mutating func releaseFailedReplacement(in index: Int) {
+        let group = layout.groups[index]
+        guard hasFailedReplacement(group), bestSpare(for: group) != nil,
+            let shard = view.state.shards[group.id]
+        else { return }
+        let failed = group.replicas.filter { $0.defect != nil }
+        let records = view.state.failures.filter { record in
+            record.symptom?.shard == group.id || failed.contains { $0.id == record.id }
+        }
+        guard let newest = failed.max(by: { $0.node.revision < $1.node.revision }),
+            newest.status == .up, failedTime(of: newest) >= backoff(after: records)
+        else { return }
+        // A replica that is not in sync is no copy, so the shard loses none with it.
+        let otherCount = group.copies.count { $0.node != newest.id }
+        let needed = shard.isInSync(anyOf: [newest.id]) ? copyCount : 1
+        guard otherCount >= needed else { return }
+        drop(
+            newest.id, from: index, keeping: min(otherCount, copyCount), for: .copies,
+            because: departure(of: newest))
     }
 
     private mutating func relievePrimary(of index: Int) {
@@ -210,7 +260,7 @@ extension Planner {
     }
 
     private mutating func explainLack(of group: Layout.Group) {
-        let lack = copyCount - group.stayingCount
+        let lack = max(copyCount - group.stayingCount, lacksFollower(group) ? 1 : 0)
         if group.primary.status == .lost {
             addBlocker(
                 .noPrimary, .copies, group.subject,
@@ -219,8 +269,8 @@ extension Planner {
             addBlocker(
                 .impairmentPersists, .copies, group.subject,
                 """
-                the replicas of \(group.name) keep failing, even after being replaced; check their \
-                logs and hosts
+                the replicas of \(group.name) keep failing, even after being replaced, so the \
+                autopilot waits before it tries another spare; check their logs and hosts
                 """)
         } else if lack > 0, group.primary.status == .up {
             if let link = cutLink(againstAdding: layout.spares, to: group) {
@@ -255,106 +305,10 @@ extension Planner {
     func more(_ count: Int) -> String { count == 1 ? "one more node" : "\(count) more nodes" }
 
     /// Where a new member should stand, as the end of a clause.
-    private func whereabouts(beside group: Layout.Group) -> String {
+    func whereabouts(beside group: Layout.Group) -> String {
         guard hasZones(group) else { return " on another host" }
         let taken = group.staying.map(\.node.zone)
         let free = layout.zones.filter { !taken.contains($0) }.prefix(4)
         return free.isEmpty ? " in another zone" : " in zone \(free.joined(separator: " or "))"
-    }
-
-    // MARK: Failure domains
-
-    /// A rotation copies two nodes, so it waits until no spare helps any group directly.
-    mutating func separateMembers() {
-        for index in layout.serving {
-            while canSeparate(layout.groups[index]), exchange(in: index) {}
-        }
-        for index in layout.serving where canSeparate(layout.groups[index]) {
-            let group = layout.groups[index]
-            guard let donor = donor(for: group) else {
-                explainCrowding(of: group)
-                continue
-            }
-            // A later plan must see why the donor has a member too many.
-            guard !group.isTouched, let spare = bestSpare(for: layout.groups[donor]) else {
-                continue
-            }
-            add(spare: spare, to: donor, for: .failureDomains, because: crowding(of: group))
-            trim(donor)
-            _ = exchange(in: index)
-        }
-    }
-
-    private mutating func explainCrowding(of group: Layout.Group) {
-        let taken = group.staying.map(\.domain)
-        let elsewhere = layout.spares.filter { !taken.contains($0.domain) }
-        if let link = cutLink(againstAdding: elsewhere, to: group) {
-            return addBlocker(by: link, .failureDomains, group.subject, crowding(of: group))
-        }
-        addBlocker(
-            .tooFewDomains, .failureDomains, group.subject,
-            "\(group.name) needs \(more(1))\(whereabouts(beside: group))")
-    }
-
-    /// Gives the group a spare in a failure domain that it lacks, and drops a replica for it.
-    private mutating func exchange(in index: Int) -> Bool {
-        let group = layout.groups[index]
-        guard let spare = bestSpare(for: group), separates(layout.spares[spare], group),
-            !hasRecentDefect(layout.spares[spare])
-        else { return false }
-        add(spare: spare, to: index, for: .failureDomains, because: crowding(of: group))
-        trim(index)
-        return true
-    }
-
-    /// A group that can take a spare in exchange for a replica which the crowded one needs.
-    private func donor(for crowded: Layout.Group) -> Int? {
-        let domains = Set(layout.spares.lazy.filter(\.isUsable).map(\.domain))
-        guard !domains.isEmpty else { return nil }
-        return layout.groups.firstIndex { group in
-            guard group.isServing,
-                group.members.count(where: { domains.contains($0.domain) }) < domains.count,
-                group.replicas.contains(where: { separates($0, crowded) && !hasRecentDefect($0) }),
-                isWhole(group),
-                !isCrowded(group), let spare = bestSpare(for: group)
-            else { return false }
-            return separates(layout.spares[spare], group) && !hasRecentDefect(layout.spares[spare])
-        }
-    }
-
-    func canSeparate(_ group: Layout.Group) -> Bool { isWhole(group) && isCrowded(group) }
-
-    private func isWhole(_ group: Layout.Group) -> Bool {
-        group.members.count == copyCount && group.members.allSatisfy(\.isUsable)
-            && !group.hasMaintenance
-    }
-
-    /// Whether the group has fewer failure domains than it has members, or should have.
-    ///
-    /// - Parameter limit: It need have no more than so many.
-    private func isCrowded(_ group: Layout.Group, within limit: Int = .max) -> Bool {
-        let members = group.members
-        let domainCount = members.indices.count { index in
-            members[index].isStaying
-                && !members[..<index].contains {
-                    $0.isStaying && $0.domain == members[index].domain
-                }
-        }
-        return domainCount < min(group.stayingCount, copyCount, limit)
-    }
-
-    /// Whether the node would give the group another failure domain.
-    func separates(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
-        !group.members.contains { $0.isStaying && $0.domain == member.domain }
-            && canJoin(member, group)
-    }
-
-    private func crowding(of group: Layout.Group) -> String {
-        "members of \(group.name) share a \(hasZones(group) ? "zone" : "host")"
-    }
-
-    /// Whether zones are the failure domains of the group's members.
-    private func hasZones(_ group: Layout.Group) -> Bool {
-        spec.failureDomain == .zone && group.members.contains { !$0.node.zone.isEmpty }
     }
 }

@@ -6,9 +6,6 @@
 import GossipProtocol
 
 extension Planner {
-    /// An impairment that begins so soon after that of a predecessor has the same cause. A copy of
-    /// tens of gigabytes fits into this time.
-    private static let sameFaultWindow = Duration.seconds(900)
     /// The time over which ``reliefLimit`` counts.
     private static let reliefWindow = Duration.seconds(300)
 
@@ -37,19 +34,19 @@ extension Planner {
         if hasOutgrown(replica, group) { return .tooSmall }
         if Mutant.impairedReplicaKept.isPlanted { return nil }
         guard let record = view.state.failures[replica.id] else { return nil }
-        let failedTime = record.failedTime(at: view.wallMilliseconds, repairWait: spec.repairWait)
-        guard let impairment = view.state.ownImpairment(of: replica.id) else {
-            let isFlapping = record.earlierLength > .zero && failedTime >= spec.repairWait
-            return isFlapping && predecessor(withFaultOf: replica, in: group) == nil
-                ? .flapping : nil
-        }
+        let impairment = view.state.ownImpairment(of: replica.id)
+        guard impairment != nil || record.earlierLength > .zero else { return nil }
         // With `sync`, every write waits for a replica in sync, and may be refused without one.
-        let isUrgent = view.state.settings.durability == .sync
+        let isUrgent = impairment != nil && view.state.settings.durability == .sync
         let wait = isUrgent ? min(spec.repairWait, Layout.urgentWait) : spec.repairWait
-        guard failedTime >= wait, predecessor(withFaultOf: replica, in: group) == nil else {
-            return nil
-        }
-        return .impaired(impairment.cause)
+        let backoff = backoff(after: predecessors(withFaultOf: replica, in: group))
+        guard failedTime(of: replica) >= wait + backoff else { return nil }
+        return impairment.map { .impaired($0.cause) } ?? .flapping
+    }
+
+    func failedTime(of member: Layout.Member) -> Duration {
+        view.state.failures[member.id]?
+            .failedTime(at: view.wallMilliseconds, repairWait: spec.repairWait) ?? .zero
     }
 
     /// A replica does not enforce its limit, so an excess of a tenth is not worth a copy.
@@ -65,48 +62,54 @@ extension Planner {
         group.replicas.contains { view.state.holdsLostKeys($0.id) }
     }
 
-    /// The node that had the same impairment in the same role, before this member got that role.
+    /// The nodes that had the same impairment in the same role, before this member got that role.
     ///
     /// Suppose that the clients write more than any of the disks can take. Each new primary then
     /// has a slow disk, and each former one recovers. Further handovers or copies would only add to
-    /// the load, so the planner stops at the second node. A shard that takes no writes has nothing
-    /// to lose, so it gets another try.
-    private func predecessor(withFaultOf member: Layout.Member, in group: Layout.Group) -> NodeID? {
+    /// the load. But two hosts may also have had a noisy neighbour in turn, and only another
+    /// attempt can show that. So the planner tries again, after a back-off that these records
+    /// determine. A shard that takes no writes has nothing to lose, so it does not wait.
+    func predecessors(
+        withFaultOf member: Layout.Member, in group: Layout.Group
+    ) -> [FailureRecord] {
         let lacksReplicas = view.state.shards[group.id].map(view.state.lacksReplicas) == true
         guard !lacksReplicas, outage(of: group) == nil, let own = view.state.failures[member.id],
             let cause = view.state.impairments[member.id]?.cause ?? own.symptom?.cause
-        else { return nil }
+        else { return [] }
         let symptom = FailureRecord.Symptom(
             cause, in: group.id, isOfPrimary: member.id == group.primary.id)
-        return view.state.failures.first { other in
+        return view.state.failures.filter { other in
             other.id != member.id && other.symptom == symptom
                 && other.revision <= member.node.revision
-                && Duration(between: other.beganAt, and: own.beganAt)
-                    < spec.repairWait + Self.sameFaultWindow
-        }?.id
+        }
+    }
+
+    func backoff(after records: [FailureRecord]) -> Duration {
+        restraints.backoff(afterFailures: records.reduce(0) { $0 + $1.failureCount })
     }
 
     mutating func notePersistentFaults(in present: Layout) {
         for group in present.groups {
-            for replica in group.replicas { notePersistentFault(of: replica, in: group, .copies) }
+            for replica in group.replicas where replica.defect == nil {
+                notePersistentFault(of: replica, in: group, .copies)
+            }
         }
     }
 
-    /// - Returns: Whether the member has the fault of its predecessor.
-    @discardableResult
     private mutating func notePersistentFault(
         of member: Layout.Member, in group: Layout.Group, _ goal: Goal
-    ) -> Bool {
+    ) {
+        let predecessors = predecessors(withFaultOf: member, in: group)
         guard let cause = view.state.impairments[member.id]?.cause, cause != .primaryLostKeys,
-            let former = predecessor(withFaultOf: member, in: group)
-        else { return false }
+            let former = predecessors.first
+        else { return }
+        let seconds = backoff(after: predecessors).components.seconds
         addBlocker(
             .impairmentPersists, goal, group.subject,
             """
-            node \(member.id.short) \(cause.predicate); node \(former.short) had the same problem \
-            in \(group.name), so another replacement is unlikely to help
+            node \(member.id.short) \(cause.predicate); node \(former.id.short) had the same \
+            problem in \(group.name), so the autopilot delays its next attempt by \(seconds) s
             """)
-        return true
     }
 
     // MARK: Primaries
@@ -138,10 +141,12 @@ extension Planner {
         guard restraints.heldShards[group.id] ?? .min < impairment.noticedAt else { return }
         let reason = "node \(group.primary.id.short) \(impairment.cause.predicate)"
         differ(.primaries, group.subject, reason)
-        if notePersistentFault(of: group.primary, in: group, .primaries) { return }
+        let backoff = backoff(after: predecessors(withFaultOf: group.primary, in: group))
+        guard failedTime(of: group.primary) >= backoff else {
+            return notePersistentFault(of: group.primary, in: group, .primaries)
+        }
         guard let successor = bestSuccessor(among: healthyReplicas(of: group)) else {
-            let message =
-                "\(group.name) has no replica that is in sync and has been healthy recently"
+            let message = "\(group.name) has no healthy replica that is in sync"
             return explainNoSuccessor(among: Array(group.replicas), of: group, .primaries, message)
         }
         guard impairment.cause != .fsyncOverdue || canSparePrimary(of: group) else {
@@ -187,17 +192,25 @@ extension Planner {
         handOver(index, to: successor, for: .primaries, because: reason)
     }
 
-    /// A replica that was down once is better than an impaired primary. One that was impaired or
-    /// has kept failing, or that has a cut link, is only better than a
-    /// primary that takes no writes.
+    /// A replica that is well now is better than a primary that is impaired now. One that keeps
+    /// failing, or that has a cut link, is only better than a primary that takes no writes.
     private func healthyReplicas(of group: Layout.Group) -> [Layout.Member] {
         let inSync = group.replicas.filter { $0.inSync != nil }
         let linked = inSync.filter { mayLead($0, group) }
-        guard outage(of: group) != nil else { return linked.filter { !hasRecentDefect($0) } }
+        guard outage(of: group) != nil else { return linked.filter { !keepsFailing($0) } }
         guard linked.isEmpty else { return linked }
         return inSync.filter { replica in
             isFitToLead(replica, group) && !view.state.isCut(replica.id, from: group.primary.id)
         }
+    }
+
+    /// A node that freezes every few seconds looks well in between. So after repeated failures, a
+    /// node must stay well for as long as they have lasted together.
+    private func keepsFailing(_ member: Layout.Member) -> Bool {
+        guard let record = view.state.failures[member.id], record.earlierLength > .zero else {
+            return false
+        }
+        return record.healthyTime(at: view.wallMilliseconds) < failedTime(of: member)
     }
 
     private func outage(of group: Layout.Group) -> Outage.Kind? {

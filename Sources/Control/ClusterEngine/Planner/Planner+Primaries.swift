@@ -19,6 +19,7 @@ extension Planner {
             differ(.primaries, wholeCluster, "planned failovers are in progress")
         }
         preferZones()
+        guard !restraints.isOperatorFailingOver else { return }
         // One handover may restore the spread when the probation is over. Until then it would take
         // a chain of them, in shards that have had no fault.
         let replicas = layout.serving.flatMap { layout.groups[$0].replicas }

@@ -45,8 +45,11 @@ extension Planner {
             })
         // The node may have left this very shard, for a fault that a spare cannot show.
         choice.prefer { !hasRecentDefect(spares[$0]) }
+        choice.minimize { hasRecentDefect(spares[$0]) ? failedTime(of: spares[$0]) : .zero }
         // A copy in another failure domain survives more faults.
         choice.minimize { spares[$0].site.overlap(with: sites).domain }
+        // So does a copy on a second host.
+        choice.prefer { position in sites.contains { !$0.isOnHost(of: spares[position].site) } }
         // A failover needs a replica that may take over, that stays up, and whose clock is right.
         choice.prefer { spares[$0].node.promotion != .mustNot }
         choice.prefer { !spares[$0].isOnProbation }
@@ -104,15 +107,25 @@ extension Planner {
         func shares(_ label: (Site) -> Int, _ member: Layout.Member) -> Bool {
             group.members.count { $0.isUsable && label($0.site) == label(member.site) } > 1
         }
+        func addsDomain(_ member: Layout.Member, to other: Layout.Group) -> Bool {
+            !other.staying.contains { $0.domain == member.domain } && canJoin(member, other)
+        }
         var choice = Shortlist(group.replicas.filter(\.isUsable))
         choice.prefer { view.state.ownImpairment(of: $0.id) != nil }
-        // The group keeps its failure domains, and another group may gain one.
+        // The group keeps its failure domains and a second host, and another group may gain one.
         choice.prefer { shares(\.domain, $0) }
+        choice.prefer { member in !group.members.filter { $0.id != member.id }.areOnOneHost }
+        choice.prefer { member in
+            lacking.contains {
+                $0.members.areOnOneHost && !member.site.isOnHost(of: $0.primary.site)
+            }
+        }
+        choice.prefer { member in crowded.contains { addsDomain(member, to: $0) } }
         choice.prefer { member in crowded.contains { separates(member, $0) } }
         // A replica that has no complete copy yet is no loss.
         choice.prefer { $0.inSync == nil }
         choice.prefer(\.isOnProbation)
-        choice.prefer { member in lacking.contains { separates(member, $0) } }
+        choice.prefer { member in lacking.contains { addsDomain(member, to: $0) } }
         // The group keeps the replicas that would make good primaries.
         choice.prefer { $0.node.promotion == .mustNot }
         choice.prefer { shares(\.host, $0) }

@@ -69,7 +69,14 @@ extension Planner {
 
     /// Makes a replica a spare, or removes it from the cluster if ``isRemovable(_:)``. A shard with
     /// slots must keep as many copies in sync as the spec says.
-    mutating func drop(_ id: NodeID, from index: Int, for goal: Goal, because reason: String) {
+    ///
+    /// - Parameters:
+    ///   - count: Another number of copies that it must keep.
+    ///   - isDeferred: Whether the step must wait in any case.
+    mutating func drop(
+        _ id: NodeID, from index: Int, keeping count: Int? = nil, for goal: Goal,
+        because reason: String, isDeferred: Bool = false
+    ) {
         var group = layout.groups[index]
         guard let position = group.replicas.firstIndex(where: { $0.id == id }) else {
             preconditionFailure("\(id) is no replica of \(group.id)")
@@ -79,9 +86,9 @@ extension Planner {
         // Gossip notices a death late, so only the copies that have answered count.
         var answering = group.members.count { $0.inSync != nil && hasReading($0) }
         if Mutant.deadCopyCounted.isPlanted { answering = group.copies.count }
-        var isSafe = !group.isServing || answering >= copyCount
+        var isSafe = !group.isServing || answering >= count ?? copyCount
         if Mutant.removedBeforeSuccessor.isPlanted { isSafe = true }
-        let isReady = isSafe && !group.isChanging && !member.isTouched
+        let isReady = isSafe && !group.isChanging && !member.isTouched && !isDeferred
         group.isTouched = true
         layout.groups[index] = group
         let action: MemberChange.Action = isRemovable(member) ? .remove : .release
@@ -150,9 +157,11 @@ extension Planner {
             && !isDeferred && (isUrgent || !hasLostKeys(group))
             && accept(risks(ofHandingOver: group, to: successor.id, isUrgent: isUrgent), goal)
         // A forced failover may lose writes, so it needs the same permission as an automatic one.
+        // An attempt that has not helped before is not worth them.
         let isForced =
             isUrgent && setback?.failureCount ?? 0 >= attemptLimit
             && view.state.restraint(on: group.id, at: view.wallMilliseconds) == nil
+            && predecessors(withFaultOf: group.primary, in: group).isEmpty
         var mode: FailoverAccount.Mode = isForced ? .forced : .graceful
         if Mutant.handoverForced.isPlanted { mode = .unsafe }
         var request = FailoverRequest(shard: group.id, successor: successor.id, mode: mode)
@@ -256,7 +265,7 @@ extension Planner {
     }
 
     /// A node that has missed the question is not taken to have room. Without any readings all are.
-    private func hasReading(_ member: Layout.Member) -> Bool {
+    func hasReading(_ member: Layout.Member) -> Bool {
         readings.memory.isEmpty || readings.memory[member.id] != nil
     }
 

@@ -69,9 +69,11 @@ struct Planner {
         noteShapeDifferences()
         for _ in 0..<Self.passLimit {
             let before = (steps: plan.steps.count, serving: layout.serving.count)
-            // A blocker of an earlier pass may be gone. A delayed handover is planned only once.
+            // A blocker of an earlier pass may be gone. A delayed handover or exchange is planned
+            // only once.
             plan.blockers.removeAll {
-                $0.goal != .copies || ![.paused, .stepFailed, .risky].contains($0.code)
+                if $0.goal == .failureDomains { return $0.code != .waiting }
+                return $0.goal != .copies || ![.paused, .stepFailed, .risky].contains($0.code)
             }
             keepCopies()
             separateMembers()

@@ -15,17 +15,27 @@ struct Restraints {
     private(set) var heldSlots = SlotSet()
     /// The jobs behind both.
     private(set) var holds: [OperatorHold] = []
+    /// Whether an operator is choosing a primary, or has just done so.
+    private(set) var isOperatorFailingOver = false
     private let spec: ClusterSpec
     private let times: [Int64]
+
+    /// An operator who has moved one primary is often about to move or stop further nodes.
+    private static let operatorQuietTime = Duration.seconds(300)
 
     init(in view: ClusterView, _ spec: ClusterSpec) {
         self.spec = spec
         times = view.wallTimes
         if Mutant.operatorOverruled.isPlanted { return }
         let memory = view.state.automation.memory
+        isOperatorFailingOver = view.state.jobs.contains { job in
+            guard job.status == .running, case .failover = job.kind else { return false }
+            return job.isOfClient
+        }
         for handovers in memory.handovers {
             guard let choice = handovers.choice, isHeld(choice) else { continue }
             heldShards[handovers.id] = choice.time
+            if isRecent(choice, within: Self.operatorQuietTime) { isOperatorFailingOver = true }
             hold(.primary(handovers.id), since: choice)
         }
         for move in memory.moves where move.origin == .client && isHeld(move.end) {
@@ -46,12 +56,17 @@ struct Restraints {
             return isHeld(setback.end) ? Delay(code: .paused, message: message) : nil
         }
         guard setback.failureCount > retryCount else { return nil }
-        let backoff = spec.repairWait * (1 << (setback.failureCount - retryCount - 1))
-        guard isRecent(setback.end, within: min(backoff, PlannerMemory.Setback.backoffLimit)) else {
-            return nil
-        }
+        let backoff = backoff(afterFailures: setback.failureCount - retryCount)
+        guard isRecent(setback.end, within: backoff) else { return nil }
         let message = "operation \(job) has failed: \(error); \(outlook)"
         return Delay(code: .stepFailed, message: message)
+    }
+
+    /// The repair wait after one failure, and twice as long after each further one.
+    func backoff(afterFailures count: Int) -> Duration {
+        guard count > 0 else { return .zero }
+        let doublings = min(count, PlannerMemory.Setback.countLimit) - 1
+        return min(spec.repairWait * (1 << doublings), PlannerMemory.Setback.backoffLimit)
     }
 
     private func isHeld(_ end: PlannerMemory.Ending) -> Bool {

@@ -59,6 +59,8 @@ package struct Finding: Hashable, Sendable {
         case noPromotableReplica = "no_promotable_replica"
         /// A replica is not in sync with its primary.
         case replicaBehind = "replica_behind"
+        /// All copies of a shard are on one host, although the cluster has other hosts.
+        case copiesOnOneHost = "copies_on_one_host"
         /// A replica is in the zone of its primary. Only `info` if the shard also has a replica in
         /// another zone. Not reported where a spec decides on the members.
         case replicaInPrimaryZone = "replica_in_primary_zone"
@@ -160,7 +162,7 @@ package struct Finding: Hashable, Sendable {
                 .critical
             case .nodeDown, .restoreUnfinished, .lowFailureTolerance, .noPromotableReplica,
                 .replicaBehind, .replicasMissing, .mixedTLS, .nodeImpaired, .specBlocked,
-                .stepsAdvised, .nodeMissing, .linkCut,
+                .stepsAdvised, .nodeMissing, .linkCut, .copiesOnOneHost,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
                 .clockSkew, .leaseTooShort, .leaseAtRisk, .domainDown, .maintenanceExpired,

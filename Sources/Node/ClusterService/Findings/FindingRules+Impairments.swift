@@ -26,7 +26,7 @@ extension FindingRules {
             offer = (
                 """
                 see the autopilot's plan; the node that this node replaced had the same problem, \
-                so another replacement would not help
+                so the autopilot waits before it tries again
                 """,
                 [Self.showPlan]
             )

@@ -138,6 +138,43 @@ extension FindingRules {
         return (remedy, attach(spare, to: shard))
     }
 
+    func copiesOnOneHost(_ id: ShardID) -> Finding? {
+        guard let shard = state.shards[id], let host = state.nodes[shard.primary]?.host,
+            let replica = shard.replicas.first
+        else { return nil }
+        let offer = separationOffer(for: shard, moving: replica)
+        return Finding(
+            .copiesOnOneHost, of: "shard:\(id)",
+            "all copies of shard \(id.short) are on host \(host), so they would fail together",
+            remedy: offer.remedy, offer.commands)
+    }
+
+    private func separationOffer(for shard: Shard, moving replica: NodeID) -> Offer {
+        let move = """
+            move \(name(replica)) to another host (on Kubernetes, cordon its machine and delete \
+            its pod)
+            """
+        guard let spec = state.shapingSpec else {
+            return (
+                "add a node on another host as a replica of the shard, or \(move)",
+                attach(nil, to: shard)
+            )
+        }
+        let isPlanned = plan?.steps.contains { step in
+            guard case .membership(let change) = step.job else { return false }
+            return change.action == .add && change.shard == shard.id
+        }
+        if isPlanned == true {
+            return state.isAutomatic(.failureDomains, by: spec)
+                ? ("wait for the autopilot to separate the copies", [Self.showPlan])
+                : ("apply the autopilot's plan to separate the copies", [Self.applyPlan])
+        }
+        let limit =
+            state.settings.durability == .sync
+            ? "; with sync durability, the autopilot needs a spare to separate the copies" : ""
+        return ("add a spare on another host, or \(move)\(limit)", [Self.addNode])
+    }
+
     func replicasInPrimaryZone(_ shard: Shard) -> [Finding] {
         // The spec names the failure domain, and its plan separates the members.
         guard state.shapingSpec == nil else { return [] }

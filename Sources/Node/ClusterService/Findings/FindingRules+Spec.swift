@@ -29,8 +29,17 @@ extension FindingRules {
             finding.id = Finding.id(of: .specBlocked, blocker(code).subject)
             let isIntended = code == .paused && own.allSatisfy { $0.goal > .shards }
             return finding.lowered(to: .info, if: isIntended)
-                .part(of: code == .needsNodes ? [blocker(.tooManyDown)] : [], adding: evidence)
+                .part(of: causes(of: code, own), adding: code == .needsNodes ? evidence : nil)
         }
+    }
+
+    /// The findings that explain all these blockers, which have the same code.
+    private func causes(of code: PlanBlocker.Code, _ blockers: [PlanBlocker]) -> [Finding.Whole] {
+        if code == .needsNodes { return [blocker(.tooManyDown)] }
+        let onOneHost = Set(summary.shardsOnOneHost.map { "shard:\($0)" })
+        guard code == .tooFewDomains, blockers.allSatisfy({ onOneHost.contains($0.subject) })
+        else { return [] }
+        return blockers.prefix(1).map { (.copiesOnOneHost, $0.subject) }
     }
 
     var stepsAdvised: [Finding] {

@@ -82,6 +82,7 @@ package struct FindingRules: Sendable {
         case .replicasMissing: replicasMissing
         case .noPromotableReplica: noPromotableReplica
         case .replicaBehind: summary.replicasBehind.compactMap(replicaBehind)
+        case .copiesOnOneHost: summary.shardsOnOneHost.compactMap(copiesOnOneHost)
         case .replicaInPrimaryZone: state.shards.flatMap(replicasInPrimaryZone)
         case .specBlocked: specBlocked
         case .stepsAdvised: stepsAdvised

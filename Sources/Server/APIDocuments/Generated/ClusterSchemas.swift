@@ -250,8 +250,9 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
     /// (`single_leader`), or if some slots are unassigned (`slots_assigned`), unavailable
     /// (`slots_dead`) or refusing writes (`writes_accepted`). Otherwise it is `degraded` if any of
     /// these checks fails: `slots_served`, `nodes_alive`, `nodes_unimpaired`, `links_intact`,
-    /// `replicas_in_sync`, `replicas_complete`, `not_joining` or `formed`. Otherwise it is
-    /// `healthy`. The checks `tolerates_failure` and `automation_enabled` do not affect it.
+    /// `replicas_in_sync`, `replicas_complete`, `copies_separated`, `not_joining` or `formed`.
+    /// Otherwise it is `healthy`. The checks `tolerates_failure` and `automation_enabled` do not
+    /// affect it.
     public var health: String
     /// All health checks, including those that pass.
     public var checks: [ClusterCheckDocument]

@@ -21,6 +21,7 @@ struct ClusterCheck {
         case toleratesFailure = "tolerates_failure"
         case replicasInSync = "replicas_in_sync"
         case replicasComplete = "replicas_complete"
+        case copiesSeparated = "copies_separated"
         case automationEnabled = "automation_enabled"
         case notJoining = "not_joining"
         case formed
@@ -87,6 +88,8 @@ struct ClusterCheck {
         case .replicasComplete:
             let standard = view.state.shapingSpec == nil ? "most shards" : "the spec requires"
             return ([.replicasMissing], "no shard has fewer replicas than \(standard)")
+        case .copiesSeparated:
+            return ([.copiesOnOneHost], "no shard is confined to one of several hosts")
         case .automationEnabled:
             return (
                 [.failoverDisabled, .failoverPaused, .failoverBlocked],

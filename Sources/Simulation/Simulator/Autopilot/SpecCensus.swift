@@ -156,14 +156,63 @@ struct SpecCensus {
         }
     }
 
+    /// Whether the shard needs a replica for its writes, and has only failing ones. It then gets a
+    /// spare "even if a replica is in a maintenance window" (`autopilot.md`).
+    func lacksFollower(_ shard: Shard) -> Bool {
+        state.settings.requiresReplicas
+            && members(of: shard).dropFirst().allSatisfy { node in
+                node.isLeaving || isUnreliable(node.id) || longDown.contains(node.id)
+                    || absence(of: node.id) ?? .zero >= min(spec.repairWait, Self.urgentWait)
+            }
+    }
+
+    /// The copies in sync that the shard must keep when this member leaves it.
+    func neededCopyCount(of shard: Shard, without node: NodeID, for goal: ClusterSpec.Goal) -> Int {
+        // "Without a spare, and only with `async` durability, two shards exchange replicas"
+        // (`autopilot.md`). They do so while no other shard lacks a member.
+        if goal == .failureDomains, state.settings.durability == .async,
+            isOnOneHost(members(of: shard)),
+            serving.allSatisfy({ members(of: $0).count == copyCount })
+        {
+            return copyCount - 1
+        }
+        // A shard whose replacements keep failing "releases the newest of them" (`autopilot.md`).
+        let isCluttered = shard.replicas.count(where: isUnreliable) > copyCount
+        return isCluttered && !shard.isInSync(anyOf: [node]) ? 1 : copyCount
+    }
+
+    private func isOnOneHost(_ nodes: [ClusterNode]) -> Bool { Set(nodes.map(\.host)).count == 1 }
+
+    /// Whether the shard is on one host, and a spare or an exchange of replicas could end that.
+    private func canLeaveHost(_ shard: Shard) -> Bool {
+        let own = members(of: shard)
+        guard isOnOneHost(own), state.cutLinks.isEmpty,
+            state.nodes.allSatisfy({ state.impairments[$0.id] == nil && !hasRecentDefect($0.id) })
+        else { return false }
+        if spares.contains(where: { !isOnOneHost(own + [$0]) }) { return true }
+        let mayExchange =
+            state.settings.durability == .async
+            && serving.allSatisfy { staying(in: $0).count >= copyCount }
+        guard mayExchange || !spares.isEmpty else { return false }
+        return serving.map(members).filter { $0.allSatisfy(isUsable) }.contains { partner in
+            partner.dropFirst().contains { replica in
+                let after = partner.filter { $0.id != replica.id } + [own[0]]
+                return !isOnOneHost(own + [replica]) && !isOnOneHost(after)
+                    && Set(after.map(domain)).count >= Set(partner.map(domain)).count
+            }
+        }
+    }
+
+    private func hasRecentDefect(_ id: NodeID) -> Bool {
+        isOnProbation(id) && state.failures[id]?.hasShownDefect == true
+    }
+
     /// The spares that would give the shard another failure domain.
     func separatingSpares(for shard: Shard) -> [ClusterNode] {
         let taken = staying(in: shard).map(domain)
         // "A spare that was impaired or has kept failing comes last" (`autopilot.md`).
-        return spares.filter {
-            !isOnProbation($0.id) || state.failures[$0.id]?.hasShownDefect != true
-        }
-        .filter { !taken.contains(domain(of: $0)) && !state.isCut($0.id, from: shard.primary) }
+        return spares.filter { !hasRecentDefect($0.id) }
+            .filter { !taken.contains(domain(of: $0)) && !state.isCut($0.id, from: shard.primary) }
     }
 
     // MARK: Differences
@@ -235,10 +284,12 @@ struct SpecCensus {
         if members.first?.isLeaving == true, !staying.isEmpty { add("has a leaving primary") }
         let domainCount = Set(staying.map(domain)).count
         if domainCount < min(staying.count, copyCount) {
-            let isBlocked = separatingSpares(for: shard).isEmpty
+            let isBlocked = separatingSpares(for: shard).isEmpty && !canLeaveHost(shard)
             add("has two members in one \(spec.failureDomain)", isBlocked ? .tooFewDomains : nil)
             let all = state.nodes.filter { !isLost($0) && !$0.isLeaving }
-            found[found.count - 1].isTolerated = domainCount == Set(all.map(domain)).count
+            found[found.count - 1].isTolerated =
+                domainCount == Set(all.map(domain)).count
+                && isOnOneHost(staying) == isOnOneHost(all)
         }
         return found
     }

@@ -97,10 +97,8 @@ final class LastingFaultChecker: Checker {
         for node in census.nodesNotNamingPrimary(of: shard) {
             add("H9", "has a primary that \(census.world.describe(node)) does not name")
         }
-        // "If the successor gets the same impairment within about 15 minutes, the plan reports
-        // `impairment_persists`, and no third node is tried" (`autopilot.md`).
-        let causes = faultyMembers[shard.id, default: []].compactMap(census.sickness)
-        let mayAct = !census.isMassFailure && Set(causes).count == causes.count
+        let backoff = backoff(of: shard, in: census)
+        let mayAct = !census.isMassFailure
         let good = census.copies(of: shard).filter(census.isHealthy)
         let couldServe = good.contains { primary in
             !census.state.settings.requiresReplicas
@@ -108,14 +106,16 @@ final class LastingFaultChecker: Checker {
                 || mayAct && census.hasSpare(for: primary)
         }
         if couldServe || census.isWidespread, !census.isServed(shard) {
-            add("H1", "could take writes, and takes none")
+            add("H1", "could take writes, and takes none", extraTime: backoff)
         }
         guard mayAct, let spec = census.state.automation.spec else { return found }
         // "If the shard would then refuse writes for lack of a replica, the handover waits for a
         // spare" (`autopilot.md`).
         let waitsForSpare = census.sickness(of: shard.primary) == .fsyncOverdue && !couldServe
         if census.sickness(of: shard.primary) != nil, !good.isEmpty, !waitsForSpare {
-            add("H3", "keeps its sick primary \(census.world.describe(shard.primary))")
+            add(
+                "H3", "keeps its sick primary \(census.world.describe(shard.primary))",
+                extraTime: backoff)
         }
         // A flapping replica is a copy for most of the time.
         let followers = shard.replicas.filter {
@@ -127,9 +127,22 @@ final class LastingFaultChecker: Checker {
             let replicas = shard.replicas.map { census.world.describe($0) }
             add(
                 "H4", "gets no spare beside \(replicas)",
-                extraTime: spec.repairWait.components.seconds)
+                extraTime: spec.repairWait.components.seconds + backoff)
         }
         return found
+    }
+
+    /// In seconds. "If the successor gets the same impairment, the plan reports
+    /// `impairment_persists`", and the next attempt waits: "twice as long for each further failure
+    /// of the nodes that it has tried" (`autopilot.md`).
+    private func backoff(of shard: Shard, in census: FaultCensus) -> Int64 {
+        let faulty = faultyMembers[shard.id, default: []]
+        let causes = faulty.compactMap(census.sickness)
+        guard Set(causes).count < causes.count, let spec = census.state.automation.spec else {
+            return 0
+        }
+        let count = faulty.reduce(0) { $0 + (census.state.failures[$1]?.failureCount ?? 1) }
+        return spec.repairWait.components.seconds << min(count - 1, 16)
     }
 
     // MARK: The verdict

@@ -11,11 +11,13 @@ import RaftConsensus
 /// such once gossip has said so, or has had the time to.
 ///
 /// - P1: no step leaves keys with fewer copies in sync than the spec has, or lowers the number of
-///   voters. A failover is forced only if an impaired primary has failed to hand over twice.
+///   voters. The exception is one `async` shard at a time whose copies share a host. A failover is
+///   forced only if an impaired primary has failed to hand over twice.
 /// - P2: a member is replaced or removed only after the wait, and not under a maintenance.
 /// - P3: no step is taken in a pause, for a spec that was replaced, without the mode for it, or
 ///   while more than a third of the nodes are down.
-/// - P4: a primary that an operator has chosen stays for the hold.
+/// - P4: a primary that an operator has chosen stays for the hold, and no other shard evens it out
+///   in the first minutes.
 /// - P5: a repair takes a spare in a failure domain that the shard lacks, if there is one.
 /// - P6: a cluster that is converged, or at rest, takes no step.
 final class PlannerChecker: Checker {
@@ -35,6 +37,8 @@ final class PlannerChecker: Checker {
     private static let detectionTime: Int64 = 10_000_000_000
     /// The wall time of a view is an estimate. In milliseconds.
     private static let wallTolerance: Int64 = 100
+    /// In milliseconds.
+    private static let quietTime: Int64 = 300_000 - wallTolerance
 
     /// Of each leader, by the number of the node: its views of the present topology.
     private var views: [Int: [ClusterView]] = [:]
@@ -142,9 +146,10 @@ final class PlannerChecker: Checker {
         }
         switch step.kind {
         case .membership(let change) where change.action != .add && state.holdsKeys(change.shard):
-            let listed = state.shards[change.shard]?.inSync ?? []
-            let count = listed.count { $0.node != change.node && census.isPresent($0.node) }
-            return count < census.copyCount ? ("P1", "leaves \(count) copies in the log") : nil
+            guard let shard = state.shards[change.shard] else { return nil }
+            let count = shard.inSync.count { $0.node != change.node && census.isPresent($0.node) }
+            let needed = census.neededCopyCount(of: shard, without: change.node, for: goal)
+            return count < needed ? ("P1", "leaves \(count) copies in the log") : nil
         case .failover(let request) where request.mode != .graceful:
             // "After two failed handovers the autopilot uses a `forced` failover" (`spec.md`).
             let failedCount = state.jobs.count { job in
@@ -164,12 +169,15 @@ final class PlannerChecker: Checker {
             // the leader's clock is wrong at its start, or jumps later."
             guard world.nodes.allSatisfy({ $0.clock.wallError == 0 }) else { return nil }
             let hold = census.spec.holdTime.wholeMilliseconds - Self.wallTolerance
+            // It spreads no primaries "for five minutes after a manual failover" (`autopilot.md`).
+            let quietTime = census.spec.preferredZones.isEmpty ? min(hold, Self.quietTime) : 0
             let choice = state.jobs.first { job in
                 guard case .failover(let chosen) = job.kind, let end = job.endedAt else {
                     return false
                 }
                 return job.createdBy == world.operatorName && job.status == .succeeded
-                    && chosen.shard == request.shard && abs(step.createdAt - end) < hold
+                    && abs(step.createdAt - end)
+                        < (chosen.shard == request.shard ? hold : quietTime)
             }
             return choice.map { ("P4", "overrules operation \($0.id) within its hold") }
         default: return nil
@@ -230,7 +238,8 @@ final class PlannerChecker: Checker {
         guard census.state.holdsKeys(shard.id) else { return nil }
         guard change.action == .add else {
             let count = census.copies(of: shard).count { $0 != node.id }
-            return count < census.copyCount ? ("P1", "leaves \(count) copies") : nil
+            let needed = census.neededCopyCount(of: shard, without: node.id, for: goal)
+            return count < needed ? ("P1", "leaves \(count) copies") : nil
         }
         // For a maintenance, "the autopilot makes the spare an extra replica" (`maintenance.md`).
         guard goal == .copies, !census.lacksCopyForMaintenance(shard) else { return nil }
@@ -244,7 +253,9 @@ final class PlannerChecker: Checker {
             }
             return max(0, census.copyCount - reliable)
         }
-        if lack(shard) == 0 { return ("P2", "replaces a member that was not down for the wait") }
+        if lack(shard) == 0, !census.lacksFollower(shard) {
+            return ("P2", "replaces a member that was not down for the wait")
+        }
         // "A replica that is being replaced does not count for the failure domains of its shard"
         // (`autopilot.md`), and the census does not know whether its wait is over.
         if shard.replicas.contains(where: census.isUnreliable) { return nil }

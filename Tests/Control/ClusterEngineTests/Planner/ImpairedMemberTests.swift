@@ -225,15 +225,64 @@ import Testing
         #expect(peers == [PlannedCluster.id(2)])
     }
 
-    @Test func `a replacement with the same fault ends the search`() {
+    @Test func `a replacement with the same fault is replaced after a back-off`() {
         var cluster = cluster("ab", spares: "bbb")
         for node in [1, 4] {
             cluster.impair(node, .outOfSync)
             cluster.wait(seconds: 60)
             cluster.step()
         }
+        cluster.wait(seconds: 59)
         cluster.run()
         #expect(cluster.history == ["add 4"] && cluster.blockers == [.impairmentPersists])
+        cluster.wait(seconds: 1)
+        cluster.run()
+        #expect(cluster.history == ["add 4", "add 3", "release 1", "release 4"])
+    }
+
+    @Test func `a shard whose replicas all fail tries again without using up the spares`() {
+        var cluster = cluster("ab", spares: "bbbb")
+        cluster.useSync()
+        for node in [1, 5, 4] {
+            cluster.impair(node, .outOfSync)
+            cluster.wait(seconds: 5)
+            cluster.step()
+        }
+        cluster.wait(seconds: 234)
+        cluster.run()
+        #expect(cluster.history == ["add 5", "add 4"] && cluster.blockers == [.impairmentPersists])
+        cluster.wait(seconds: 1)
+        cluster.step()
+        cluster.step()
+        #expect(cluster.history.dropFirst(2) == ["release 4", "add 3"])
+    }
+
+    @Test func `a failed replacement is kept if there is no other spare to try`() {
+        var cluster = cluster("ab", spares: "bb")
+        cluster.useSync()
+        for node in [1, 3, 2] {
+            cluster.impair(node, .outOfSync)
+            cluster.wait(seconds: 5)
+            cluster.step()
+        }
+        cluster.wait(seconds: 7_200)
+        cluster.run()
+        #expect(cluster.history == ["add 3", "add 2"])
+    }
+
+    @Test func `of two spares that have failed, the one that has been well for longer is tried`() {
+        for (earlier, later) in [(2, 3), (3, 2)] {
+            var cluster = cluster("ab", spares: "bb")
+            cluster.kill(1)
+            for node in [earlier, later] {
+                cluster.wait(seconds: 60)
+                cluster.impair(node, .diskSlow)
+                cluster.wait(seconds: 10)
+                cluster.impair(node, nil)
+            }
+            cluster.step()
+            #expect(cluster.history == ["add \(earlier)"])
+        }
     }
 
     @Test func `a shard that refuses writes gets another spare despite the same fault`() {
@@ -268,20 +317,30 @@ import Testing
         #expect(cluster.taken.count == 1)
     }
 
-    @Test(arguments: [(1, ["hand over 1"]), (2, [])])
-    func `a replica relieves an impaired primary after one crash, but not after two`(
-        crashCount: Int, steps: [String]
-    ) {
+    @Test func `a replica that has just recovered relieves an impaired primary`() {
+        var cluster = cluster("ab", spares: "c")
+        cluster.impair(1, .cpuStarved)
+        cluster.wait(seconds: 12)
+        cluster.impair(1, nil)
+        cluster.impair(0, .cpuStarved)
+        cluster.run()
+        #expect(cluster.history == ["hand over 1"])
+    }
+
+    @Test func `a replica that keeps failing must first be well for as long as it has failed`() {
         var cluster = cluster("ab")
-        for _ in 0..<crashCount {
-            cluster.kill(1)
-            cluster.wait(seconds: 2)
-            cluster.revive(1)
+        for _ in 0..<3 {
             cluster.wait(seconds: 10)
+            cluster.kill(1)
+            cluster.wait(seconds: 5)
+            cluster.revive(1)
         }
         cluster.impair(0, .diskSlow)
+        cluster.wait(seconds: 14)
+        #expect(cluster.plan.steps.isEmpty && cluster.blockers == [.noCandidate])
+        cluster.wait(seconds: 1)
         cluster.run()
-        #expect(cluster.history == steps)
+        #expect(cluster.history == ["hand over 1"])
     }
 
     @Test func `an impaired replica is the last successor, and a forbidden one is none`() {
@@ -304,15 +363,37 @@ import Testing
         #expect(cluster.plan.steps.isEmpty)
     }
 
-    @Test func `a fault that follows the role is reported and not chased`() {
-        var cluster = cluster("abc", replicas: 2)
+    @Test func `a fault that follows the role is reported, and chased ever more slowly`() {
+        var cluster = cluster("ab")
         cluster.impair(0, .diskSlow)
         cluster.run()
-        cluster.impair(0, nil)
-        cluster.impair(1, .diskSlow)
-        cluster.wait(seconds: 600)
+        for (round, minutes) in [1, 1, 2, 2, 4, 4, 8].enumerated() {
+            cluster.impair(round % 2, nil)
+            cluster.impair(1 - round % 2, .diskSlow)
+            cluster.wait(seconds: minutes * 60 - 1)
+            cluster.run()
+            #expect(cluster.taken.count == round + 1 && cluster.blockers == [.impairmentPersists])
+            cluster.wait(seconds: 1)
+            cluster.run()
+            #expect(cluster.taken.count == round + 2)
+        }
+    }
+
+    @Test func `a fault that follows the role is not worth a forced failover`() {
+        var cluster = cluster("ab")
+        cluster.impair(0, .cpuStarved)
         cluster.run()
-        #expect(cluster.history == ["hand over 1"] && cluster.blockers == [.impairmentPersists])
+        cluster.impair(0, nil)
+        cluster.impair(1, .cpuStarved)
+        for _ in 0..<4 {
+            cluster.wait(seconds: 120)
+            cluster.step()
+            cluster.finish(as: .failed(.notReady("no answer")))
+        }
+        let modes = cluster.taken.compactMap { step -> FailoverAccount.Mode? in
+            if case .failover(let request) = step.job { request.mode } else { nil }
+        }
+        #expect(modes == [.graceful, .graceful, .graceful, .graceful, .graceful])
     }
 
     @Test(arguments: [(true, FailoverAccount.Mode.forced), (false, .graceful)])

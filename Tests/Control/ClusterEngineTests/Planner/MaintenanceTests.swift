@@ -281,6 +281,50 @@ import Testing
         #expect(cluster.history.filter { !$0.hasPrefix("hand") } == ["add 4", "release 1"])
     }
 
+    @Test(arguments: [false, true])
+    func `with sync, a borrowed spare that fails is replaced within five seconds`(isImpaired: Bool)
+    {
+        var cluster = cluster("ab", spares: "ccc", isSync: true)
+        cluster.ask(.of(1))
+        cluster.run()
+        cluster.serve()
+        cluster.stop(1)
+        #expect(cluster.history == ["add 4"])
+        if isImpaired { cluster.impair(4, .outOfSync) } else { cluster.kill(4) }
+        cluster.wait(seconds: 4)
+        #expect(cluster.plan.steps.isEmpty)
+        cluster.wait(seconds: 1)
+        cluster.run()
+        #expect(cluster.history.prefix(2) == ["add 4", "add 3"])
+        #expect(cluster.copyCount(of: cluster.shard(of: 0)) == 2)
+    }
+
+    @Test(arguments: [false, true])
+    func `a shard whose window lets it refuse writes still asks for a spare`(isDown: Bool) {
+        var cluster = cluster("ab", isSync: true)
+        cluster.ask(.of(1, accepting: .refusedWrites))
+        cluster.serve()
+        if isDown { cluster.stop(1) } else { cluster.impair(1, .outOfSync) }
+        #expect(cluster.blockers == [])
+        cluster.wait(seconds: 5)
+        #expect(cluster.blockers == [.needsNodes])
+        cluster.addSpare(in: "c")
+        cluster.run()
+        #expect(cluster.history == ["add 2"])
+    }
+
+    @Test func `a shard that refuses writes gets the last spare`() {
+        var cluster = cluster("abc abc", isSync: true)
+        cluster.ask(.of(4, 5, accepting: .refusedWrites))
+        cluster.serve()
+        for node in [4, 5] { cluster.stop(node) }
+        cluster.kill(1)
+        cluster.wait(seconds: 60)
+        let spare = cluster.addSpare(in: "b")
+        cluster.run()
+        #expect(cluster.shard(of: spare).id == cluster.shard(of: 3).id)
+    }
+
     @Test func `the log gives its nodes no slots, no shard and no handover`() {
         var cluster = cluster("ab ab", spares: "c")
         let id = cluster.ask(.of(1, 4))
@@ -375,7 +419,7 @@ import Testing
 }
 
 extension MaintenanceRequest {
-    fileprivate static func of(_ numbers: Int..., accepting tolerance: Tolerance = .none) -> Self {
+    static func of(_ numbers: Int..., accepting tolerance: Tolerance = .none) -> Self {
         var request = Self(.nodes(numbers.map(PlannedCluster.id)))
         request.tolerance = tolerance
         return request
@@ -400,12 +444,8 @@ extension PlannedCluster {
         MaintenanceProspect(of: request, in: view).blockers.map(\.code)
     }
 
-    fileprivate mutating func useSync() {
-        #expect(apply(.configure(SettingsChange(\.durability, .sync))) == .changed)
-    }
-
     @discardableResult
-    fileprivate mutating func ask(_ request: MaintenanceRequest) -> JobID {
+    mutating func ask(_ request: MaintenanceRequest) -> JobID {
         let outcome = start(.maintenance(request))
         guard case .job(let id) = outcome else { preconditionFailure("the log answers \(outcome)") }
         return id
@@ -421,7 +461,7 @@ extension PlannedCluster {
     }
 
     /// Makes the handovers of each maintenance that waits, and grants it if it may be.
-    fileprivate mutating func serve() {
+    mutating func serve() {
         for id in state.openMaintenances.filter({ $0.state == .waiting }).map(\.id) {
             for case .handOver(let request) in plan(of: id).steps {
                 start(.failover(request), by: "maintenance")

@@ -18,7 +18,10 @@ struct PlannedCluster {
     private var index: Revision = 0
     private var nodeCount = 0
 
-    static func id(_ number: Int) -> NodeID { NodeID(high: UInt64(number), middle: 0, low: 7) }
+    /// The number is the id's `middle`. It is also in the digits that messages show.
+    static func id(_ number: Int) -> NodeID {
+        NodeID(high: UInt64(number) << 32, middle: UInt64(number), low: 7)
+    }
 
     /// - Parameters:
     ///   - shards: A word for each shard, with a letter for the zone of each member, the primary
@@ -83,8 +86,8 @@ struct PlannedCluster {
     var history: [String] {
         taken.map { step in
             switch step.job {
-            case .membership(let change): "\(change.action) \(change.node.high)"
-            case .failover(let request): "hand over \(request.successor?.high ?? 0)"
+            case .membership(let change): "\(change.action) \(change.node.middle)"
+            case .failover(let request): "hand over \(request.successor?.middle ?? 0)"
             default: "move"
             }
         }
@@ -128,6 +131,23 @@ struct PlannedCluster {
         var description = NodeDescription()
         change(&description)
         apply(.describeNode(Self.id(number), description))
+    }
+
+    /// Puts the nodes on hosts, with one character for each node. Spaces are skipped.
+    mutating func place(on hosts: String) {
+        for (number, host) in hosts.filter({ $0 != " " }).enumerated() {
+            describe(number) { $0.host = "m\(host)" }
+        }
+    }
+
+    mutating func useSync() {
+        #expect(apply(.configure(SettingsChange(\.durability, .sync))) == .changed)
+    }
+
+    /// Starts a planned failover to the node, as an operator.
+    mutating func promote(_ number: Int) {
+        let shard = shard(of: number).id
+        start(.failover(FailoverRequest(shard: shard, successor: Self.id(number), mode: .graceful)))
     }
 
     /// A replica takes over from a primary. The log goes on listing the node as in sync.
@@ -195,6 +215,7 @@ struct PlannedCluster {
         let due = plan.steps.first { $0.isReady && state.isAutomatic($0.goal, by: spec) }
         guard let due else { return false }
         let before = servingShards.map { (id: $0.id, copyCount: copyCount(of: $0)) }
+        let onOneHost = Impact(in: view).shardsOnOneHost
         let outcome = start(due.job, by: Job.autopilot, for: .step(due.goal, reason: due.reason))
         taken.append(due)
         guard case .job = outcome else {
@@ -203,7 +224,9 @@ struct PlannedCluster {
         }
         for (id, count) in before {
             let left = state.shards[id].map(copyCount) ?? 0
-            #expect(left >= min(count, spec.replicasPerShard + 1), "after \(history)")
+            let mayExchange = onOneHost.contains(id) && state.settings.durability == .async
+            let needed = spec.replicasPerShard + (mayExchange ? 0 : 1)
+            #expect(left >= min(count, needed), "after \(history)")
         }
         return true
     }

@@ -160,6 +160,18 @@ import Testing
         #expect(cluster.primaryZones == "ab")
     }
 
+    @Test func `no other shard evens out an operator's failover for five minutes`() {
+        var cluster = PlannedCluster("ab bc ca", spec(3, 1))
+        cluster.promote(1)
+        #expect(cluster.plan.steps.isEmpty)
+        cluster.finish()
+        cluster.wait(seconds: 299)
+        #expect(cluster.plan.steps.isEmpty && cluster.plan.isConverged)
+        cluster.wait(seconds: 1)
+        cluster.run()
+        #expect(cluster.primaryZones == "abc" && cluster.taken.count == 2)
+    }
+
     @Test func `a step that fails is a blocker, for twice as long each time`() {
         var cluster = PlannedCluster("ab ac", spec(2, 1))
         for delay in [60, 120] {

@@ -65,6 +65,7 @@ struct Provocation {
         case .replicaInPrimaryZone:
             for node in [nodes[0], nodes[3]] { cluster.apply(.labelNode(node, zone: "a")) }
             return (replica, false)
+        case .copiesOnOneHost: return (addHost(), false)
         case .specBlocked: cluster.apply(.automate(.specify(ClusterSpec(replicasPerShard: 1))))
         case .stepsAdvised: adviseRelease()
         case .restoreUnfinished: return (cancelUpload(), false)
@@ -90,6 +91,14 @@ struct Provocation {
         case .reportsMissing: cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }
         }
         return (whole, false)
+    }
+
+    /// - Returns: The subject of the only shard with a replica, which stays on the first host.
+    private func addHost() -> String {
+        var description = NodeDescription()
+        description.host = "other"
+        cluster.apply(.describeNode(nodes[1], description))
+        return "shard:\(shards[0])"
     }
 
     private func loseKeys(_ code: Finding.Code) -> String {

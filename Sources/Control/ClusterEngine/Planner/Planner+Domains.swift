@@ -1,0 +1,236 @@
+// The second goal: the members of a shard are in different failure domains. Where there are too few
+// of those, as in a cluster in one zone, the members are at least not all on one host.
+
+import EmberCluster
+
+extension Planner {
+    /// A shard that takes a spare, and frees one of its replicas for another shard.
+    private typealias Donor = (index: Int, spare: Int)
+
+    // MARK: Differences
+
+    /// A cluster on one machine can match its spec. Its shards still have their blockers.
+    mutating func noteCrowding() {
+        let nodes = (layout.spares + layout.groups.flatMap(\.members)).filter(\.isStaying)
+        let domainCount = Set(nodes.map(\.domain)).count
+        let hasHosts = Set(nodes.map(\.site.host)).count > 1
+        for group in layout.groups where group.isServing {
+            let sharesHost = hasHosts && isCrowded(group) && group.members.areOnOneHost
+            if sharesHost || isCrowded(group, within: domainCount) {
+                differ(.failureDomains, group.subject, crowding(of: group))
+            }
+        }
+    }
+
+    private mutating func explainCrowding(of group: Layout.Group) {
+        let elsewhere = layout.spares.filter { widens(group, $0.site) }
+        if let link = cutLink(againstAdding: elsewhere, to: group) {
+            return addBlocker(by: link, .failureDomains, group.subject, crowding(of: group))
+        }
+        addBlocker(
+            .tooFewDomains, .failureDomains, group.subject,
+            "\(group.name) needs \(more(1))\(whereabouts(beside: group))")
+    }
+
+    private func crowding(of group: Layout.Group) -> String {
+        guard group.members.areOnOneHost, let host = group.staying.first?.node.host else {
+            return "members of \(group.name) share a \(hasZones(group) ? "zone" : "host")"
+        }
+        return "all copies of \(group.name) are on host \(host)"
+    }
+
+    // MARK: Steps
+
+    /// The cheapest way comes first. A spare that joins the group copies one node, and a spare that
+    /// frees the replica of another group copies two. An exchange also costs a copy for a while.
+    mutating func separateMembers() {
+        for index in layout.serving {
+            while canSeparate(layout.groups[index]), replaceReplica(in: index) {}
+        }
+        for index in layout.serving where canSeparate(layout.groups[index]) {
+            let group = layout.groups[index]
+            if let donor = donor(for: group) {
+                // A later plan must see why the donor has a member too many.
+                guard !group.isTouched else { continue }
+                freeReplica(of: donor, because: crowding(of: group))
+                _ = replaceReplica(in: index)
+            } else if !exchangeReplica(of: index) {
+                explainCrowding(of: group)
+            }
+        }
+    }
+
+    /// Gives the group a spare in a place that it lacks, and drops a replica for it.
+    private mutating func replaceReplica(in index: Int) -> Bool {
+        let group = layout.groups[index]
+        guard let spare = bestSpare(for: group), separates(layout.spares[spare], group),
+            !hasRecentDefect(layout.spares[spare])
+        else { return false }
+        add(spare: spare, to: index, for: .failureDomains, because: crowding(of: group))
+        trim(index)
+        return true
+    }
+
+    private mutating func freeReplica(of donor: Donor, because reason: String) {
+        add(spare: donor.spare, to: donor.index, for: .failureDomains, because: reason)
+        trim(donor.index)
+    }
+
+    /// Without a spare, a group on one host releases a replica, which then serves as the spare.
+    ///
+    /// The group lacks that copy until two full syncs are over. The other group keeps all its
+    /// copies, and the loss of the host would have taken all copies of this group anyway.
+    private mutating func exchangeReplica(of index: Int) -> Bool {
+        let group = layout.groups[index]
+        // A shard that lacks a member would take the released replica.
+        guard group.members.areOnOneHost, mayWaitForReplica(group),
+            group.members.allSatisfy({ !hasRecentDefect($0) && !isImpaired($0) }),
+            layout.groups.allSatisfy({ !$0.isServing || $0.stayingCount >= copyCount }),
+            let replica = surplus(of: group)
+        else { return false }
+        var trial = self
+        trial.layout.groups[index].members.removeAll { $0.id == replica.id }
+        trial.layout.spares.append(replica)
+        guard let donor = trial.donor(for: trial.layout.groups[index]) else { return false }
+        let reason = crowding(of: group)
+        let members = group.members + layout.groups[donor.index].members
+        let isDue = isQuiet && members.allSatisfy { $0.inSync != nil && hasReading($0) }
+        if !isDue {
+            let message = """
+                \(group.name) exchanges a replica when all nodes have been up for the repair wait, \
+                and no other change is in progress
+                """
+            addBlocker(.waiting, .failureDomains, group.subject, message)
+        }
+        drop(
+            replica.id, from: index, keeping: copyCount - 1, for: .failureDomains, because: reason,
+            isDeferred: !isDue)
+        freeReplica(of: donor, because: reason)
+        guard let spare = bestSpare(for: layout.groups[index]) else { return true }
+        add(spare: spare, to: index, for: .failureDomains, because: reason)
+        return true
+    }
+
+    /// Frees the replica of another group, if the best spare would leave this one on a single host.
+    /// This is also how an exchange goes on, which would otherwise take its released replica back.
+    mutating func fetchReplicaFromOtherHost(for index: Int) {
+        let group = layout.groups[index]
+        guard mayWaitForReplica(group), !group.isTouched, let spare = bestSpare(for: group),
+            (group.members + [layout.spares[spare]]).areOnOneHost, let donor = donor(for: group)
+        else { return }
+        freeReplica(of: donor, because: "\(group.name) needs a replica on another host")
+    }
+
+    /// With `sync`, a shard that lacks a replica refuses writes or breaks its promise. And the
+    /// repair of a failure takes the quickest way.
+    private func mayWaitForReplica(_ group: Layout.Group) -> Bool {
+        view.state.settings.durability == .async && group.members.allSatisfy(\.isUsable)
+            && !group.hasMaintenance
+    }
+
+    /// Whether no members or slots are changing, so that exchanges do not overlap, and no member
+    /// has just restarted. A rolling restart may reach the primary next, which needs its replica.
+    private var isQuiet: Bool {
+        layout.copyCount == 0 && !layout.isMoving && !view.state.hasOpenMaintenance
+            && layout.groups.filter(\.isServing).allSatisfy { group in
+                !group.isTouched
+                    && group.staying.allSatisfy {
+                        $0.status == .up && $0.aliveFor ?? .zero >= spec.repairWait
+                    }
+            }
+    }
+
+    private func isImpaired(_ member: Layout.Member) -> Bool {
+        view.state.impairments[member.id] != nil
+    }
+
+    // MARK: Donors
+
+    /// A group that can take a spare in exchange for a replica which the needy one lacks.
+    private func donor(for needy: Layout.Group) -> Donor? {
+        let sites = Set(layout.spares.lazy.filter(\.isUsable).map(\.site))
+        guard !sites.isEmpty else { return nil }
+        func helps(_ replica: Layout.Member) -> Bool {
+            separates(replica, needy) && !hasRecentDefect(replica)
+        }
+        // A group that is on one host gains from the change too, which saves another one.
+        let onOneHost = layout.serving.filter { layout.groups[$0].members.areOnOneHost }
+        let spread = layout.serving.filter { !layout.groups[$0].members.areOnOneHost }
+        for index in onOneHost + spread {
+            var group = layout.groups[index]
+            // This test is cheap, and spares most groups the rankings below.
+            let mayHelp = group.replicas.contains { replica in
+                helps(replica) && sites.contains { group.keepsSpread(replacing: replica, by: $0) }
+            }
+            guard mayHelp, isWhole(group), let position = bestSpare(for: group) else { continue }
+            var spare = layout.spares[position]
+            spare.inSync = nil
+            group.members.append(spare)
+            // Later plans choose the surplus anew. If they chose the spare, it would go in circles.
+            guard !hasRecentDefect(spare), let freed = surplus(of: group), freed.id != spare.id,
+                helps(freed), layout.groups[index].keepsSpread(replacing: freed, by: spare.site)
+            else { continue }
+            return (index, position)
+        }
+        return nil
+    }
+
+    // MARK: Queries
+
+    func canSeparate(_ group: Layout.Group) -> Bool { isWhole(group) && isCrowded(group) }
+
+    private func isWhole(_ group: Layout.Group) -> Bool {
+        group.members.count == copyCount && group.members.allSatisfy(\.isUsable)
+            && !group.hasMaintenance
+    }
+
+    /// Whether the group has fewer failure domains than it has members, or should have.
+    ///
+    /// - Parameter limit: It need have no more than so many.
+    private func isCrowded(_ group: Layout.Group, within limit: Int = .max) -> Bool {
+        let members = group.members
+        let domainCount = members.indices.count { index in
+            members[index].isStaying
+                && !members[..<index].contains {
+                    $0.isStaying && $0.domain == members[index].domain
+                }
+        }
+        return domainCount < min(group.stayingCount, copyCount, limit)
+    }
+
+    /// Whether the node can join the group, and would widen it.
+    func separates(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
+        widens(group, member.site) && canJoin(member, group)
+    }
+
+    /// Whether a member at the site would give the group another failure domain, or a second host.
+    private func widens(_ group: Layout.Group, _ site: Site) -> Bool {
+        !group.members.contains { $0.isStaying && $0.domain == site.domain }
+            || group.members.areOnOneHost
+                && !group.members.contains { $0.isStaying && $0.site.host == site.host }
+    }
+
+    /// Whether zones are the failure domains of the group's members.
+    func hasZones(_ group: Layout.Group) -> Bool {
+        spec.failureDomain == .zone && group.members.contains { !$0.node.zone.isEmpty }
+    }
+}
+
+extension [Layout.Member] {
+    /// Whether one host has all of these members that stay.
+    var areOnOneHost: Bool {
+        guard let site = first(where: \.isStaying)?.site else { return false }
+        return allSatisfy { !$0.isStaying || $0.site.isOnHost(of: site) }
+    }
+}
+
+extension Layout.Group {
+    /// Whether the group would lose neither a failure domain nor its second host.
+    fileprivate func keepsSpread(replacing replica: Layout.Member, by site: Site) -> Bool {
+        let others = members.lazy.filter { $0.id != replica.id }
+        let keepsDomains =
+            others.contains { $0.domain == replica.domain }
+            || !others.contains { $0.domain == site.domain }
+        return keepsDomains && others.contains { !$0.site.isOnHost(of: site) }
+    }
+}
