@@ -165,3 +165,102 @@ def test_a_primary_that_is_cut_off_from_all_its_replicas_gets_a_spare(is_leader)
             wait_until(lambda: spares & cluster.copies(primary.shard_id), "a spare in sync", 40,
                        interval=1)
             ledger.await_writes(100)
+
+
+def test_a_borrowed_spare_that_dies_is_replaced():
+    with HostedCluster(1, spares=3) as cluster:
+        cluster.configure(durability="sync")
+        [(primary, replica)] = cluster.shards().values()
+        wait_until(lambda: len(cluster.voters()) == 5, "five voters", 60)
+        cluster.make_leader(primary)
+        with lossless_writes(cluster) as (ledger, *_):
+            window = cluster.post("/v1/maintenance_windows?wait=60s", {"nodes": [replica.address]})
+            assert window["state"] == "granted"
+            copies = cluster.copies(primary.shard_id)
+            [borrowed] = [spare for spare in cluster.spares if spare.id in copies]
+            idle = {spare.id for spare in cluster.spares} - copies
+            cluster.single_out(replica).stop()
+            cluster.single_out(borrowed).kill()
+            wait_until(lambda: idle & cluster.copies(primary.shard_id), "another spare in sync",
+                       REACTION, interval=0.5)
+            ledger.await_writes(100)
+
+
+def test_a_node_that_has_recovered_relieves_a_starved_primary():
+    with HostedCluster(1, spares=1) as cluster, lossless_writes(cluster):
+        [(first, second)] = cluster.shards().values()
+        [spare] = cluster.spares
+        wait_until(lambda: len(cluster.voters()) == 3, "three voters", 60)
+        cluster.make_leader(spare)
+        cluster.single_out(first)
+
+        def await_impairment(node, cause):
+            wait_until(lambda: cluster.impairment(node) == cause, f"the impairment {cause}", 60,
+                       interval=0.5)
+
+        def await_failovers(count, seconds):
+            wait_until(lambda: len(cluster.failovers()) == count, f"failover {count}", seconds,
+                       interval=0.5)
+
+        with cluster.single_out(second).freezing(0.25, 0.31):
+            await_impairment(second, "cpu_starved")
+        await_impairment(second, None)
+        with first.freezing(0.25, 0.31):
+            await_failovers(1, REACTION)
+        await_impairment(first, None)
+
+        # The fault seems to follow the role, so the second attempt waits for the back-off.
+        with second.freezing(0.25, 0.31):
+            await_impairment(second, "cpu_starved")
+            time.sleep(REACTION)
+            assert "impairment_persists" in [item["code"] for item in cluster.plan()["blockers"]]
+            assert len(cluster.failovers()) == 1
+            await_failovers(2, DEFAULT_REPAIR_WAIT)
+
+
+def test_a_replica_that_keeps_stopping_cleanly_is_replaced():
+    with HostedCluster(1, spares=1) as cluster, lossless_writes(cluster):
+        [(primary, replica)] = cluster.shards().values()
+        [spare] = cluster.spares
+        wait_until(lambda: len(cluster.voters()) == 3, "three voters", 60)
+        cluster.single_out(replica)
+        for has_added_up in (False, False, True):
+            replica.stop()
+            time.sleep(DEFAULT_REPAIR_WAIT * 0.4)
+            assert (spare.id in cluster.copies(primary.shard_id)) == has_added_up
+            replica.start()
+            wait_until(lambda: cluster.members()[replica.address]["health"] == "alive",
+                       "its return")
+            time.sleep(2)
+
+
+@pytest.mark.parametrize("durability", ["async", "sync"])
+def test_copies_that_end_up_on_one_host_are_separated(durability):
+    with HostedCluster(2) as cluster, lossless_writes(cluster):
+        cluster.configure(durability=durability)
+        cluster.call("PATCH", SPEC, {"modes": {"shape": "advise", "primaries": "off"}})
+        # As after a drain on Kubernetes, each replica restarts on the machine of its primary.
+        for primary, replica in cluster.shards().values():
+            cluster.single_out(replica).stop()
+            replica.settings |= {"host_label": primary.host.address, "zone": zone_of(primary)}
+            replica.start()
+            cluster.wait()
+        wait_until(lambda: len(cluster.findings("copies_on_one_host")) == 2, "two findings")
+        assert cluster.get("/v1/cluster")["health"] == "degraded"
+        cluster.call("PATCH", SPEC, {"modes": {"shape": "auto"}})
+        if durability == "sync":
+            cluster.assert_quiet(REACTION)
+            assert "add a spare" in cluster.findings("copies_on_one_host")[0]["remedy"]
+            cluster.add_spares("c")
+        cluster.await_shape()
+        assert all(len(set(map(zone_of, members))) == 2 for members in cluster.shards().values())
+
+
+def test_a_manual_failover_is_not_evened_out_at_once():
+    with HostedCluster(3) as cluster:
+        # A node gets no shard in its first ten seconds.
+        time.sleep(10)
+        cluster.operate("/v1/failovers", {"shard_id": cluster.primaries()[0].shard_id})
+        cluster.assert_quiet(REACTION)
+        assert len({zone_of(primary) for primary in cluster.primaries()}) == 2
+        assert len(cluster.failovers()) == 1
