@@ -1,4 +1,5 @@
 import EmberCluster
+import Keyspace
 
 /// The prefixes of the clients that track with `BCAST`, and the keys that have changed under them.
 struct BroadcastTable: Sendable {
@@ -33,22 +34,40 @@ struct BroadcastTable: Sendable {
 
     func hasRoom(for count: Int) -> Bool { subscriptionCount + count <= Self.subscriptionLimit }
 
-    mutating func add(_ client: UInt64, to prefix: [UInt8]) {
-        let end = countPrefixes(through: prefix)
-        if end > 0, prefixes[end - 1].bytes == prefix {
-            prefixes[end - 1].clients.append(client)
-        } else {
-            prefixes.insert(Prefix(bytes: prefix, clients: [client]), at: end)
+    /// Each prefix of the table moves at most once, however many are added.
+    ///
+    /// - Parameter added: All different.
+    mutating func add(_ client: UInt64, to added: [[UInt8]]) {
+        var new: [(position: Int, prefix: Prefix)] = []
+        for bytes in added.sorted(by: { $0.sortsBefore($1) }) {
+            let end = countPrefixes(through: bytes)
+            if end > 0, prefixes[end - 1].bytes == bytes {
+                prefixes[end - 1].clients.append(client)
+            } else {
+                new.append((end, Prefix(bytes: bytes, clients: [client])))
+            }
         }
-        subscriptionCount += 1
+        // The new entries begin as a gap at the end, which moves forward and shrinks.
+        var gapStart = prefixes.count
+        prefixes += new.map(\.prefix)
+        for (index, (position, prefix)) in new.enumerated().reversed() {
+            for old in (position..<gapStart).reversed() { prefixes.swapAt(old, old + index + 1) }
+            prefixes[position + index] = prefix
+            gapStart = position
+        }
+        subscriptionCount += added.count
     }
 
-    /// The client must have this prefix.
-    mutating func remove(_ client: UInt64, from prefix: [UInt8]) {
-        let position = countPrefixes(through: prefix) - 1
-        prefixes[position].clients.removeAll { $0 == client }
-        if prefixes[position].clients.isEmpty { prefixes.remove(at: position) }
-        subscriptionCount -= 1
+    /// The client must have these prefixes.
+    mutating func remove(_ client: UInt64, from removed: [[UInt8]]) {
+        var hasUnused = false
+        for bytes in removed {
+            let position = countPrefixes(through: bytes) - 1
+            prefixes[position].clients.removeAll { $0 == client }
+            if prefixes[position].clients.isEmpty { hasUnused = true }
+        }
+        if hasUnused { prefixes.removeAll(where: \.clients.isEmpty) }
+        subscriptionCount -= removed.count
     }
 
     /// Each byte of the key narrows the range of prefixes. One that ends there is the first of it.
@@ -102,7 +121,7 @@ struct BroadcastTable: Sendable {
     /// Each key once, in the order of their bytes.
     private static func merge(_ changes: [Change]) -> [Change] {
         var merged: [Change] = []
-        for change in changes.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+        for change in changes.sorted(by: { $0.key.sortsBefore($1.key) }) {
             if merged.last?.key != change.key {
                 merged.append(change)
             } else if merged.last?.author != change.author {
@@ -113,7 +132,7 @@ struct BroadcastTable: Sendable {
     }
 
     /// The number of prefixes that do not come after these bytes.
-    private func countPrefixes(through bytes: some Sequence<UInt8>) -> Int {
-        prefixes.partitioningIndex { bytes.lexicographicallyPrecedes($0.bytes) }
+    private func countPrefixes(through bytes: [UInt8]) -> Int {
+        prefixes.partitioningIndex { bytes.sortsBefore($0.bytes) }
     }
 }

@@ -74,13 +74,13 @@ package struct TrackingTable: Sendable {
         guard broadcasts.hasRoom(for: prefixes.count) else { return false }
         clients[client, default: Client()].skipsOwnChanges = skipsOwnChanges
         clients[client]?.prefixes += prefixes
-        for prefix in prefixes { broadcasts.add(client, to: prefix) }
+        broadcasts.add(client, to: prefixes)
         return true
     }
 
     package mutating func disable(_ client: UInt64) {
         guard let removed = clients.removeValue(forKey: client) else { return }
-        for prefix in removed.prefixes { broadcasts.remove(client, from: prefix) }
+        broadcasts.remove(client, from: removed.prefixes)
         if clients.isEmpty { removeAllEntries() }
     }
 

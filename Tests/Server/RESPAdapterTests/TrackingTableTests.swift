@@ -2,6 +2,7 @@ import DataPath
 import EmberCluster
 import Keyspace
 import RESPCodec
+import TestKit
 import Testing
 
 /// A store and its table. Events wait for ``deliver()``, as they do behind a busy thread. One
@@ -103,6 +104,31 @@ private final class TrackedStore: KeyEventSink, @unchecked Sendable {
             store.send("INCR \(changed)")
             let expected = prefixes.filter { changed.starts(with: $0.value) }.keys.sorted()
             #expect(store.invalidations().map(\.client).sorted() == expected, "\(changed)")
+        }
+    }
+
+    @Test func `clients add and remove many prefixes among those of others`() {
+        var random = SplitMix64(seed: 2)
+        var tracked: [UInt64: Set<Int>] = [:]
+        for _ in 0..<60 {
+            let client = 1 + random.next() % 5
+            let known = tracked[client, default: []]
+            if random.below(3) == 0 {
+                store.table.disable(client)
+                tracked[client] = nil
+            } else {
+                let added = Set((0..<8).map { _ in 10 + random.below(40) }).subtracting(known)
+                let isEnabled = store.table.enable(
+                    client, adding: added.map { Array("\($0)".utf8) })
+                #expect(isEnabled)
+                tracked[client] = known.union(added)
+            }
+            #expect(store.table.prefixCount == Set(tracked.values.joined()).count)
+            for number in 10..<50 {
+                store.send("INCR \(number)k")
+                let expected = tracked.filter { $0.value.contains(number) }.keys.sorted()
+                #expect(store.invalidations().map(\.client).sorted() == expected, "\(number)")
+            }
         }
     }
 

@@ -75,6 +75,36 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        ("c b a ab bc", "'b' overlaps with another provided prefix 'bc'"),
+        ("abc abd a", "'abc' overlaps with another provided prefix 'a'"),
+        ("b a a", "'a' overlaps with another provided prefix 'a'"),
+        ("a x xy1", "'x' overlaps with an existing prefix 'xy'"),
+        ("a xz xy1", "'xy1' overlaps with an existing prefix 'xy'"),
+    ])
+    func `the first prefix that overlaps is named`(prefixes: String, error: String) async throws {
+        try await withReader("BCAST PREFIX xy") { _, reader, _ in
+            let options = prefixes.split(separator: " ").map { " PREFIX \($0)" }.joined()
+            try await reader.expectInline(
+                "CLIENT TRACKING ON BCAST" + options, begins: "-ERR Prefix \(error).")
+        }
+    }
+
+    /// If all pairs of prefixes are compared byte by byte, this takes minutes.
+    @Test func `a thousand long prefixes that begin alike are added again and again`() async throws
+    {
+        let start = String(repeating: "p", count: 990)
+        let options = (1_000..<2_024).flatMap { ["PREFIX", "\(start)\($0)"] }
+        try await withNode { _, client in
+            let on = client.request(["CLIENT", "TRACKING", "ON", "BCAST"] + options)
+            client.pour(
+                "CLIENT REPLY OFF\r\n"
+                    + String(repeating: on + "CLIENT TRACKING OFF\r\n", count: 60)
+                    + "CLIENT REPLY ON\r\n" + on)
+            for _ in 0..<2 { try await client.expectReply(is: ok) }
+        }
+    }
+
     @Test func `OPTIN tracks the next command or transaction`() async throws {
         try await withReader("OPTIN") { _, reader, writer in
             try await run("GET {t}a", "CLIENT CACHING YES", "GET {t}b", "GET {t}c", on: reader)

@@ -20,7 +20,7 @@ struct TrackingOptions: Sendable {
 }
 
 enum TrackingCommands {
-    /// Each new prefix of a client is compared with all its others.
+    /// A request that adds a prefix sorts all those of its client.
     private static let prefixLimit = 1_024
     private static let prefixByteLimit = 1_024
 
@@ -146,18 +146,35 @@ enum TrackingCommands {
                 bytes each
                 """)
         }
-        for (index, prefix) in prefixes.enumerated() {
-            try refuseOverlap(of: prefix, with: existing[...], "an existing")
-            try refuseOverlap(of: prefix, with: prefixes[(index + 1)...], "another provided")
+        if let index = firstOverlapping(of: prefixes + existing), index < prefixes.count {
+            try refuseOverlap(of: prefixes[index], with: existing[...], "an existing")
+            try refuseOverlap(
+                of: prefixes[index], with: prefixes[(index + 1)...], "another provided")
         }
         return prefixes
+    }
+
+    /// The position of the first prefix that overlaps with any other; nil if none does. In sorted
+    /// order, a prefix is directly followed by all those that begin with it.
+    private static func firstOverlapping(of prefixes: [[UInt8]]) -> Int? {
+        let order = prefixes.indices.sorted { prefixes[$0].sortsBefore(prefixes[$1]) }
+        guard var shortest = order.first else { return nil }
+        var first: Int?
+        for index in order.dropFirst() {
+            if prefixes[index].hasPrefix(prefixes[shortest]) {
+                first = min(first ?? index, index, shortest)
+            } else {
+                shortest = index
+            }
+        }
+        return first
     }
 
     private static func refuseOverlap(
         of prefix: [UInt8], with others: ArraySlice<[UInt8]>, _ kind: String
     ) throws(CommandError) {
         guard
-            let other = others.first(where: { $0.starts(with: prefix) || prefix.starts(with: $0) })
+            let other = others.first(where: { $0.hasPrefix(prefix) || prefix.hasPrefix($0) })
         else { return }
         let names = [prefix, other].map { String(decoding: $0, as: UTF8.self) }
         throw .line(
@@ -220,7 +237,7 @@ enum TrackingCommands {
         reply.field("redirect", details.redirect)
         reply.bulk("prefixes")
         reply.array(options.prefixes.count)
-        for prefix in options.prefixes.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+        for prefix in options.prefixes.sorted(by: { $0.sortsBefore($1) }) {
             prefix.withUnsafeBytes { reply.bulk($0) }
         }
     }

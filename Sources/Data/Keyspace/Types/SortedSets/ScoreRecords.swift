@@ -200,21 +200,3 @@ struct ScoreRecords {
         }
     }
 }
-
-/// Negative if `left` sorts first, 0 if both are equal. A prefix sorts before the longer string.
-@inline(__always)
-func compareBytes(_ left: UnsafeRawBufferPointer, _ right: UnsafeRawBufferPointer) -> Int {
-    let count = min(left.count, right.count)
-    var offset = 0
-    while offset &+ 8 <= count {
-        let leftWord = left.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
-        let rightWord = right.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
-        if leftWord != rightWord { return leftWord.bigEndian < rightWord.bigEndian ? -1 : 1 }
-        offset &+= 8
-    }
-    while offset < count {
-        if left[offset] != right[offset] { return left[offset] < right[offset] ? -1 : 1 }
-        offset &+= 1
-    }
-    return left.count &- right.count
-}
