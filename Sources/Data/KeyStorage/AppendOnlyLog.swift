@@ -52,6 +52,9 @@ package struct AppendOnlyLog<Storage: Disk> {
         var setAside: SetAsideID? { files.first?.setAside }
     }
 
+    /// Bytes of one write to the disk, so that a large value needs no second copy in memory.
+    private static var outputByteLimit: Int { 1 << 20 }
+
     private let disk: Storage
     private let settings: AppendOnlyLogSettings
     private(set) var segments: [AppendOnlyLogPart]
@@ -153,10 +156,13 @@ package struct AppendOnlyLog<Storage: Disk> {
         if needsSegment(for: batch) { try beginSegment() }
         let last = segments.count - 1
         let before = (nextNumber, bases)
-        output.removeAll(keepingCapacity: output.capacity <= 2 << 20)
-        batch.forEach { add($0, $1) }
+        var writtenCount = 0
+        output.removeAll(keepingCapacity: true)
         do throws(DiskError) {
-            try disk.write(output, to: segments[last].name, at: segments[last].byteCount)
+            try batch.forEach { kind, payload throws(DiskError) in
+                try add(kind, payload, after: &writtenCount)
+            }
+            try writeOutput(after: &writtenCount)
         } catch {
             (nextNumber, bases) = before
             // The part that the kernel has taken would use the reserve, and look like a torn end.
@@ -170,8 +176,8 @@ package struct AppendOnlyLog<Storage: Disk> {
             end += KeyRecord.headByteCount + payload.count
         }
         segments[last].byteCount = end
-        position += output.count
-        unflushedByteCount += output.count
+        position += writtenCount
+        unflushedByteCount += writtenCount
         offset = batch.end
         hasPeers = batch.hasPeers ?? hasPeers
         withholdsCheckpoint = false
@@ -185,15 +191,33 @@ package struct AppendOnlyLog<Storage: Disk> {
             || last.firstNumber < nextNumber && batch.beginsBase
     }
 
-    private mutating func add(_ kind: StoreJournal.Kind, _ payload: UnsafeRawBufferPointer) {
+    /// - Parameter writtenCount: Bytes of the batch that the kernel has. ``output`` follows them.
+    private mutating func add(
+        _ kind: StoreJournal.Kind, _ payload: UnsafeRawBufferPointer, after writtenCount: inout Int
+    ) throws(DiskError) {
+        let start = writtenCount + output.count
         let mark = AppendOnlyLogMark(
-            number: nextNumber, offset: segments[segments.count - 1].byteCount + output.count,
-            position: position + output.count)
-        KeyRecord.append(
-            kind, payload, number: nextNumber, flushed: flushed,
+            number: nextNumber, offset: segments[segments.count - 1].byteCount + start,
+            position: position + start)
+        KeyRecord.appendHead(
+            kind, for: payload, number: nextNumber, flushed: flushed,
             hasCheckpoint: hasCheckpoint && kind != .effects && kind != .copy, to: &output)
         nextNumber += 1
         bases.note(kind, payload, at: mark)
+        var rest = payload[...]
+        while !rest.isEmpty {
+            if output.count >= Self.outputByteLimit { try writeOutput(after: &writtenCount) }
+            let part = rest.prefix(Self.outputByteLimit - output.count)
+            output += UnsafeRawBufferPointer(rebasing: part)
+            rest = rest.dropFirst(part.count)
+        }
+    }
+
+    private mutating func writeOutput(after writtenCount: inout Int) throws(DiskError) {
+        let last = segments.count - 1
+        try disk.write(output, to: segments[last].name, at: segments[last].byteCount + writtenCount)
+        writtenCount += output.count
+        output.removeAll(keepingCapacity: true)
     }
 
     private mutating func noteDirty(_ name: String) {

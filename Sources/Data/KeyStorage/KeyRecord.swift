@@ -55,8 +55,9 @@ struct KeyRecord {
         crc32c(UnsafeRawBufferPointer(rebasing: bytes[4..<byteCount])) == checksum
     }
 
-    static func append(
-        _ kind: StoreJournal.Kind, _ payload: UnsafeRawBufferPointer, number: UInt64,
+    /// Appends the head of a record. The payload has to follow.
+    static func appendHead(
+        _ kind: StoreJournal.Kind, for payload: UnsafeRawBufferPointer, number: UInt64,
         flushed: UInt64, hasCheckpoint: Bool, to output: inout [UInt8]
     ) {
         let start = output.count
@@ -65,11 +66,11 @@ struct KeyRecord {
         output.append(littleEndian: UInt64(payload.count))
         output.append(littleEndian: number)
         output.append(littleEndian: hasCheckpoint ? flushed | checkpointBit : flushed)
-        output += payload
         output.withUnsafeMutableBytes { bytes in
-            let covered = UnsafeRawBufferPointer(rebasing: bytes[(start + 4)...])
-            let checksum = crc32c(covered).littleEndian
-            bytes.storeBytes(of: checksum, toByteOffset: start, as: UInt32.self)
+            var checksum = CRC32C()
+            checksum.add(UnsafeRawBufferPointer(rebasing: bytes[(start + 4)...]))
+            checksum.add(payload)
+            bytes.storeBytes(of: checksum.value.littleEndian, toByteOffset: start, as: UInt32.self)
         }
     }
 }

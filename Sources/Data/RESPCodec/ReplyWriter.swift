@@ -153,9 +153,10 @@ public struct ReplyWriter: ~Copyable {
         if capacity &- count < needed { grow(needed) }
     }
 
+    /// A large value gets some room behind it, so that the next few bytes do not copy it again.
     @inline(never)
     private mutating func grow(_ needed: Int) {
-        reallocate(capacity: max(capacity * 2, count + needed))
+        reallocate(capacity: max(capacity * 2, count + needed + needed / 16))
     }
 
     private mutating func reallocate(capacity newCapacity: Int) {

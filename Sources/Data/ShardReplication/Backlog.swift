@@ -12,12 +12,21 @@ package import Keyspace
 /// `@unchecked`: the backlog alone writes, behind the bytes that it has handed out.
 package final class BacklogBlock: @unchecked Sendable {
     fileprivate let bytes: UnsafeMutableRawBufferPointer
+    /// Owns the bytes of large units; nil if this block owns its bytes.
+    private let owner: EffectBlock?
 
     fileprivate init(byteCount: Int) {
         bytes = .allocate(byteCount: byteCount, alignment: 16)
+        owner = nil
     }
 
-    deinit { bytes.deallocate() }
+    /// A full block with the bytes of `owner` from this position on.
+    fileprivate init(sharing owner: EffectBlock, from position: Int) {
+        bytes = .init(mutating: UnsafeRawBufferPointer(rebasing: owner.bytes[position...]))
+        self.owner = owner
+    }
+
+    deinit { if owner == nil { bytes.deallocate() } }
 }
 
 /// Bytes of the stream that follow each other in memory.
@@ -104,8 +113,12 @@ package struct Backlog: Sendable {
 
     /// - Returns: Whether somebody waits for these bytes.
     package mutating func append(_ unit: EffectUnit) -> Bool {
-        journal?.append(unit)
-        if isKept { unit.forEachPart { add($0) } } else { end += UInt64(unit.byteCount) }
+        if let block = unit.block {
+            share(block.takeUnretainedValue())
+        } else {
+            journal?.append(unit)
+            if isKept { unit.forEachPart { add($0) } } else { end += UInt64(unit.byteCount) }
+        }
         return endWait()
     }
 
@@ -124,8 +137,11 @@ package struct Backlog: Sendable {
     }
 
     private mutating func appendUnits(_ bytes: UnsafeRawBufferPointer) {
-        journal?.append(.effects, bytes)
         marks.note(bytes, at: end)
+        guard bytes.count < EffectBlock.byteCountMin else {
+            return share(EffectBlock(copying: bytes))
+        }
+        journal?.append(.effects, bytes)
         if isKept { add(bytes) } else { end += UInt64(bytes.count) }
     }
 
@@ -168,6 +184,23 @@ package struct Backlog: Sendable {
             used += count
             end += UInt64(count)
         }
+    }
+
+    /// Keeps references to large units. Their first bytes fill the last block.
+    @inline(never)
+    private mutating func share(_ units: EffectBlock) {
+        journal?.append(units)
+        guard isKept else {
+            end += UInt64(units.bytes.count)
+            return
+        }
+        let room = (pieces.last?.block.bytes.count ?? 0) - used
+        add(UnsafeRawBufferPointer(rebasing: units.bytes[..<room]))
+        dropOldest()
+        let block = BacklogBlock(sharing: units, from: room)
+        pieces.append(Piece(block: block, start: end))
+        used = block.bytes.count
+        end += UInt64(used)
     }
 
     /// A large value gets a block of its own, so that it can be read until `byteLimit` more bytes

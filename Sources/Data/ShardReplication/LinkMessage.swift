@@ -426,10 +426,19 @@ extension [UInt8] {
             self += bytes[count...]
             return
         }
+        let size = withUnsafeBytes { EffectHead($0)?.unitByteCount } ?? 0
+        if let capacity = bufferCapacity(for: size, received: self.count) {
+            reserveCapacity(capacity)
+        }
         self += bytes
         let count = try withUnsafeBufferPointer { buffer throws(LinkEnd) in
             try apply(UnsafeRawBufferPointer(buffer))
         }
-        removeFirst(count)
+        // The memory of a large unit is given back.
+        if count >= EffectBlock.byteCountMin {
+            self = Array(self[count...])
+        } else {
+            removeFirst(count)
+        }
     }
 }

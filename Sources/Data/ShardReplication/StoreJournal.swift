@@ -39,6 +39,8 @@ package struct StoreJournal: Sendable {
         private struct Record {
             var kind: Kind
             var start: Int
+            /// Whether its payload is the next one of `blocks`, and not in `bytes`.
+            var isShared = false
         }
 
         /// A buffer that a huge value has made larger is not kept.
@@ -46,6 +48,9 @@ package struct StoreJournal: Sendable {
 
         private var bytes: [UInt8] = []
         private var records: [Record] = []
+        /// Large units, which the backlog has too.
+        private var blocks: [EffectBlock] = []
+        private var sharedByteCount = 0
         /// The stream's offset behind the last record.
         package fileprivate(set) var end: UInt64 = 0
 
@@ -61,7 +66,7 @@ package struct StoreJournal: Sendable {
         package var beginsBase: Bool {
             records.contains { $0.kind == .base || $0.kind == .restart }
         }
-        package var byteCount: Int { bytes.count }
+        package var byteCount: Int { bytes.count + sharedByteCount }
 
         package func contains(_ kind: Kind) -> Bool { records.contains { $0.kind == kind } }
 
@@ -91,15 +96,26 @@ package struct StoreJournal: Sendable {
         private mutating func removeRecords(before first: Int) {
             let start = records[first].start
             bytes.removeFirst(start)
+            blocks.removeFirst(records[..<first].count(where: \.isShared))
+            sharedByteCount = blocks.reduce(0) { $0 + $1.bytes.count }
             records.removeFirst(first)
             for index in records.indices { records[index].start -= start }
         }
 
-        package func forEach(_ body: (Kind, UnsafeRawBufferPointer) -> Void) {
-            bytes.withUnsafeBytes { all in
+        package func forEach<Failure>(
+            _ body: (Kind, UnsafeRawBufferPointer) throws(Failure) -> Void
+        ) throws(Failure) {
+            var shared = blocks.makeIterator()
+            defer { withExtendedLifetime(blocks) {} }
+            try bytes.withUnsafeBufferPointer { buffer throws(Failure) in
+                let all = UnsafeRawBufferPointer(buffer)
                 for (index, record) in records.enumerated() {
+                    if record.isShared, let block = shared.next() {
+                        try body(record.kind, block.bytes)
+                        continue
+                    }
                     let end = index + 1 < records.count ? records[index + 1].start : all.count
-                    body(record.kind, UnsafeRawBufferPointer(rebasing: all[record.start..<end]))
+                    try body(record.kind, UnsafeRawBufferPointer(rebasing: all[record.start..<end]))
                 }
             }
         }
@@ -108,6 +124,8 @@ package struct StoreJournal: Sendable {
         package mutating func removeAll() {
             bytes.removeAll(keepingCapacity: bytes.capacity <= Self.capacityLimit)
             records.removeAll(keepingCapacity: true)
+            blocks = []
+            sharedByteCount = 0
         }
 
         fileprivate mutating func begin(_ kind: Kind) {
@@ -117,8 +135,14 @@ package struct StoreJournal: Sendable {
         /// Extends the last record if it is of the same kind.
         @inline(__always)
         fileprivate mutating func add(_ kind: Kind, _ part: UnsafeRawBufferPointer) {
-            if records.last?.kind != kind { begin(kind) }
+            if records.last?.kind != kind || records.last?.isShared == true { begin(kind) }
             bytes += part
+        }
+
+        fileprivate mutating func add(_ units: EffectBlock) {
+            records.append(Record(kind: .effects, start: bytes.count, isShared: true))
+            blocks.append(units)
+            sharedByteCount += units.bytes.count
         }
 
         fileprivate mutating func add(_ kind: Kind, _ position: JournalPosition) {
@@ -168,6 +192,11 @@ package struct StoreJournal: Sendable {
     mutating func append(_ unit: EffectUnit) {
         unit.forEachPart { batch.add(.effects, $0) }
         byteCount &+= UInt64(unit.byteCount)
+    }
+
+    mutating func append(_ units: EffectBlock) {
+        batch.add(units)
+        byteCount &+= UInt64(units.bytes.count)
     }
 
     /// Units of the stream, or of a copy.

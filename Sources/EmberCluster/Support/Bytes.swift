@@ -38,3 +38,19 @@ extension UInt8 {
     /// The small letter of a capital in ASCII; any other byte stays as it is.
     @inlinable package var lowercased: UInt8 { self &- 0x41 < 26 ? self | 0x20 : self }
 }
+
+/// The capacity for a buffer that receives a large message, so that the buffer need not grow again.
+///
+/// A buffer that doubles leaves as much freed memory behind as it holds, and the allocator keeps
+/// that for a while. But a sender must not get memory for bytes that it only announces, so it has
+/// to send a thirty-second of them first.
+///
+/// - Returns: Nil if the message is small, or too little of it has arrived.
+package func bufferCapacity(for announcedByteCount: Int, received: Int) -> Int? {
+    // The last read also brings the beginning of what follows.
+    let readByteLimit = 1 << 20
+    guard announcedByteCount >= readByteLimit, received >= announcedByteCount / 32 else {
+        return nil
+    }
+    return announcedByteCount + readByteLimit
+}

@@ -38,7 +38,15 @@ struct CommandWriter: ~Copyable {
         commands.array(count + 2)
         commands.bulk(name)
         commands.bulk(key)
-        commands.raw(arguments.bytes)
+        if arguments.count >= EffectBlock.byteCountMin, commands.count < arguments.count / 64 {
+            // The few bytes go in front of the many, so that a large value is not in memory twice.
+            let end = arguments.count
+            arguments.raw(commands.bytes)
+            arguments.bringForward(from: end, to: 0)
+            swap(&arguments, &commands)
+        } else {
+            commands.raw(arguments.bytes)
+        }
         arguments.removeAll()
         count = 0
     }

@@ -91,7 +91,8 @@ final class EffectOutput {
         }
         if let original {
             self.original = nil
-            return append(original)
+            let isLarge = original.count >= EffectBlock.byteCountMin
+            return isLarge ? append(EffectBlock(copying: original)) : append(original)
         }
         appendComposed(from: 0, slot: slot, in: keyspace)
     }
@@ -115,17 +116,34 @@ final class EffectOutput {
         let byteCount = parts.0.count + parts.1.count
         guard byteCount > 0 else { return }
         let head = EffectHead(.commands, slot: slot, in: keyspace, bodyByteCount: byteCount)
+        guard byteCount < EffectBlock.byteCountMin else { return appendLarge(head, from: start) }
         sink.append(EffectUnit(head: head, parts: parts))
         composed.removeAll()
         request = nil
         commandStart = 0
     }
 
-    private func append(_ unit: UnsafeRawBufferPointer) {
+    /// Completes the unit in ``composed``, and gives that memory to the sink.
+    @inline(never)
+    private func appendLarge(_ head: EffectHead, from start: Int) {
+        let end = composed.count
+        withUnsafeBytes(of: head.word) { composed.raw($0) }
+        composed.bringForward(from: end, to: start)
+        copyRequest()
+        let storage = exchange(&composed, with: ReplyWriter(capacity: 256))
+        commandStart = 0
+        append(EffectBlock(adopting: storage, from: start))
+    }
+
+    private func append(_ block: EffectBlock) {
+        withExtendedLifetime(block) { append(block.bytes, in: .passUnretained(block)) }
+    }
+
+    private func append(_ unit: UnsafeRawBufferPointer, in block: Unmanaged<EffectBlock>? = nil) {
         guard let head = EffectHead(unit) else { preconditionFailure("a unit without a head") }
         let body = UnsafeRawBufferPointer(rebasing: unit[EffectHead.byteCount...])
         let nothing = UnsafeRawBufferPointer(start: nil, count: 0)
-        sink.append(EffectUnit(head: head, parts: (body, nothing)))
+        sink.append(EffectUnit(head: head, parts: (body, nothing), block: block))
     }
 
     /// Copies the request, because another effect follows or the command ends.

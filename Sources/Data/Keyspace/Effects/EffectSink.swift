@@ -134,6 +134,8 @@ extension TimeMark {
 package struct EffectUnit {
     let head: EffectHead
     let parts: (UnsafeRawBufferPointer, UnsafeRawBufferPointer)
+    /// Has all bytes of a large unit, and a sink may keep it. Nil for a small unit.
+    package var block: Unmanaged<EffectBlock>?
 
     /// The number of bytes of all parts: by so much the stream's offset grows.
     package var byteCount: Int { head.unitByteCount }
