@@ -1,6 +1,7 @@
 // TLS on a channel of NIO. GnuTLS works on memory here, and the channel does the waiting.
 
 internal import CGnuTLS
+internal import EmberCluster
 internal import Glibc
 internal import HostSystem
 package import NIOCore
@@ -10,6 +11,9 @@ package import NIOCore
 /// Bytes are sealed when they are flushed, in as few records as they fit. So the channel's queue
 /// has only flushed bytes, and an alert cannot push out a reply that must not leave yet. Bytes that
 /// are flushed during the handshake leave at its end.
+///
+/// A server's signature takes up to some milliseconds. So a client's hello waits until the owner of
+/// the event loop gives it a turn, and nothing is signed for a client that has left by then.
 ///
 /// No call into the channel is made from within GnuTLS, because it could call back.
 package final class TLSHandler: ChannelDuplexHandler {
@@ -41,8 +45,14 @@ package final class TLSHandler: ChannelDuplexHandler {
     private let timeout: Duration
     private var phase = Phase.handshake
     private var timer: Scheduled<Void>?
+    /// When the handshake must be complete. Waits for a turn move it.
+    private var deadline = Instant.zero
+    /// Asks for a call of ``takeTurn()``. Nil for a client, and once the server has signed.
+    private var requestTurn: ((TLSHandler) -> Void)?
+    /// Nil unless ``incoming`` waits for a turn.
+    private var wait: (since: Instant, context: ChannelHandlerContext)?
     private var socket: SocketOutput?
-    /// The ciphertext that GnuTLS is reading.
+    /// The ciphertext that GnuTLS is reading, or that waits for a turn.
     private var incoming = ByteBuffer()
     /// Used again for each read, unless a later handler keeps it.
     private var opened = ByteBuffer()
@@ -57,10 +67,15 @@ package final class TLSHandler: ChannelDuplexHandler {
     private var sendsAtOnce = false
 
     /// For a connection that a listener has accepted. Its channel must allow half-closure.
-    package convenience init(accepting channel: any Channel, _ context: TLSContext) throws(TLSError)
-    {
+    ///
+    /// - Parameter requestTurn: Makes the channel's event loop call ``takeTurn()`` later.
+    package convenience init(
+        accepting channel: any Channel, _ context: TLSContext,
+        requestTurn: @escaping (TLSHandler) -> Void
+    ) throws(TLSError) {
         let address = channel.remoteAddress?.ipAddress ?? "?"
         try self.init(.client(address: address) { channel.close(promise: nil) }, context)
+        self.requestTurn = requestTurn
     }
 
     /// For a connection to a server, whose certificate must be for one of the hosts.
@@ -107,17 +122,28 @@ package final class TLSHandler: ChannelDuplexHandler {
     }
 
     private func begin(_ context: ChannelHandlerContext) {
-        timer = context.eventLoop.assumeIsolated().scheduleTask(in: TimeAmount(timeout)) { [self] in
-            fail(TLSError("the TLS handshake timed out"), context)
-        }
+        deadline = NodeClock.now().advanced(by: timeout)
+        checkDeadline(after: timeout, context)
         if !isServer { shakeHands(context) }
+    }
+
+    /// The time for which a hello waits is not the client's fault, and does not count.
+    private func checkDeadline(after delay: Duration, _ context: ChannelHandlerContext) {
+        timer = context.eventLoop.assumeIsolated().scheduleTask(in: TimeAmount(delay)) { [self] in
+            let rest = (wait?.since ?? NodeClock.now()).duration(to: deadline)
+            guard rest > .zero else {
+                return fail(TLSError("the TLS handshake timed out"), context)
+            }
+            checkDeadline(after: max(rest, timeout / 100), context)
+        }
     }
 
     package func handlerRemoved(context: ChannelHandlerContext) {
         discardOutput()
         timer = nil
         socket = nil
-        session.end()
+        session.end(unreadByteCount: incoming.readableBytes)
+        incoming = ByteBuffer()
     }
 
     package func close(
@@ -138,6 +164,7 @@ package final class TLSHandler: ChannelDuplexHandler {
     private func discardOutput() {
         phase = .closed
         timer?.cancel()
+        wait = nil
         unsealed = []
         outgoing = ByteBuffer()
         for promise in exchange(&promises, with: []) {
@@ -170,11 +197,43 @@ package final class TLSHandler: ChannelDuplexHandler {
         fail(error, context)
     }
 
+    // MARK: Turns
+
+    /// False once the connection is closed.
+    package var awaitsTurn: Bool { wait != nil }
+
+    /// Answers the hello that has waited, unless its client has left.
+    package func takeTurn() {
+        guard let (since, context) = wait.take() else { return }
+        guard SocketProbe(context.channel).isConnected else { return context.close(promise: nil) }
+        deadline = deadline.advanced(by: since.duration(to: NodeClock.now()))
+        readIncoming(context)
+        // A hello may come in parts, or a second time with another key share.
+        if session.hasSigned { requestTurn = nil }
+    }
+
+    private func awaitTurn(with input: ByteBuffer, _ context: ChannelHandlerContext) {
+        incoming.writeImmutableBuffer(input)
+        if let error = session.excess(adding: incoming.readableBytes) {
+            return fail(error, context)
+        }
+        guard wait == nil else { return }
+        wait = (NodeClock.now(), context)
+        requestTurn?(self)
+    }
+
     // MARK: Input
 
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard !isInputClosed else { return }
+        if phase == .handshake, requestTurn != nil {
+            return awaitTurn(with: Self.unwrapInboundIn(data), context)
+        }
         incoming = Self.unwrapInboundIn(data)
+        readIncoming(context)
+    }
+
+    private func readIncoming(_ context: ChannelHandlerContext) {
         if phase == .handshake { shakeHands(context) }
         let end = phase == .open ? openRecords() : nil
         // NIO uses its buffer again if nobody else has it.

@@ -123,6 +123,13 @@ package final class TLSSession {
         context.settings.clientAuthentication == .required && !hasCertificate
     }
 
+    /// Whether a server has answered a hello with its signature. These messages end that answer in
+    /// TLS 1.3 and 1.2. A request for another hello does not count.
+    var hasSigned: Bool {
+        let last = gnutls_handshake_get_last_out(handle)
+        return last == GNUTLS_HANDSHAKE_FINISHED || last == GNUTLS_HANDSHAKE_SERVER_HELLO_DONE
+    }
+
     /// The input so far has had a result.
     package func noteProgress() {
         inputCount = 0
@@ -130,11 +137,13 @@ package final class TLSSession {
     }
 
     /// The connection is over.
-    package func end() {
+    ///
+    /// - Parameter unreadByteCount: Bytes that have arrived, and that GnuTLS has not got.
+    package func end(unreadByteCount: Int = 0) {
         guard case .client(let address, _) = peer else { return }
         if hasCertificate { context.forget(ObjectIdentifier(self)) }
         // A check of the port, which sends nothing, is no failure.
-        guard inputCount > 0, !ember_tls_is_established(handle) else { return }
+        guard inputCount + unreadByteCount > 0, !ember_tls_is_established(handle) else { return }
         context.noteFailure(
             of: address,
             failure ?? TLSError("the connection closed before the TLS handshake was completed"))
@@ -147,10 +156,16 @@ package final class TLSSession {
     /// - Returns: The count; -1 if it is too much, with the error set.
     func take(_ count: Int) -> Int {
         inputCount += count
-        guard inputCount > inputLimit else { return count }
-        failure = TLSError("a TLS message exceeds \(inputLimit) bytes")
+        guard let error = excess(adding: 0) else { return count }
+        failure = error
         gnutls_transport_set_errno(handle, EPROTO)
         return -1
+    }
+
+    /// The error for so many more bytes without a result; nil if they are within the limit.
+    func excess(adding count: Int) -> TLSError? {
+        guard inputCount + count > inputLimit else { return nil }
+        return TLSError("a TLS message exceeds \(inputLimit) bytes")
     }
 
     private func receive(_ bytes: UnsafeMutableRawPointer?, _ capacity: Int) -> Int {

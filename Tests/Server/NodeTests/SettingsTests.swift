@@ -28,6 +28,13 @@ import Testing
         #expect(settings.bind == "127.0.0.1")
     }
 
+    @Test func `the listen queue holds a failover's reconnects, and is a setting`() {
+        #expect(read(["--data-dir", "/tmp/d"]).settings.resp.backlog == 4_096)
+        let (settings, problems) = read(["--data-dir", "/tmp/d", "--tcp-backlog", "20000"])
+        #expect(problems == [])
+        #expect(settings.resp.backlog == 20_000)
+    }
+
     @Test func `a Sentinel port is announced as the kind of port that it is`() {
         let (settings, problems) = read([
             "--data-dir", "/tmp/d", "--sentinel-port", "26379", "--announce-sentinel-port", "99",

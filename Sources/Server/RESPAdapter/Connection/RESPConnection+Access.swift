@@ -38,10 +38,25 @@ struct ConnectionAccess {
     /// Bytes of replies since the connection is unauthenticated.
     private var replyByteCount = 0
     private let isConfined: Bool
+    /// The time for a login begins after the TLS handshake, which has a time limit of its own.
+    private(set) var awaitsHandshake: Bool
+    /// Whether the limits of an unauthenticated client hold.
+    private var hasLimits = false
 
     /// - Parameter isConfined: Whether the port takes only some commands, whoever sends them. The
     ///   client is never unrestricted then.
-    init(isConfined: Bool = false) { self.isConfined = isConfined }
+    init(isConfined: Bool = false, awaitsHandshake: Bool = false) {
+        self.isConfined = isConfined
+        self.awaitsHandshake = awaitsHandshake
+    }
+
+    mutating func endHandshake() { awaitsHandshake = false }
+
+    /// - Returns: False if the limits hold already.
+    mutating func beginLimits() -> Bool { !exchange(&hasLimits, with: true) }
+
+    /// - Returns: False if there were none.
+    mutating func endLimits() -> Bool { exchange(&hasLimits, with: false) }
 
     /// Checks a login against the users of this moment, and makes it that of the connection.
     ///
@@ -182,10 +197,13 @@ extension RESPConnection {
     // MARK: Limits before authentication
 
     private func beginLimits() {
-        guard loginDeadline == nil, let channel = context?.channel else { return }
-        loginDeadline = thread.eventLoop.run(after: server.settings.authenticationTimeout) {
-            channel.close(promise: nil)
+        guard let channel = context?.channel else { return }
+        if loginDeadline == nil, !access.awaitsHandshake {
+            loginDeadline = thread.eventLoop.run(after: server.settings.authenticationTimeout) {
+                channel.close(promise: nil)
+            }
         }
+        guard access.beginLimits() else { return }
         parser.limits = .unauthenticated
         try? channel.syncOptions?.setOption(
             .recvAllocator,
@@ -199,8 +217,8 @@ extension RESPConnection {
 
     /// The client has logged in, or is gone.
     func endLimits() {
-        guard let deadline = loginDeadline.take() else { return }
-        deadline.cancel()
+        guard access.endLimits() else { return }
+        loginDeadline.take()?.cancel()
         server.access.removeUnauthenticated(info)
         parser.limits = server.settings.requestLimits
         try? context?.channel.syncOptions?.setOption(

@@ -76,7 +76,9 @@ extension RESPConnection {
                     }
                 }
             case .blank(let count): consumed &+= count
-            case .incomplete: break reading
+            case .incomplete(let missing):
+                announcedByteCount = rest.count &+ missing
+                break reading
             case .invalid(let error):
                 refuse(error, into: &reply)
                 consumed = input.count

@@ -26,8 +26,9 @@ final class RESPConnection: ChannelInboundHandler {
     typealias OutboundOut = ByteBuffer
 
     /// How long the requests of one client are executed before others have their turn. Lower: more
-    /// turns for a long pipeline. Higher: others wait longer.
-    private static let turnNanoseconds: Int64 = 1_000_000
+    /// turns for a long pipeline, each with its own writes to the disk, the replicas and the
+    /// client. Higher: others wait longer.
+    private static let turnNanoseconds: Int64 = 200_000
 
     let server: ServerContext
     let info: ClientInfo
@@ -38,6 +39,8 @@ final class RESPConnection: ChannelInboundHandler {
     var parser: RequestParser
     /// Input that waits: an unfinished request, or requests behind one that answers later.
     var backlog = ByteBuffer()
+    /// Bytes that the last unfinished request has announced so far, with those that have arrived.
+    var announcedByteCount = 0
 
     var inbound = InboundState()
     var outbound = OutboundState()
@@ -64,7 +67,7 @@ final class RESPConnection: ChannelInboundHandler {
     var keyWait: KeyWait?
     /// The waiter of ``keyWait``. Each call carries it, without counting references.
     var waiter: Unmanaged<Waiter>?
-    /// Closes an unauthenticated connection. Nil for all others.
+    /// Closes an unauthenticated connection. Nil for all others, and during a TLS handshake.
     var loginDeadline: Scheduled<Void>?
 
     init(_ server: ServerContext, info: ClientInfo, thread: IOThread) {
@@ -76,7 +79,7 @@ final class RESPConnection: ChannelInboundHandler {
         if info.isTLS { socket.share() }
         parser = RequestParser(limits: server.settings.requestLimits)
         memory = MemoryAccount(server.memory)
-        access = ConnectionAccess(isConfined: info.sentinel != nil)
+        access = ConnectionAccess(isConfined: info.sentinel != nil, awaitsHandshake: info.isTLS)
     }
 
     /// The selected database; nil in the keyspace `slots`. It follows the gate, because the cluster
@@ -128,6 +131,10 @@ final class RESPConnection: ChannelInboundHandler {
         } else if !inbound.isClosing {
             // Moving the unread bytes is worth the cost only when they are the smaller part.
             if backlog.readerIndex > backlog.readableBytes { backlog.discardReadBytes() }
+            let size = exchange(&announcedByteCount, with: 0)
+            if let capacity = bufferCapacity(for: size, received: backlog.readableBytes) {
+                backlog.reserveCapacity(backlog.readerIndex + capacity)
+            }
             backlog.writeBuffer(&input)
             serveBacklog(context)
         }
@@ -153,6 +160,7 @@ final class RESPConnection: ChannelInboundHandler {
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if let established = event as? TLSHandler.Established {
             info.details.withLock { $0.certificateName = established.certificateName }
+            access.endHandshake()
             return logOut()
         }
         if event is AccessChanged {

@@ -22,8 +22,6 @@ import Synchronization
 final class BusyResponder {
     /// The least time between two polls of all sockets.
     private static let interval = Duration.milliseconds(2)
-    /// Connections that one poll accepts from one listener.
-    private static let acceptLimit = 64
 
     private let server: ServerContext
     /// The thread's writer holds half a reply, and its command has exclusive access to it.
@@ -74,6 +72,7 @@ final class BusyResponder {
         if let script = server.scripts.slow.busy(at: start, server.scripts.settings) {
             acceptConnections(on: thread)
             serveConnections(of: thread, during: script)
+            thread.waits.continueHandshakes(for: WaitQueues.handshakeTimeLimit)
         }
         // Many connections take at most a fifth of the script's time.
         let end = NodeClock.now()
@@ -86,7 +85,7 @@ final class BusyResponder {
             for (listener, channel, kind) in acceptors.listeners {
                 guard channel.eventLoop.inEventLoop else { continue }
                 Self.pauseForTurn(channel)
-                for _ in 0..<Self.acceptLimit {
+                for _ in 0..<RESPServer.acceptLimit {
                     guard let socket = listener.accept() else { break }
                     RESPServer.adopt(socket, server, thread, kind)
                 }

@@ -15,6 +15,10 @@ import TransportSecurity
 ///
 /// A server that was started must be stopped before it is let go.
 package final class RESPServer: Sendable {
+    /// Connections that one poll accepts from one listener. Lower: in a storm, clients spend their
+    /// timeout in the listen queue. Higher: connected clients wait longer.
+    static let acceptLimit = 64
+
     let context: ServerContext
     private let group: MultiThreadedEventLoopGroup
     /// One for each event loop.
@@ -219,6 +223,7 @@ package final class RESPServer: Sendable {
         let pause = context.settings.outputPauseBytes
         return ServerBootstrap(group: group)
             .serverChannelOption(.backlog, value: Int32(context.settings.backlog))
+            .serverChannelOption(.maxMessagesPerRead, value: UInt(acceptLimit))
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelOption(.autoRead, value: context.settings.acceptsAtOnce)
             .serverChannelInitializer { channel in
@@ -265,7 +270,13 @@ package final class RESPServer: Sendable {
         if kind.sentinel?.refusesClients(of: context) == true {
             return try pipeline.addHandler(RefusedConnection(error: nil))
         }
-        if let tls = kind.tls { try pipeline.addHandler(TLSHandler(accepting: channel, tls)) }
+        if let tls = kind.tls {
+            try pipeline.addHandler(
+                TLSHandler(accepting: channel, tls) { thread.waits.resumeLater($0) })
+        } else {
+            // Each read would get a turn of its own. TLS passes all reads of a poll on as one.
+            try channel.syncOptions?.setOption(.maxMessagesPerRead, value: 1)
+        }
         let registry = context.registry
         let now = NodeClock.now()
         var info = registry.admit(channel, of: kind, at: now)

@@ -98,8 +98,11 @@ package struct RESPServerSettings: Sendable {
     package var commit: String?
     /// The path of the file with the node's settings, for `INFO`; nil without one.
     package var configFile: String?
-    /// Connections that wait to be accepted; Redis' `tcp-backlog`.
-    package var backlog = 511
+    /// Connections that wait to be accepted; Redis' `tcp-backlog`. The kernel allows no more than
+    /// `net.core.somaxconn`, which has the same default. Lower: when all clients reconnect after a
+    /// failover, the surplus is dropped, and tries again only a second later. Higher: kernel
+    /// memory.
+    package var backlog = 4_096
 
     package init() {}
 

@@ -1,15 +1,20 @@
 import ClusterEngine
 import DataPath
 import EmberCluster
+import HostSystem
 import NIOCore
 import Synchronization
+import TransportSecurity
 
 /// The connections of one I/O thread whose requests wait, and the timers that resume them.
 ///
 /// Owner: the event loop. A timer runs only while its queue has a connection.
 final class WaitQueues {
     /// Long enough to lie in the future when NIO checks for further tasks.
-    private static let turnPause = Duration.microseconds(100)
+    private static let turnPause = Duration.microseconds(20)
+    /// The longest turn of TLS handshakes. Below it they get a quarter of the time that all other
+    /// work has just taken, so that neither new nor connected clients starve.
+    static let handshakeTimeLimit = Duration.milliseconds(10)
     /// How often the gate is refreshed while requests wait. A handover takes milliseconds.
     private static let waitInterval = Duration.milliseconds(1)
     /// The same during `CLIENT PAUSE`, which lasts for seconds.
@@ -19,6 +24,10 @@ final class WaitQueues {
     private let eventLoop: any EventLoop
     /// Connections with more requests than fit one turn, in the order in which they resume.
     private var yielding: [RESPConnection] = []
+    /// TLS handshakes whose hello waits for its answer, in the order of their arrival.
+    private var handshakes: [TLSHandler] = []
+    /// Set from the request for a turn of ``yielding`` and ``handshakes`` until its end.
+    private var isTurnDue = false
     /// Connections that wait for a lease, for slots that change hands, or for room.
     private var waiting: [RESPConnection] = []
     /// Connections whose writes wait for the links, in the order in which they resume.
@@ -51,22 +60,54 @@ final class WaitQueues {
     }
 
     /// Resumes the connection after the loop has polled its sockets.
-    ///
-    /// `execute` is not enough for that: NIO first runs all tasks that are ready, also new ones. So
-    /// a timer starts one connection at a time, and is set again only after that.
     func resumeLater(_ connection: RESPConnection) {
         yielding.append(connection)
-        if yielding.count == 1 { scheduleTurn() }
+        scheduleTurn()
     }
 
+    /// Lets the handshake go on after the loop has polled its sockets.
+    func resumeLater(_ handshake: TLSHandler) {
+        // Clients that have left must not pile up below newer ones.
+        if handshakes.count > 2 * server.registry.count { handshakes.removeAll { !$0.awaitsTurn } }
+        handshakes.append(handshake)
+        scheduleTurn()
+    }
+
+    /// `execute` does not wait for a poll: NIO first runs all tasks that are ready, also new ones,
+    /// and timers that expire meanwhile. So the timer is set by a task of a task, which runs after
+    /// the flush of the present turn, and again only when its work is done.
     private func scheduleTurn() {
-        eventLoop.run(after: Self.turnPause) {
-            // The connection stays in the list meanwhile, so that no second timer is set.
-            let connection = self.yielding[0]
-            connection.takeTurn()
-            precondition(self.yielding.first === connection, "two turns at a time")
-            self.yielding.removeFirst()
-            if !self.yielding.isEmpty { self.scheduleTurn() }
+        guard !exchange(&isTurnDue, with: true) else { return }
+        let start = NodeClock.now()
+        let loop = eventLoop.assumeIsolated()
+        loop.execute {
+            loop.execute {
+                self.eventLoop.run(after: Self.turnPause) { self.takeTurn(waitingSince: start) }
+            }
+        }
+    }
+
+    private func takeTurn(waitingSince start: Instant) {
+        if !yielding.isEmpty { yielding.removeFirst().takeTurn() }
+        if !handshakes.isEmpty {
+            let othersTime = start.duration(to: NodeClock.now())
+            continueHandshakes(for: min(othersTime / 4, Self.handshakeTimeLimit))
+        }
+        isTurnDue = false
+        if !yielding.isEmpty || !handshakes.isEmpty { scheduleTurn() }
+    }
+
+    /// Continues one handshake, and further ones until the time is over.
+    ///
+    /// The newest comes first. When more clients arrive than the thread can sign for, the oldest is
+    /// always about to reach its timeout. In the order of arrival, each signature would come just
+    /// too late, and hardly anybody would get in.
+    func continueHandshakes(for time: Duration) {
+        let end = NodeClock.now().advanced(by: time)
+        while let handshake = handshakes.popLast() {
+            guard handshake.awaitsTurn else { continue }
+            handshake.takeTurn()
+            if NodeClock.now() >= end { return }
         }
     }
 

@@ -204,6 +204,12 @@ extension Setting {
                     low
                     """),
             Setting(
+                "tcp-backlog", \.resp.backlog, .number(1...65_535),
+                help: """
+                    maximum number of Redis connections that wait to be accepted; the kernel \
+                    limits it to net.core.somaxconn
+                    """),
+            Setting(
                 "client-buffer-limit", \.resp.heldInputLimit, .bytes(1 << 20...1 << 30),
                 help: """
                     maximum size of the commands buffered for one client, in a transaction or a \
