@@ -14,8 +14,8 @@ from Tests.Benchmarks.table import Table
 from Tests.Harness.servers import DEFAULT_TIMINGS, Node
 from Tests.Harness.tools import Failure, on_termination
 
-NAMES = """archive backups cache control datatypes endurance failovers impairments imports
-    instructions large-database large-values memory messages moves ports measurements reads
+NAMES = """archive backups cache control datatypes endurance failovers fairness impairments
+    imports instructions large-database large-values memory messages moves ports measurements reads
     replication scripts simulated""".split()
 
 

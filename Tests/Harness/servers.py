@@ -24,8 +24,9 @@ DEFAULT_TIMINGS = {}
 
 
 @functools.cache
-def credentials():
-    """A directory with `secret`, `token`, `ca.crt`, and the P-256 `node.crt` and `node.key`."""
+def credentials(key="ec -pkeyopt ec_paramgen_curve:P-256"):
+    """A directory with `secret`, `token`, `ca.crt`, `node.crt` and `node.key`. `key` is what
+    follows `openssl req -newkey`."""
     directory = pathlib.Path(tempfile.mkdtemp(prefix="ember-credentials-"))
     atexit.register(shutil.rmtree, directory)
     for name in ("secret", "token"):
@@ -35,7 +36,7 @@ def credentials():
                   "node": "-CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE "
                           f"-addext subjectAltName=DNS:localhost,IP:{HOST}"}
     for name, more in extensions.items():
-        run(*f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj "
+        run(*f"openssl req -x509 -newkey {key} -nodes -days 90 -subj "
             f"/CN={name} -keyout {name}.key -out {name}.crt {more}".split(), cwd=directory)
     return directory
 
