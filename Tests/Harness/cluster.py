@@ -1,6 +1,7 @@
 """The one way to start a cluster of nodes, and the same for peers."""
 
 import contextlib
+import shutil
 import signal
 
 from Tests.Harness.network import Host, network
@@ -44,6 +45,10 @@ class Group:
         self.nodes += servers
         for server in servers:
             server.await_start()
+
+    def copy_logs(self, directory):
+        for node in self.nodes:
+            shutil.copy(node.log, directory / f"{node.endpoint[0]}-{node.port}.log")
 
     def at(self, address):
         return next(node for node in self.nodes if node.address == address)
@@ -153,6 +158,11 @@ class Cluster(Group):
                     return self.at(node.get(f"/v1/nodes/{leader}")["address"])
         return None
 
+    def effective_lease_ms(self):
+        """The length in force. Builds that never raise the lease do not report it."""
+        return (self.get("/v1/cluster").get("effective_lease_ms")
+                or self.get("/v1/cluster/config")["lease_ms"])
+
     def member(self, shard_id, role="primary"):
         return next(self.at(node["address"]) for node in self.list("/v1/nodes", "nodes")
                     if node["shard_id"] == shard_id
@@ -179,7 +189,7 @@ class Cluster(Group):
         return items
 
     def configure(self, **settings):
-        self.call("PATCH", "/v1/cluster/config", settings)
+        return self.call("PATCH", "/v1/cluster/config", settings)
 
     def operation(self, job):
         return self.get(f"/v1/operations/{job['id']}")

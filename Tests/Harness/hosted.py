@@ -3,7 +3,6 @@
 import contextlib
 import json
 import pathlib
-import shutil
 import tempfile
 import time
 
@@ -15,6 +14,7 @@ from Tests.Harness.servers import DEFAULT_TIMINGS
 from Tests.Harness.tools import report
 from Tests.Harness.zones import ZonedCluster
 
+DEFAULT_LEASE_MS = 1_500
 # In seconds.
 DEFAULT_REPAIR_WAIT = 60
 VALUE = b"x" * 5_000
@@ -106,8 +106,7 @@ class HostedCluster(ZonedCluster):
 
     def explain(self):
         directory = self.log_directory or pathlib.Path(tempfile.mkdtemp(prefix="ember-logs-"))
-        for node in self.nodes:
-            shutil.copy(node.log, directory / f"{node.host.address}.log")
+        self.copy_logs(directory)
         lines = list(self.timeline.lines)
         try:
             for path in ("cluster", "nodes", "operations", "cluster/findings", "cluster/plan"):

@@ -5,6 +5,7 @@ import http.client
 import itertools
 import os
 import pathlib
+import random
 import re
 import shutil
 import signal
@@ -95,6 +96,8 @@ class Process:
         self.log = self.directory / "log"
         # None while it is not meant to run.
         self.child = None
+        self.suspensions = 0
+        self.suspensions_lock = threading.Lock()
 
     def __enter__(self):
         try:
@@ -143,11 +146,18 @@ class Process:
 
     @contextlib.contextmanager
     def suspended(self):
-        self.child.send_signal(signal.SIGSTOP)
+        """Blocks may overlap, and the process may be killed meanwhile."""
+        self.count_suspensions(+1)
         try:
             yield
         finally:
-            self.child.send_signal(signal.SIGCONT)
+            self.count_suspensions(-1)
+
+    def count_suspensions(self, change):
+        with self.suspensions_lock:
+            self.suspensions += change
+            if child := self.child:
+                child.send_signal(signal.SIGSTOP if self.suspensions else signal.SIGCONT)
 
     def freezing(self, stopped, period):
         """During the block, it is stopped for the first seconds of each period."""
@@ -238,3 +248,38 @@ class Repeater(threading.Thread):
                 time.sleep(self.pause)
         except Exception as error:
             self.error = error
+
+
+class Spells(Repeater):
+    """Lets a process run and stops it in turn, each for 0.5 to 1.5 times `seconds`."""
+
+    def __init__(self, process, seconds, seed):
+        super().__init__()
+        self.process = process
+        self.seconds = seconds
+        self.random = random.Random(seed)
+        self.ended = threading.Event()
+
+    def __exit__(self, *failure):
+        self.is_stopping = True
+        self.ended.set()
+        super().__exit__(*failure)
+
+    def wait(self):
+        self.ended.wait(self.seconds * self.random.uniform(0.5, 1.5))
+
+    def step(self):
+        self.wait()
+        with self.process.suspended():
+            self.wait()
+
+
+def stalling(processes, seconds, seed=1):
+    """Each process is stopped for half of the time, in random spells of about `seconds`, as on
+    virtual machines whose host is overloaded."""
+    return entered(Spells(process, seconds, f"{seed} {number}")
+                   for number, process in enumerate(processes))
+
+
+def paused_together(processes):
+    return entered(process.suspended() for process in processes)

@@ -165,16 +165,18 @@ class Problem(OSError):
 
 
 class Node(Server):
-    """Its clients use the token and the certificate that its settings name."""
+    """Its clients use the token and the certificate that its settings name. `program` and `cli`
+    are the ember-node and the emberctl of another build."""
 
     # For nodes that are created without `timeouts`. The benchmarks replace it.
     timeouts = GENEROUS_TIMEOUTS
 
-    def __init__(self, program=None, port=None, host=None, timeouts=None, **settings):
+    def __init__(self, program=None, port=None, host=None, timeouts=None, cli=None, **settings):
         data = host.data if host else "data"
         super().__init__("ember-node", program or product("ember-node"), port,
                          {"data_dir": data} | settings, host.address if host else HOST)
         self.environment |= self.timeouts if timeouts is None else timeouts
+        self.cli = cli
         self.data = self.directory / data
         self.host = host
         if host:
@@ -207,7 +209,7 @@ class Node(Server):
             variables["EMBER_TOKEN"] = self.token
         if self.url.startswith("https:"):
             variables["EMBER_CA_FILE"] = str(credentials() / "ca.crt")
-        return run(product("emberctl"), *words, **variables)
+        return run(self.cli or product("emberctl"), *words, **variables)
 
     def wait(self, *options, seconds=60):
         """Waits until its cluster has settled. The options are those of `emberctl wait`."""

@@ -58,14 +58,17 @@ class Writer(Repeater):
     def note_success(self):
         """The last command was acknowledged."""
 
+    def note_failure(self, error):
+        self.refusals.add(str(error))
+        time.sleep(0.001)
+
     def step(self):
         sent = time.monotonic()
         self.waiting_since = self.waiting_since or sent
         try:
             self.client(*self.command())
         except redis.RedisError as error:
-            self.refusals.add(str(error))
-            time.sleep(0.001)
+            self.note_failure(error)
             return
         write, server = Write(sent, time.monotonic()), self.client.server
         self.note_success()
@@ -91,8 +94,8 @@ class Writer(Repeater):
 class Ledger(Writer):
     """Appends the next number to its key again and again, each number once."""
 
-    def __init__(self, servers, key, timeout=0.5):
-        super().__init__(servers, key, pause=0.002, timeout=timeout)
+    def __init__(self, servers, key, timeout=0.5, pause=0.002):
+        super().__init__(servers, key, pause, timeout)
         self.count = 0
         # When each number was acknowledged.
         self.kept = {}
