@@ -16,7 +16,7 @@ from Tests.Harness.tools import Failure, on_termination
 
 NAMES = """archive backups cache control datatypes endurance failovers fairness impairments
     imports instructions large-database large-values memory messages moves ports measurements reads
-    replication scripts simulated""".split()
+    replication scripts simulated stalls""".split()
 
 
 def positive(text):
@@ -38,8 +38,10 @@ def parse():
                             f", but not {part}" for part in benchmark.optional))
     parser.add_argument("--small", action="store_true", help="little of everything, to try it")
     for option, default in benchmark.numbers.items():
-        parser.add_argument(f"--{option}", type=positive, metavar="N",
+        parser.add_argument(f"--{option.replace('_', '-')}", type=positive, metavar="N",
                             help=f"by default {default}" if default else None)
+    for option, text in benchmark.switches.items():
+        parser.add_argument(f"--{option.replace('_', '-')}", action="store_true", help=text)
     arguments = parser.parse_intermixed_args(sys.argv[2:])
     if unknown := set(arguments.parts) - set(benchmark.parts):
         parser.error(f"there is no part {unknown.pop()}")

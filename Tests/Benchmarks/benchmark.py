@@ -2,6 +2,8 @@
 
 import contextlib
 import importlib
+import os
+import pathlib
 import time
 
 from Tests.Harness.processes import entered
@@ -10,7 +12,8 @@ from Tests.Harness.tools import name_of, programs_in, redis_server, report, valk
 
 NODE = "ember-node"
 # The options that take a number, with `--small`.
-SMALL = {"rounds": 1, "kills": 2, "seconds": 5, "nodes": 6, "keys": 1_000_000, "segments": 100}
+SMALL = {"rounds": 1, "kills": 2, "seconds": 5, "nodes": 6, "keys": 1_000_000, "segments": 100,
+         "warm_up": 5}
 
 
 def load(name):
@@ -20,11 +23,13 @@ def load(name):
 
 class Benchmark:
     """`parts` has a function `(options, table)` for each name. Those in `optional` run only when
-    they are named. `numbers` are the defaults of the options that take one."""
+    they are named. `numbers` are the defaults of the options that take one, and `switches` has the
+    help of each option without a value."""
 
-    def __init__(self, parts, optional=(), **numbers):
+    def __init__(self, parts, optional=(), switches=None, **numbers):
         self.parts = parts
         self.optional = optional
+        self.switches = switches or {}
         self.numbers = numbers
 
     def run(self, options, table):
@@ -34,16 +39,18 @@ class Benchmark:
 
 
 class Options:
-    """Has an attribute for each of the benchmark's numbers."""
+    """Has an attribute for each of the benchmark's numbers and switches."""
 
-    def __init__(self, benchmark, parts=(), small=False, **numbers):
+    def __init__(self, benchmark, parts=(), small=False, **given):
         self.parts = parts
         self.is_small = small
         # The reference of comparisons, and further ones.
         self.redis = redis_server()
         self.more_peers = programs_in("PEERS")
         for name, default in benchmark.numbers.items():
-            setattr(self, name, numbers.get(name) or self.size(default, SMALL.get(name, default)))
+            setattr(self, name, given.get(name) or self.size(default, SMALL.get(name, default)))
+        for name in benchmark.switches:
+            setattr(self, name, given.get(name, False))
 
     def size(self, full, small):
         return small if self.is_small else full
@@ -52,6 +59,16 @@ class Options:
 def peers():
     """Valkey, if it is installed, and Redis, by their names. Bars are set against the first."""
     return {name_of(program): program for program in (valkey_server(), redis_server()) if program}
+
+
+def baseline():
+    """The settings with which a `Node` runs the build that BASELINE names, or None without one.
+    Our emberctl may expect fields that the other build lacks, so the one beside it is preferred."""
+    if not (path := os.environ.get("BASELINE")):
+        return None
+    program = pathlib.Path(path).resolve()
+    cli = program.with_name("emberctl")
+    return {"program": program, "cli": cli if cli.exists() else None}
 
 
 def alternating(subjects, turn):

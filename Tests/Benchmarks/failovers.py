@@ -8,6 +8,8 @@ acknowledged to the first one that another node acknowledges. A round is one fai
   stopped      a primary is stopped with SIGSTOP
   cut          the primary's host loses its network link; it needs root
   lease        the same at a lease of 450 ms, of the Raft leader and of another primary
+  baseline     killed, and cut with and without the leader, beside the build that
+               BASELINE=/path/to/ember-node names; each may take a tenth longer
   leader       the Raft leader and another primary are killed together
   sync         killed, stopped and leader, with durability sync
   stalls       sync: a replica is killed or stopped
@@ -22,13 +24,14 @@ import functools
 import statistics
 import time
 
-from Tests.Benchmarks.benchmark import Benchmark, in_turn
-from Tests.Benchmarks.cuts import measure_cuts, measure_short_lease
+from Tests.Benchmarks.benchmark import Benchmark, baseline, in_turn
+from Tests.Benchmarks.cuts import (
+    cut_repeatedly, key_of_follower, key_of_leader, measure_cuts, measure_short_lease)
 from Tests.Harness.cluster import SHARDS, Cluster, PeerCluster
 from Tests.Harness.processes import HOST, Process, end, entered, wait_until
 from Tests.Harness.resp import SentinelClient, request_rate
 from Tests.Harness.servers import Peer, PeerSentinel
-from Tests.Harness.tools import report
+from Tests.Harness.tools import Failure, report
 from Tests.Harness.workloads import Writer, writers
 
 # Milliseconds without writes: the median, and the longest.
@@ -45,8 +48,7 @@ def absent(node, how):
     return node.killed() if how == "killed" else node.suspended()
 
 
-def measure_losses(how, options, table, what="primary {}", bars=None, durability="async",
-                   **settings):
+def lose_repeatedly(how, options, durability="async", **settings):
     outages = []
     with (Cluster(replicas=1, durability=durability, **settings) as cluster,
           writers(cluster.nodes) as threads):
@@ -57,7 +59,23 @@ def measure_losses(how, options, table, what="primary {}", bars=None, durability
                 time.sleep(1 if how == "killed" else 0)
             cluster.await_health()
             cluster.acknowledge_failovers()
-    show(table, what.format(how), outages, *bars or BARS[how])
+    return outages
+
+
+def measure_losses(how, options, table, what="primary {}", bars=None, **settings):
+    show(table, what.format(how), lose_repeatedly(how, options, **settings), *bars or BARS[how])
+
+
+def measure_beside_baseline(options, table):
+    if not baseline():
+        raise Failure("the part baseline needs BASELINE=/path/to/ember-node")
+    failures = {
+        "primary killed": lambda build: lose_repeatedly("killed", options, **build),
+        "primary cut off": lambda build: cut_repeatedly(options, key_of_follower, **build)[0],
+        "leader cut off": lambda build: cut_repeatedly(options, key_of_leader, **build)[0]}
+    for what, outages in failures.items():
+        ours, theirs = ([statistics.median(outages(build))] for build in ({}, baseline()))
+        table.compare(f"{what}: p50 beside the baseline, ms", ours, theirs, False, 0.91)
 
 
 def measure_leader(options, table, what="leader and primary killed", durability="async"):
@@ -244,7 +262,9 @@ BENCHMARK = Benchmark(
      "unwitnessed": functools.partial(measure_losses, "killed", what="primary {}, no witness",
                                       bars=(2_000, None), witness="no"),
      "stopped": functools.partial(measure_losses, "stopped"),
-     "cut": measure_cuts, "lease": measure_short_lease, "leader": measure_leader,
+     "cut": measure_cuts, "lease": measure_short_lease, "baseline": measure_beside_baseline,
+     "leader": measure_leader,
      "sync": functools.partial(measure_each_failure, "sync", "sync"),
      "stalls": measure_stalls, "handovers": measure_handovers, "redis": measure_redis,
-     "sentinel": measure_sentinel, "rates": measure_rates}, optional=["cut", "lease"], rounds=20)
+     "sentinel": measure_sentinel, "rates": measure_rates},
+    optional=["cut", "lease", "baseline"], rounds=20)

@@ -43,13 +43,15 @@ class Table:
             " ".join(f"{each:.2f}" for each in ratios), limit.removeprefix(", "),
             verdict.removeprefix(", ")))
 
-    def limit(self, what, values, unit="", bar=None):
-        """The largest value is at most `bar`. `values` may be one number."""
+    def limit(self, what, values, unit="", bar=None, reference=None):
+        """The largest value is at most `bar`. `values` may be one number. `reference` is that of
+        another program, and is only shown."""
         values = values if isinstance(values, (list, tuple)) else [values]
         worst = max(values)
         self.results[what] = Result(worst)
         self.rows.append((
-            what, f"{worst:.1f}{unit}", "", "", " ".join(f"{each:.1f}" for each in values),
+            what, f"{worst:.1f}{unit}", "" if reference is None else f"{reference:.1f}{unit}", "",
+            " ".join(f"{each:.1f}" for each in values),
             *judge(bar, lambda most: worst <= most, "≤", unit)))
 
     def zero(self, what, counts):
