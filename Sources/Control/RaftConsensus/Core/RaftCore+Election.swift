@@ -37,7 +37,7 @@ extension RaftCore {
         if isLeader { return true }
         if Mutant.stickinessMissing.isPlanted { return false }
         guard let leaderContact else { return false }
-        return leaderContact.duration(to: now) < settings.electionTimeout
+        return leaderContact.duration(to: now) < effectiveElectionTimeout
     }
 
     /// This member does not campaign before the deadline, not even as the only voter.
@@ -54,7 +54,7 @@ extension RaftCore {
         settings.heartbeatInterval = heartbeatInterval
         settings.electionTimeout = timeout
         guard settings != before else { return }
-        electionTimeout = settings.drawElectionTimeout(using: &timeouts)
+        drawElectionTimeout()
         if let deadline = leadership?.heartbeatDeadline {
             leadership?.heartbeatDeadline = min(deadline, now.advanced(by: heartbeatInterval))
             leadership?.graceStart = now
@@ -68,6 +68,7 @@ extension RaftCore {
     public mutating func leaderEnded(at now: Instant) {
         guard case .follower(let leader?) = role else { return }
         mayHaveActions = true
+        hasLeaderEnded = true
         leaderContact = nil
         follow(nil, in: term, at: now)
         let before = configuration.members.count {
@@ -89,6 +90,7 @@ extension RaftCore {
 
     /// `isTransfer` when the leader asked for it: voters then do not hold on to that leader.
     mutating func beginElection(isTransfer: Bool, at now: Instant) {
+        if !isTransfer { noteElection(for: term.next, at: now) }
         hardState = HardState(term: term.next, votedFor: id)
         pendingWrite.hardStateChanged = true
         var ballot = Ballot()
@@ -207,13 +209,14 @@ extension RaftCore {
             pendingWrite.hardStateChanged = true
             if Mutant.termNotPersisted.isPlanted { pendingWrite.hardStateChanged = false }
             leaderContact = nil
-            electionTimeout = settings.drawElectionTimeout(using: &timeouts)
+            drawElectionTimeout()
         }
         change(to: .follower(leader: leader))
     }
 
     mutating func heard(leader: RaftID, at now: Instant) {
         follow(leader, in: term, at: now)
+        relaxBackoff(at: now)
         leaderContact = now
         electionDeadline = now.advanced(by: electionTimeout)
     }
@@ -251,6 +254,7 @@ extension RaftCore {
             // Silence counts from here, because this heartbeat gets no answers.
             if isQuiet { leadership?.graceStart = now }
         }
+        relaxBackoff(at: now)
         abortTransferIfOverdue(at: now)
         handOverIfUnfit(at: now)
         stepDownIfQuorumIsSilent(at: now)
@@ -269,14 +273,52 @@ extension RaftCore {
     }
 
     private mutating func stepDownIfQuorumIsSilent(at now: Instant) {
-        guard case .leader(let leadership) = role else { return }
         if Mutant.silentQuorumTolerated.isPlanted { return }
-        let contact = configuration.quorumValue { voter in
+        guard let start = startOfQuorumSilence(at: now),
+            start.duration(to: now) >= effectiveElectionTimeout
+        else { return }
+        noteElection(for: term.next, at: now)
+        follow(nil, in: term, at: now)
+    }
+
+    /// Nil unless this member leads.
+    private func startOfQuorumSilence(at now: Instant) -> Instant? {
+        guard case .leader(let leadership) = role else { return nil }
+        return configuration.quorumValue { voter in
             if voter == id { return now }
             let peer = leadership.peers.first { $0.id == voter }
             return max(peer?.lastContact ?? leadership.graceStart, leadership.graceStart)
         }
-        guard let contact, contact.duration(to: now) >= settings.electionTimeout else { return }
-        follow(nil, in: term, at: now)
+    }
+
+    // MARK: Stalls
+
+    /// This process has not run for the given time. That time counts neither towards an election
+    /// nor towards the leader's check of its quorum, because messages may wait to be read.
+    public mutating func stalled(for length: Duration, at now: Instant) {
+        if let start = startOfQuorumSilence(at: now) {
+            leadership?.graceStart = min(start.advanced(by: length), now)
+        } else if !isSoleVoter {
+            noteStall(at: now)
+            let deadline = electionDeadline.advanced(by: length)
+            putOffElection(until: min(deadline, now.advanced(by: electionTimeout)))
+        }
+    }
+
+    mutating func drawElectionTimeout() {
+        electionTimeout = timeouts.drawElectionTimeout(from: effectiveElectionTimeout)
+    }
+
+    /// The election for this term is not one that the leader has asked for.
+    mutating func noteElection(for term: Term, at now: Instant) {
+        if exchange(&hasLeaderEnded, with: false) { return }
+        backoff.noteElection(for: term, settings, at: now)
+    }
+
+    private mutating func relaxBackoff(at now: Instant) {
+        hasLeaderEnded = false
+        let before = effectiveElectionTimeout
+        backoff.relax(settings, at: now)
+        if effectiveElectionTimeout != before { drawElectionTimeout() }
     }
 }

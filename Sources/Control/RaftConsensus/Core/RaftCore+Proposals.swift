@@ -65,6 +65,17 @@ extension RaftCore {
         return appendAsLeader(.command(command), byteCount: byteCount)
     }
 
+    /// Appends an entry without a command. When it is applied, the disks of a quorum have worked
+    /// since this call.
+    ///
+    /// - Throws: ``RaftRefusal/notLeader(leader:)``, ``RaftRefusal/transferring(to:)`` or
+    ///   ``RaftRefusal/storageIsFull``.
+    public mutating func proposeBarrier() throws(RaftRefusal) -> LogPosition {
+        _ = try requireProposing()
+        mayHaveActions = true
+        return appendAsLeader(.noOp, byteCount: 0)
+    }
+
     func requireLeadership() throws(RaftRefusal) -> Leadership {
         guard case .leader(let leadership) = role else { throw .notLeader(leader: leader) }
         return leadership

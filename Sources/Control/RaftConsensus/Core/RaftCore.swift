@@ -18,7 +18,7 @@
 /// Deviations from the paper: pre-vote and leader stickiness are always on (thesis 9.6, 4.2.3); a
 /// leader without a quorum's answers steps down (6.2); configurations are joint and in force when
 /// appended (4.3); a tick that comes later than the election timeout blames this node and not the
-/// leader.
+/// leader; the election timeout backs off while leaders keep changing.
 public struct RaftCore<Command: Sendable & Equatable>: Sendable {
     /// This member. It need not be in the configuration: a new member waits until a leader adds it.
     public let id: RaftID
@@ -46,9 +46,13 @@ public struct RaftCore<Command: Sendable & Equatable>: Sendable {
     var electionTimeout: Duration
     var timeouts: SplitMix64
     var electionDeadline: Instant
+    var backoff = ElectionBackoff()
 
     /// When a leader was last heard; nil when never since the start or when it was deposed.
     var leaderContact: Instant?
+
+    /// The process of the last leader has ended, so no timeout is to blame for the next election.
+    var hasLeaderEnded = false
 
     /// The last answer to a heartbeat. The same one is not sent twice.
     var lastAnswer: (term: Term, reply: AppendReply)?
@@ -92,7 +96,7 @@ public struct RaftCore<Command: Sendable & Equatable>: Sendable {
         applied = snapshot.index
         durable = log.lastIndex
         timeouts = SplitMix64(seed: generator.next())
-        electionTimeout = settings.drawElectionTimeout(using: &timeouts)
+        electionTimeout = timeouts.drawElectionTimeout(from: settings.electionTimeout)
         electionDeadline = now
         if !isSoleVoter { electionDeadline = now.advanced(by: electionTimeout) }
         precondition(
@@ -149,7 +153,7 @@ extension RaftCore {
         guard now >= nextDeadline else { return }
         mayHaveActions = true
         if isLeader { return tickLeader(at: now) }
-        electionTimeout = settings.drawElectionTimeout(using: &timeouts)
+        drawElectionTimeout()
         let lateness = electionDeadline.duration(to: now)
         noteStall(at: now)
         electionDeadline = now.advanced(by: electionTimeout)
@@ -175,6 +179,9 @@ extension RaftCore {
         where message.term > term && !request.isTransfer && hasLiveLeader(at: now):
             return
         default: break
+        }
+        if case .vote(let request) = message.body, !request.isTransfer, message.term > term {
+            noteElection(for: message.term, at: now)
         }
         if message.term > term { follow(nil, in: message.term, at: now) }
         guard message.term == term else { return answerStale(message, from: peer) }
@@ -221,6 +228,10 @@ extension RaftCore {
     /// The highest index that this member knows to be committed. After a restart it begins at the
     /// snapshot.
     public var commitIndex: LogIndex { committed }
+
+    /// T as this member uses it now: ``RaftSettings/electionTimeout``, or up to
+    /// ``RaftSettings/electionTimeoutMax`` while leaders keep changing.
+    public var effectiveElectionTimeout: Duration { backoff.timeout(settings) }
 
     /// In force now, committed or not.
     public var configuration: RaftConfiguration { configurations.latest.configuration }
@@ -282,9 +293,9 @@ enum MemberRole: Sendable {
     case leader(Leadership)
 }
 
-extension RaftSettings {
-    func drawElectionTimeout(using generator: inout some RandomNumberGenerator) -> Duration {
-        let base = electionTimeout.wholeNanoseconds
-        return .nanoseconds(base + Int64.random(in: 0..<max(base, 1), using: &generator))
+extension SplitMix64 {
+    mutating func drawElectionTimeout(from timeout: Duration) -> Duration {
+        let base = timeout.wholeNanoseconds
+        return .nanoseconds(base + Int64.random(in: 0..<max(base, 1), using: &self))
     }
 }

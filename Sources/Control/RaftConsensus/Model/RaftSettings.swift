@@ -12,6 +12,12 @@ public struct RaftSettings: Hashable, Sendable {
     /// stall; higher prolongs each outage.
     public var electionTimeout: Duration = .milliseconds(300)
 
+    /// T is doubled, up to this length, whenever timeouts have caused three elections within 30 T.
+    /// It is halved again after 60 T without one. Default 3 s. Lower: machines that stall for
+    /// longer keep no leader. Higher: a leader that dies after such a time is replaced later. At or
+    /// below ``electionTimeout``, T never changes.
+    public var electionTimeoutMax: Duration = .seconds(3)
+
     /// Append messages under way to one peer before the leader waits for an answer. Default 64:
     /// fills a 10 ms path at 6,000 messages/s and bounds what a dead connection can hold.
     public var inflightMessageLimit = 64
