@@ -54,8 +54,7 @@ extension ClusterEngine {
     ///
     /// - Parameter deadline: Until when the data path may serve.
     mutating func watchLease(until deadline: Instant, at now: Instant) {
-        guard let duration = holder.stoppedServing(with: deadline, lease: leaseLength, at: now)
-        else { return }
+        guard let duration = holder.stoppedServing(with: deadline, at: now) else { return }
         outbox.log(.leaseEnded(after: duration, why: reasonOfLeaseEnd(at: now)))
     }
 
@@ -118,6 +117,7 @@ extension ClusterEngine {
         condition.secondLeader = splitBrain.secondLeader
         condition.timingConflict = timingConflict
         condition.leaseRisk = holder.delays.risk(to: leaseLength)
+        condition.needsLongerLease = meter.report.neededLease > 0
         return condition
     }
 }

@@ -39,6 +39,7 @@ extension ClusterEngine {
         if evidence.requestOrder.isOvertaken(message, from: peer, isRelayed: relay != nil) {
             return
         }
+        holder.lapse.heardAt = now
         noteRoute(of: message, from: peer, through: relay, at: now)
         evidence.restartWaits.heard(peer, among: state.nodes)
         switch message {

@@ -132,6 +132,7 @@ package struct ClusterEngine: Sendable {
     package mutating func tick(at now: Instant, wallClock milliseconds: Int64) {
         clock.set(wallClock: milliseconds, at: now)
         guard !local.isAdopting else { return }
+        noteStall(at: now)
         if isSilent {
             seekClone(at: now)
             return clock.markDirty(at: now)
@@ -146,6 +147,7 @@ package struct ClusterEngine: Sendable {
     /// A datagram of gossip has arrived; it may be the death notice that a witness sends.
     package mutating func receive(_ packet: GossipPacket, at now: Instant) {
         guard !local.isAdopting, !isSilent else { return }
+        holder.lapse.heardAt = now
         if let end = packet.streamEnd, let shard = replicatedShard(of: packet.sender, packet.boot) {
             evidence.streamEnded(at: end, in: shard)
         }
@@ -273,7 +275,7 @@ package struct ClusterEngine: Sendable {
         let leeway = raft.isLeader ? settings.gossip.probeInterval / 2 : .zero
         return min(
             raft.nextDeadline, gossip.nextDeadline(probeLeeway: leeway), clock.deadline,
-            outbox.routes.deadline)
+            outbox.routes.deadline, meter.nextSample)
     }
 
     /// Everything that the inputs since the last call have led to. Calls, messages and finished
@@ -281,10 +283,12 @@ package struct ClusterEngine: Sendable {
     /// of heartbeats.
     package mutating func takeActions() -> [EngineAction] {
         if let now = clock.takeDirty() {
+            noteStall(at: now)
             runUntilIdle(at: now)
             outbox.routes.endTurn(heartbeat: settings.raft.heartbeatInterval, at: now)
-            measureStall(at: now)
+            watchLapse(at: now)
             measureHealth(at: now)
+            holder.delays.history.expectTurn(by: max(nextDeadline, now))
         }
         return outbox.takeActions()
     }

@@ -66,6 +66,9 @@ package struct InSyncWatch: Sendable {
     package private(set) var committed: [InSyncMember] = []
     /// Members that are expected to stop. When their link ends, they get no time for a new one.
     package var stopping: [InSyncMember] = []
+    /// ``ClusterSettings/stallAllowance``. Members may lag by so much more, because in `sync` a
+    /// shard whose replicas have left the set refuses writes, which is worse than a slow reply.
+    package var stallAllowance = Duration.zero
     /// The set that the log should have. Ascending.
     private var target: [InSyncMember] = []
     /// The set that the log was asked for last, while nobody knows what became of that.
@@ -198,7 +201,7 @@ package struct InSyncWatch: Sendable {
                     && absence + (silences[member] ?? .zero) < max(absenceLimit, settings.lagLimit)
             }
             guard let replica = replicas.first(where: { $0.member == member }) else { return false }
-            let allowance = Self.transferTime(replica)
+            let allowance = Self.transferTime(replica) + stallAllowance
             let keepsUp = isClose(replica, settings.lagLimit, allowance: allowance)
             return (keepsUp || isAdvancing(replica, at: now))
                 && (!isMoving || replica.silence <= Self.moveLimit + allowance)

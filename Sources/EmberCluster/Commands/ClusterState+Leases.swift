@@ -14,18 +14,36 @@ package struct FormerLease: Hashable, Sendable {
 }
 
 extension ClusterSettings {
-    /// No primary holds a longer lease. Nil before the first entry of the log.
-    package var longestLease: Duration? { formerLease?.length ?? leaseLength }
+    /// The length of the leases that are granted now: ``leaseLength``, or more while machines
+    /// stall. Nil before the first entry of the log.
+    public var effectiveLease: Duration? { raisedLease ?? leaseLength }
 
-    /// Keeps the bound for the leases that were granted under the settings before.
+    /// No primary holds a longer lease. Nil before the first entry of the log.
+    package var longestLease: Duration? { formerLease?.length ?? effectiveLease }
+
+    /// Other timeouts between nodes grow by this much while the lease is raised. It is about as
+    /// long as the stalls that have raised the lease, and zero otherwise.
+    package var stallAllowance: Duration { (raisedLease ?? .zero) / 3 }
+
+    /// Brings ``raisedLease`` within the limits, and keeps the bound for the leases that were
+    /// granted under the settings before.
     mutating func noteLeases(of before: ClusterSettings, at index: Revision) {
-        guard let leaseLength, let longest = before.longestLease, leaseLength != before.leaseLength
+        raisedLease = raisedLease.map { min($0, leaseLengthMax) }
+        if let raised = raisedLease, raised <= leaseLength ?? raised { raisedLease = nil }
+        guard let length = effectiveLease, let longest = before.longestLease,
+            length != before.effectiveLease
         else { return }
-        formerLease = longest > leaseLength ? FormerLease(length: longest, revision: index) : nil
+        formerLease = longest > length ? FormerLease(length: longest, revision: index) : nil
     }
 }
 
 extension ClusterState {
+    mutating func adaptLease(to length: Duration, _ index: Revision) {
+        let before = settings
+        settings.raisedLease = length
+        settings.noteLeases(of: before, at: index)
+    }
+
     mutating func expireLeases(before revision: Revision) -> ApplyOutcome {
         guard settings.formerLease?.revision == revision else { return .unchanged }
         settings.formerLease = nil

@@ -165,6 +165,11 @@ public enum Mutant: String, CaseIterable, Sendable {
     case formerLeaseExpiredEarly = "D5-former-lease-expired-early"
     case renewalShortensLease = "D5-renewal-shortens-lease"
 
+    // Timeouts that follow the machines.
+    case oneNodeRaisesLease = "D37-one-node-raises-lease"
+    case ownStallBlamesPrimary = "D37-own-stall-blames-primary"
+    case lapsedLeaseRefuses = "D37-lapsed-lease-refuses"
+
     // Forming by itself.
     case silentFounderIgnored = "D18-silent-founder-ignored"
     case promiseNotAwaited = "D18-promise-not-awaited"

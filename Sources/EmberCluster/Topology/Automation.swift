@@ -125,11 +125,14 @@ public enum AutomationChange: Hashable, Sendable {
     /// These members are down or impaired, and no others. The `stopped` ones show no sign of a
     /// fault. The time is in wall-clock milliseconds since 1970.
     case noteFailures([NodeID], stopped: [NodeID], at: Int64)
+    /// Leases last this long from now on, within the limits ``ClusterSettings/leaseLength`` and
+    /// ``ClusterSettings/leaseLengthMax``.
+    case adaptLease(Duration)
 }
 
 extension ClusterState {
     mutating func automate(_ change: AutomationChange, _ index: Revision) -> ApplyOutcome {
-        let before = (automation, skippedFailovers, failovers, observations)
+        let before = (automation, skippedFailovers, failovers, observations, settings)
         switch change {
         case .pause(let pause):
             guard pause.isValid else { return .refused(.wrongPause) }
@@ -142,6 +145,7 @@ extension ClusterState {
             if spec == nil { failures = OrderedTable() }
         case .noteFailures(let nodes, let stopped, let time):
             noteFailures(of: nodes, stopped: stopped, at: time, index)
+        case .adaptLease(let length): adaptLease(to: length, index)
         case .skip(var skipped):
             guard let shard = shards[skipped.shard] else {
                 return .refused(.unknownShard(skipped.shard))
@@ -171,7 +175,7 @@ extension ClusterState {
             outages = OrderedTable(
                 reported.filter { shards[$0.id]?.primarySince == $0.primarySince })
         }
-        guard before != (automation, skippedFailovers, failovers, observations) else {
+        guard before != (automation, skippedFailovers, failovers, observations, settings) else {
             return .unchanged
         }
         // Nodes that are not in the Raft group poll for a later revision.

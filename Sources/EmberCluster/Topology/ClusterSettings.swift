@@ -52,11 +52,20 @@ public struct ClusterSettings: Hashable, Sendable {
     /// not take over by itself. Default 10 s. Higher: more writes can be lost. Lower: a slow
     /// replica leaves its shard without a successor.
     public var lagMax = Duration.seconds(10)
-    /// How long a primary serves after it has asked for its lease (DESIGN D5). Higher: a failover
-    /// without proof of death waits as much longer. Lower than three election timeouts: the loss of
-    /// the leader stops writes. Nil before the first entry of the log.
+    /// How long a primary serves after it has asked for its lease, while no machines stall (DESIGN
+    /// D5). Higher: a failover without proof of death waits as much longer. Lower than three
+    /// election timeouts: the loss of the leader stops writes. Nil before the first entry of the
+    /// log.
     public var leaseLength: Duration?
-    /// Set from a lowering of ``leaseLength`` until the longer leases have ended.
+    /// The leader raises the lease up to this length while machines stall, and a primary holds
+    /// commands for at most this long while it waits for a lease. Default 10 s. Higher: longer
+    /// stalls cause no failover, but a lost machine is replaced later during them. At or below
+    /// ``leaseLength``, the lease is never raised.
+    public var leaseLengthMax = Duration.seconds(10)
+    /// The length to which the leader has raised the lease; nil while ``leaseLength`` is in force.
+    /// It is not a setting, so a change leaves ``revision`` alone.
+    package var raisedLease: Duration?
+    /// Set from a lowering of ``effectiveLease`` until the longer leases have ended.
     package var formerLease: FormerLease?
     /// Default: ``Voters/auto``. Higher: each commit waits for more nodes. Lower: fewer
     /// simultaneous failures stop all shards.
@@ -114,6 +123,9 @@ extension ClusterSetting {
             8, "lease_ms", .milliseconds(\.leaseLength, ClusterSettings.leaseLengthRange),
             role: .operator,
             redis: "cluster-node-timeout", isRestored: false),
+        ClusterSetting(
+            15, "max_lease_ms", .milliseconds(\.leaseLengthMax, ClusterSettings.leaseLengthRange),
+            role: .operator, isRestored: false),
         // The archive is the remedy for an operator's mistakes, so only an admin changes it, and
         // never by omission. Its settings belong to the location of a cluster, not to its data.
         ClusterSetting(

@@ -33,6 +33,11 @@ package struct HealthReport: Hashable, Sendable {
     package var primarySince: Revision = 0
     /// Members that the node reaches only through another one; at most ``cutPeerLimit``.
     package var cutPeers: [NodeID] = []
+    /// The lease that would outlast the node's recent stalls, in milliseconds; 0 if the cluster's
+    /// shortest lease does.
+    package var neededLease = 0
+    /// Whether the last of these stalls was only seconds ago.
+    package var isStalling = false
 
     package init() {}
 

@@ -46,6 +46,20 @@ extension ClusterService {
         return .no("this node owns \(count) slots but refuses writes, because \(refusal.reason)")
     }
 
+    /// Whether the lease has lapsed, and commands wait for a new one.
+    package var awaitsRenewal: Bool {
+        let term = published.serving.servingTerm
+        return term.leaseDeadline > .zero
+            && (term.leaseDeadline..<max(term.leaseDeadline, term.waitDeadline)).contains(now())
+    }
+
+    /// ``primaryRole`` once the wait for a new lease is over, or after a second. A load balancer
+    /// drops its clients at the first negative answer, although their commands only wait.
+    package func primaryRoleAfterRenewal() async -> RoleVerdict {
+        for _ in 0..<50 where awaitsRenewal { await control.sleep(for: .milliseconds(20)) }
+        return primaryRole
+    }
+
     /// Which thread of the data path is stuck, as one clause; nil if all of them run.
     package var threadStall: String? {
         view.condition.stuckThread.map { "\($0.rawValue) is stuck" }

@@ -25,8 +25,8 @@ package struct HeldReplies<Reply> {
         let condition: ReplyCondition
     }
 
-    /// How long replies wait for a lost lease. Lower: clients lose their connection when a lease is
-    /// renewed late. Higher: clients of a primary that is cut off wait longer.
+    /// How long replies wait for a lost lease, even if commands do not. Lower: clients lose their
+    /// connection after a short cut. Higher: clients of a primary that is cut off wait longer.
     package static var leaselessLimit: Duration { .seconds(2) }
 
     /// Entries before `first` are gone. Not a `Deque`: other modules would get it unspecialized,
@@ -75,7 +75,7 @@ package struct HeldReplies<Reply> {
         case .awaitEffects: return .wait
         case .awaitLease:
             let end = leaseSeenAt.advanced(by: Self.leaselessLimit)
-            return gate.refreshedAt < end ? .wait : .close(removeFirst())
+            return gate.mustWait || gate.refreshedAt < end ? .wait : .close(removeFirst())
         }
     }
 

@@ -118,11 +118,16 @@ extension ServingGate {
             return .openSlot(open, isDiskFull: false)
         }
         if readsCopy { return .readCopy }
-        if mustWait { return .wait(.service) }
         if !request.isWrite, mayReadWhenDown, routing.isOwnedHere(slot) {
             return .serveWithoutLease
         }
-        return .refuse(refusal(of: slot))
+        return mustWait && !isOfOtherShard(slot) ? .wait(.service) : .refuse(refusal(of: slot))
+    }
+
+    /// Whether the answer is a redirect, whatever becomes of this node's lease.
+    private func isOfOtherShard(_ slot: HashSlot) -> Bool {
+        guard case .moved = routing.route(slot) else { return false }
+        return !routing.isReplicatedHere(slot) && !routing.isClaimed(slot)
     }
 
     private func routeWithoutSlot(_ request: Request) -> Verdict {
@@ -137,8 +142,8 @@ extension ServingGate {
         }
         // As in Redis, a replica answers `SCAN` and its kin without `READONLY`.
         if !request.isWrite, routing.isReplica, !routing.isSealed { return .readCopy }
-        if mustWait { return .wait(.service) }
         if !request.isWrite, mayReadWhenDown { return .serveWithoutLease }
+        if mustWait { return .wait(.service) }
         return .refuse(request.isWrite && routing.isReplica && !isLoading ? .readOnly : outage)
     }
 

@@ -128,6 +128,10 @@ package struct ServingGate {
         routing.mayServe(at: now, leaseUntil: term.leaseDeadline)
     }
 
+    /// Whether commands wait because the lease has run out, which can take seconds. Otherwise
+    /// ``mustWait`` is about a handover, which takes milliseconds.
+    package var awaitsRenewal: Bool { mustWait && term.leaseDeadline > .zero }
+
     /// The lease under which commands are executed since the last refresh; nil without one.
     package var replyLease: ReplyLease? {
         guard holdsLease else { return nil }

@@ -7,6 +7,16 @@ import ClusterEngine
 /// one that has waited in ``HeldReplies`` (DESIGN D13). A reply that another thread sends is
 /// checked by its ``ReplyCondition`` alone.
 package struct UnsentReplies {
+    /// What becomes of the replies.
+    package enum Verdict: Sendable {
+        case send
+        /// The lease has lapsed, and this node expects a new one. The caller asks again later.
+        case awaitLease
+        /// They must never leave, so their connection is closed. An error would make the client
+        /// repeat a write that may have happened.
+        case close
+    }
+
     /// The lease under which the first of them was composed; nil if they depend on no key.
     package var lease: ReplyLease?
     /// Whether one of them acknowledges a write.
@@ -21,8 +31,7 @@ package struct UnsentReplies {
     }
 
     /// Sends the effects that the replies depend on to the replicas that keep up (DESIGN D30), and
-    /// says whether the replies may leave now. If not, their connection must be closed: an error
-    /// would make the client repeat a write that may have happened.
+    /// says whether the replies may leave now.
     ///
     /// A process can be stopped between execution and release, and another node can be the primary
     /// when it resumes (DESIGN D5).
@@ -30,18 +39,24 @@ package struct UnsentReplies {
     /// - Parameters:
     ///   - isCommitted: Whether the kernel has all effects so far, or there is no disk.
     ///   - clock: Reads the lease clock.
-    ///   - refreshedGate: See ``ReplyLease/isUnbroken(at:_:)``.
+    ///   - refreshedGate: Called when the lease has ended, to see if it was renewed.
     package mutating func release(
         after effects: EffectProgress, isCommitted: Bool, clock: () -> Instant,
         refreshedGate: () -> ServingGate
-    ) -> Bool {
-        guard isCommitted || !acknowledgesWrite else { return false }
+    ) -> Verdict {
+        guard isCommitted || !acknowledgesWrite else { return .close }
         acknowledgesWrite = false
-        guard let lease = lease.take() else { return true }
+        guard let lease = lease.take() else { return .send }
         if Mutant.repliesBeforeEffects.isPlanted { offset = 0 }
         effects.send(through: offset)
-        if Mutant.repliesLeaveLate.isPlanted { return true }
-        return lease.isUnbroken(at: clock(), refreshedGate)
+        if Mutant.repliesLeaveLate.isPlanted { return .send }
+        if clock() < lease.until { return .send }
+        let gate = refreshedGate()
+        // Another node may have been the primary in between, without these effects.
+        guard gate.routing.primarySince == lease.primarySince else { return .close }
+        if gate.holdsLease { return .send }
+        self.lease = lease
+        return gate.mustWait ? .awaitLease : .close
     }
 }
 

@@ -70,6 +70,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         restraints = (asked.successors, asked.failoverPauseEnd)
         inSync.apply(asked.inSync)
         inSync.stopping = asked.stopping
+        inSync.stallAllowance = settings.stallAllowance
         // A new primary takes writes at once, and a former one takes none any more.
         let isPromoted = assignment.isPrimary && isOther
         if isPromoted { releaseReplies(as: assignment, again: true) }

@@ -36,7 +36,8 @@ package struct Turn: Sendable {
 
     /// Carries out everything, in this order:
     ///
-    /// 1. A lease end that is earlier than the published one.
+    /// 1. A lease end that is earlier than the published one. Commands wait until step 5, because
+    ///    the view may name the node to which they are redirected.
     /// 2. Messages. None of them waits for this disk, and their receivers must write to disk too
     ///    (Raft thesis, 10.2.1). Messages that must wait are part of their write.
     /// 3. Writes.
@@ -48,7 +49,7 @@ package struct Turn: Sendable {
         var isShorter = leaseDeadline < ports.publishedLease
         if Mutant.leaseEndsLate.isPlanted { isShorter = false }
         if Mutant.leaseBeforeRouting.isPlanted, !isShorter { publishLease(through: ports) }
-        if isShorter { publishLease(through: ports) }
+        if isShorter { ports.publishLease(until: leaseDeadline, orWaitUntil: .distantFuture) }
         let (tasks, answers, resumes) = send(through: ports)
         var unsent = answers[...]
         if Mutant.answerBeforeView.isPlanted {
@@ -57,7 +58,7 @@ package struct Turn: Sendable {
         if answers.isEmpty { handOver(tasks, to: ports) }
         if let view { ports.publish(view) }
         if resumes { ports.resume() }
-        if !isShorter { publishLease(through: ports) }
+        publishLease(through: ports)
         for (id, result) in unsent { ports.answer(id, result) }
         if !answers.isEmpty { handOver(tasks, to: ports) }
         for thread in probes { ports.probe(thread) }

@@ -340,6 +340,12 @@ package struct Scenario: Sendable {
         Scenario("cut-links", "links stay cut, and shards must serve through relays") {
             .cutLinks(&$0)
         },
+        Scenario("stalls", "groups of nodes stall or lack CPU time, and shards must serve") {
+            .stalls(&$0)
+        },
+        Scenario("stalls-faults", "stalls raise the lease while nodes crash and are cut off") {
+            .stallsAndFaults(&$0)
+        },
         Scenario("late-returns", "a replaced primary returns with writes that its shard lacks") {
             .lateReturn(&$0)
         },

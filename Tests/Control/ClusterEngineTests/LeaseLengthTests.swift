@@ -99,6 +99,39 @@ import WireCodec
         expectFailover(in: cluster, within: .milliseconds(limit))
     }
 
+    @Test func `a primary that hears nobody refuses commands as soon as its lease lapses`() throws {
+        let cluster = try replicated(longAt: [])
+        lead(0, in: cluster)
+        cluster.cuts = [[0, 1], [1, 2]]
+        #expect(cluster.run(for: .seconds(2)) { !cluster.holdsLease(1) })
+        #expect(cluster.nodes[1].engine?.waitDeadline ?? .distantFuture <= cluster.now)
+    }
+
+    @Test func `a primary that hears its peers holds commands for the longest lease`() throws {
+        let cluster = try replicated(longAt: [])
+        lead(0, in: cluster)
+        cluster.filter = { message, _ in
+            if case .reply(_, .leased) = message { false } else { true }
+        }
+        #expect(cluster.run(for: .seconds(2)) { !cluster.holdsLease(1) })
+        let lapse = cluster.now
+        #expect(
+            cluster.run(for: .seconds(11)) {
+                cluster.nodes[1].engine?.waitDeadline ?? .zero <= cluster.now
+            })
+        #expect(lapse.duration(to: cluster.now) > .milliseconds(9_900))
+    }
+
+    @Test func `a failover waits for a raised lease, also under a new leader`() throws {
+        let cluster = try replicated(longAt: [])
+        lead(1, in: cluster)
+        cluster.expectChange(.automate(.adaptLease(.seconds(6))))
+        cluster.run(for: .seconds(1))
+        let deadline = try #require(cluster.nodes[1].engine?.leaseDeadline)
+        #expect(cluster.now.duration(to: deadline) > .seconds(4))
+        expectFailover(in: cluster, within: .seconds(10))
+    }
+
     @Test func `late grants are reported by the primary`() throws {
         let cluster = try replicated(longAt: [])
         lead(0, in: cluster)

@@ -115,10 +115,10 @@ import Testing
     @Test func `delays count above half of the lease, and for ten minutes`() {
         let lease = Duration.milliseconds(450)
         var watch = DelayWatch()
+        watch.leaseMin = lease
         for (start, length) in [(0, 225), (1_000, 9_000), (20_000, 260), (30_000, 310)] {
             #expect(watch.risk(to: lease) == nil)
-            watch.expectTurn(by: at(start))
-            watch.ran(at: at(start + length), lease: lease)
+            watch.stall(from: at(start), to: at(start + length))
         }
         let expected = LeaseRisk(lease: lease, stall: .milliseconds(260), roundTrip: nil)
         #expect(watch.risk(to: lease) == expected)
@@ -132,8 +132,9 @@ import Testing
     @Test func `requests that one pause has delayed count once`() {
         let lease = Duration.milliseconds(450)
         var watch = DelayWatch()
+        watch.leaseMin = lease
         for start in [0, 90, 180, 270] {
-            watch.waitedForGrant(since: at(start), at: at(600), lease: lease)
+            watch.waitedForGrant(since: at(start), at: at(600))
         }
         #expect(watch.risk(to: lease) == nil)
     }

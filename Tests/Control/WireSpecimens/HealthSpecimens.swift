@@ -30,6 +30,8 @@ extension Draw {
             HealthReport.Link(to: $0.node(), loss: $0.int(0...100))
         }
         report.cutPeers = list(0...2) { $0.node() }
+        report.neededLease = int(0...120_000)
+        report.isStalling = bool()
         return report
     }
 }

@@ -11,6 +11,7 @@ extension Draw {
         settings.formerLease = optional {
             FormerLease(length: $0.leaseLength(), revision: $0.counter())
         }
+        if bool() { settings.raisedLease = leaseLength() }
         return settings
     }
 

@@ -29,6 +29,7 @@ extension Draw {
         let commands: [ClusterCommand] = [
             .automate(.specify(spec())), .automate(.specify(nil)),
             .automate(.noteFailures([node()], stopped: [node()], at: time())),
+            .automate(.adaptLease(leaseLength())),
             .automate(.pause(pause(of: .autopilot))), .automate(.resume(.autopilot)),
             .describeNode(node(), labelled), .describeNode(node(), marked),
             .updateJob(jobID(), .maintenance(.grant(inSyncMembers(), at: time()))),

@@ -20,13 +20,26 @@ import Testing
         #expect(rules.findings(.leaseAtRisk).map(\.commands) == [[checks]])
     }
 
+    @Test func `a raised lease is a finding, and at its maximum the advice is to raise that`()
+        throws
+    {
+        var draft = ViewDraft.three
+        draft.state.settings.raisedLease = draft.state.settings.leaseLengthMax
+        var rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 60_000)
+        let found = try #require(rules.findings(.leaseRaised).first)
+        #expect(found.evidence.contains("from 1500 ms to 10000 ms"))
+        rules.answers = [answer(of: node(1), stall: 6_000), answer(of: node(2), stall: 5_500)]
+        let raise = Finding.Command.shell("emberctl config set max_lease_ms=18000")
+        #expect(rules.findings(.leaseAtRisk).map(\.commands) == [[raise]])
+    }
+
     @Test func `one finding has the delays of the node that needs the longest lease`() throws {
         let view = ClusterService(ScriptedControl(.three)).view
         var rules = FindingRules(view, ClusterSummary(view), wallTime: 60_000)
         rules.answers = [answer(of: node(1), stall: 240), answer(of: node(2), stall: 410)]
         let found = rules.findings(.leaseAtRisk)
         try #require(found.count == 1)
-        let delays = "stalls of 410 ms and round trips of 230 ms or more; lease_ms is 450"
+        let delays = "stalls of 410 ms and round trips of 230 ms or more; the lease is 450 ms"
         #expect(found[0].evidence.contains(delays))
         #expect(found[0].commands == [.shell("emberctl config set lease_ms=1250")])
         #expect(rules.findings(.nodeCheckFailed).isEmpty)

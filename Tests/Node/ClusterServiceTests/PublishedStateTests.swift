@@ -203,7 +203,7 @@ import Testing
         #expect(published.leaseDeadline == .zero)
         published.publishLease(until: Instant(nanoseconds: 77))
         #expect(published.leaseDeadline == Instant(nanoseconds: 77))
-        #expect(published.serving.servingTerm.waitDeadline == .zero)
+        #expect(published.serving.servingTerm.waitDeadline == Instant(nanoseconds: 77))
         published.publishLease(until: .zero, orWaitUntil: Instant(nanoseconds: 99))
         #expect(published.leaseDeadline == .zero)
         #expect(published.serving.servingTerm.waitDeadline == Instant(nanoseconds: 99))

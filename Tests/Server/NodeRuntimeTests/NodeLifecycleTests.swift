@@ -3,6 +3,7 @@ import ClusterService
 import DataPath
 import EmberCluster
 import GossipProtocol
+import HostSystem
 import NodeDriver
 import NodeRuntime
 import RaftConsensus
@@ -54,7 +55,9 @@ import WireCodec
         let data = EmptyDataSide(isReady: false)
         let node = try await TestNode.start(directory("a"), data: data)
         let published = node.runtime.published
-        await node.sees("commands wait") { _ in published.serving.servingTerm.waitDeadline > .zero }
+        await node.sees("commands wait") { _ in
+            ServingGate(published.serving, at: NodeClock.now()).mustWait
+        }
         #expect(published.leaseDeadline == .zero)
         data.becomeReady()
         await node.isReady()

@@ -71,7 +71,7 @@ import Testing
         let end = Instant.zero.advanced(by: .seconds(1))
         published.publishLease(until: end)
         let lease = ServingGate(published.serving, at: .zero).replyLease
-        func leaves(at now: Instant, isCommitted: Bool = true) -> Bool {
+        func verdict(at now: Instant, isCommitted: Bool = true) -> UnsentReplies.Verdict {
             var unsent = UnsentReplies(lease: lease, acknowledgesWrite: true)
             return unsent.release(
                 after: published.effects, isCommitted: isCommitted, clock: { now }
@@ -79,12 +79,19 @@ import Testing
                 ServingGate(published.serving, at: now)
             }
         }
-        #expect(leaves(at: .zero) && !leaves(at: .zero, isCommitted: false) && !leaves(at: end))
+        #expect(verdict(at: .zero) == .send)
+        #expect(verdict(at: .zero, isCommitted: false) == .close)
+        #expect(verdict(at: end) == .close)
+        published.publishLease(until: end, orWaitUntil: end.advanced(by: .seconds(10)))
+        #expect(verdict(at: end) == .awaitLease)
+        #expect(verdict(at: end.advanced(by: .seconds(10))) == .close)
         published.publishLease(until: .distantFuture)
-        #expect(leaves(at: end))
+        #expect(verdict(at: end) == .send)
         fixture.revision += 1
         fixture.primarySince = 41
         published.publish(fixture.view, at: end)
-        #expect(!leaves(at: end))
+        #expect(verdict(at: end) == .close)
+        published.publishLease(until: end, orWaitUntil: .distantFuture)
+        #expect(verdict(at: end) == .close)
     }
 }

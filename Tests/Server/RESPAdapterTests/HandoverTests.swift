@@ -5,12 +5,65 @@ import Glibc
 import HostSystem
 import Keyspace
 import RESPAdapter
+import TestKit
 import Testing
 
 /// What clients see while their node loses a shard, or gets one (DESIGN D5, D6).
 @Suite struct HandoverTests {
     /// An instant that no test reaches.
     private var later: Instant { NodeClock.now().advanced(by: .seconds(600)) }
+
+    /// The lease has just lapsed, and the node expects a new one.
+    private func lapse(_ published: PublishedState) {
+        published.publishLease(until: NodeClock.now(), orWaitUntil: later)
+    }
+
+    @Test func `a command that waits for a new lease is dropped if its client leaves`()
+        async throws
+    {
+        try await withNode { node, client in
+            let leaver = try await node.client()
+            try await leaver.expect("PING", is: "+PONG\r\n")
+            lapse(node.control.published)
+            try await client.send("INCR k\r\n")
+            try await leaver.send("INCRBY k 100\r\n")
+            try await leaver.closeOutput()
+            try await leaver.waitForClose()
+            node.control.published.publishLease(until: .distantFuture)
+            try await client.expectReply(is: ":1\r\n")
+            try await client.expect("GET", "k", is: "$1\r\n1\r\n")
+        }
+    }
+
+    @Test(arguments: [true, false])
+    func `the reply to a command that ran before a stall waits for the next lease`(
+        isRenewed: Bool
+    ) async throws {
+        try await withNode { node, client in
+            let published = node.control.published
+            // The script begins under the lease, and outlasts it.
+            let script = """
+                local function now() local t = redis.call('TIME') return t[1] + t[2] / 1e6 end
+                local count, start = redis.call('INCR', KEYS[1]), now()
+                while now() < start + 1.2 do end
+                return count
+                """
+            let other = try await node.client()
+            let end = NodeClock.now().advanced(by: .seconds(1))
+            published.publishLease(until: end, orWaitUntil: later)
+            let request = ["EVAL", script, "1", "k"].map { "$\($0.utf8.count)\r\n\($0)\r\n" }
+            try await client.send("*4\r\n" + request.joined() + "PING\r\nINCR k\r\n")
+            try await eventually("the lease lapses") {
+                NodeClock.now() > end.advanced(by: .seconds(1))
+            }
+            try await other.expect("PING", is: "+PONG\r\n")
+            published.publishLease(until: isRenewed ? .distantFuture : end)
+            guard isRenewed else { return try await client.waitForClose() }
+            for reply in [":1\r\n", "+PONG\r\n", ":2\r\n"] {
+                try await client.expectReply(is: reply)
+            }
+        }
+    }
 
     @Test func `commands wait while the primary is being decided`() async throws {
         try await withNode { node, client in

@@ -67,6 +67,10 @@ struct CallBook: Sendable {
 
     func hasEngineChange(of command: ClusterCommand) -> Bool { anyEngineChange { $0 == command } }
 
+    var isAdaptingLease: Bool {
+        anyEngineChange { if case .automate(.adaptLease)? = $0 { true } else { false } }
+    }
+
     private func anyEngineChange(where isIt: (ClusterCommand?) -> Bool) -> Bool {
         hasEngineChange && calls.contains { $0.isEngineChange && isIt($0.request.command) }
     }

@@ -15,7 +15,9 @@ extension ClusterEngine {
         guard raft.leadsWithFullKnowledge else { return }
         decideFailovers(at: now)
         keepVoters(at: now)
-        if diagnoseMembers(at: now) || calls.hasEngineChange { return }
+        let hasDiagnosed = diagnoseMembers(at: now)
+        adaptLease(at: now)
+        if hasDiagnosed || calls.hasEngineChange { return }
         resignIfImpaired(at: now)
         attendArrivals(at: now)
         if followRumors(at: now) || separateAddresses(at: now) || releaseQuarantine(at: now)

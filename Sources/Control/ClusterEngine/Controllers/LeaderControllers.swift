@@ -13,7 +13,9 @@ struct LeaderControllers: Sendable {
     /// An impaired leader does not try to hand leadership over before this instant.
     var nextResignation = Instant.zero
     var arrivals = ArrivalReminders()
+    var lease = LeaseController()
     var failovers: FailoverController
+    var barrier = FailoverBarrier()
     /// The index of the last entry that changes the in-sync set of each shard, until it is applied.
     var pendingInSyncSets: [ShardID: Revision] = [:]
     var outages = OutageWatch()

@@ -2,7 +2,7 @@
 // Every member reports how far its data goes, and pauses until the log has decided: that is the
 // work of ``FailoverParticipant``.
 
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 import GossipProtocol
 import RaftConsensus
 package import WireCodec
@@ -18,6 +18,7 @@ extension ClusterEngine {
         controllers.pendingInSyncSets = controllers.pendingInSyncSets.filter {
             $0.value > applied.rawValue
         }
+        controllers.barrier.applied(through: applied, grace: healthLimits.interval * 2, at: now)
         for job in state.jobs where !job.status.isEnded { endIfDone(job, at: now) }
         for shard in state.shards { decideFailover(of: shard, at: now) }
     }
@@ -32,6 +33,8 @@ extension ClusterEngine {
             isAppended: calls.isFailingOver(shard.id), isSynchronous: isSynchronous(shard),
             fork: state.failovers[shard.primarySince]?.fork, wallClock: clock.wallTime(at: now))
         view.restraint = state.restraint(on: shard.id, at: view.wallClock)
+        view.isExcused = !view.hasEnded && leaseEnd < now && excuses(shard, leaseEnd, at: now)
+        view.stallAllowance = state.settings.stallAllowance
         view.isSyncOrdered = state.settings.durability == .sync
         view.requiresReplicas = state.settings.requiresReplicas
         view.isInSyncSetPending = controllers.pendingInSyncSets[shard.id] ?? 0 > applied.rawValue
@@ -58,6 +61,23 @@ extension ClusterEngine {
         if let skip = controllers.failovers.skip(in: view, at: now) {
             record(skip, in: view, at: now)
         }
+    }
+
+    /// Whether the lease may have expired because of this leader or the disks, and not because of
+    /// the primary. The primary then gets a little more time to renew it (DESIGN D37).
+    private mutating func excuses(_ shard: Shard, _ leaseEnd: Instant, at now: Instant) -> Bool {
+        if Mutant.ownStallBlamesPrimary.isPlanted { return false }
+        // A leader that cannot propose is handing leadership over. The next run tries again.
+        if controllers.barrier.isNeeded(after: leaseEnd), let entry = try? raft.proposeBarrier() {
+            controllers.barrier.proposed(entry.index, at: now)
+        }
+        let stalls = holder.delays.history
+        let lost = stalls.stalledTime(since: granter.lastRequest(for: shard.id))
+        let isExcused =
+            stalls.runningTime(since: leaseEnd, at: now) < min(lost, healthLimits.interval)
+            || !controllers.barrier.isPassed(after: leaseEnd, at: now)
+        if isExcused { clock.wake(by: now.advanced(by: EngineClock.busyInterval)) }
+        return isExcused
     }
 
     private mutating func record(

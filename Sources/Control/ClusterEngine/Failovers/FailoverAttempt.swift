@@ -29,6 +29,8 @@ struct FailoverAttempt: Identifiable, Sendable {
     var start: Start
     var phase: Phase
     var fencedAt: Instant?
+    /// For how long the leader has not run during the present wait for members.
+    var stalledTime = Duration.zero
     /// The end of the primary's stream, if it has reported it.
     var target: UInt64?
     var answers: [NodeID: FailoverPlan.Answer] = [:]

@@ -73,6 +73,10 @@ struct FailoverController: Sendable {
         var lastJoining: Instant?
         /// The replicas that gossip reports as alive, while an attempt is under way.
         var alive: [NodeID] = []
+        /// Whether the primary gets more time, although its lease has expired.
+        var isExcused = false
+        /// ``ClusterSettings/stallAllowance``.
+        var stallAllowance = Duration.zero
     }
 
     private struct Return {
@@ -138,6 +142,11 @@ struct FailoverController: Sendable {
     func checkInvariants() { for attempt in attempts { attempt.checkInvariants() } }
 
     // MARK: Inputs
+
+    /// This process has not run for so long, so answers may wait in its sockets.
+    mutating func stalled(for length: Duration) {
+        for attempt in attempts { attempts[attempt.id]?.stalledTime += length }
+    }
 
     /// A member of the shard is asked under this number.
     mutating func asked(_ shard: ShardID, under number: UInt64) {
@@ -232,7 +241,7 @@ struct FailoverController: Sendable {
     private func hindrance(in view: View, at now: Instant) -> SkippedFailover.Reason? {
         guard !view.isAppended else { return nil }
         if returned[view.shard.id] != nil { return .noCandidate }
-        guard let fence = fence(in: view, at: now) else { return nil }
+        guard !view.isExcused, let fence = fence(in: view, at: now) else { return nil }
         return view.restraint(behind: fence) ?? .noCandidate
     }
 
@@ -249,7 +258,7 @@ struct FailoverController: Sendable {
         guard attempts[id] == nil, pauses[id].map({ $0 <= now }) ?? true else { return }
         if returned[id] != nil {
             start(view, .forced, .restarted, now)
-        } else if let fence = fence(in: view, at: now),
+        } else if !view.isExcused, let fence = fence(in: view, at: now),
             view.shard.hasOtherInSync || view.missingSince != nil,
             view.restraint(behind: fence) == nil
         {
@@ -336,7 +345,8 @@ struct FailoverController: Sendable {
             if Mutant.handoverEarly.isPlanted { attempt.target = nil }
             return collect(&attempt, behind: .released, in: view, at: now)
         }
-        let isLate = attempt.since.advanced(by: Self.handoverTime) <= now
+        let timeout = Self.handoverTime + view.stallAllowance
+        let isLate = attempt.since.advanced(by: timeout + attempt.stalledTime) <= now
         let isFenced = fence(in: view, at: now) != nil
         if !isGraceful, isFenced || isLate {
             attempt.phase = .fencing
@@ -365,6 +375,7 @@ struct FailoverController: Sendable {
         attempt.start.fencedAt = attempt.start.fencedAt ?? now
         attempt.phase = .collecting(fence, since: now)
         attempt.askedAt = .zero
+        attempt.stalledTime = .zero
         return decide(&attempt, behind: fence, since: now, in: view, at: now)
     }
 
@@ -384,8 +395,8 @@ struct FailoverController: Sendable {
         // Clients wait during a handover, so only a possible successor gets time to catch up.
         let isCatchingUp = attempt.target != nil && shard.isInSync(anyOf: missing)
         let waitsLonger = isCatchingUp || attempt.mayGain(from: missing, in: view)
-        let timeout = waitsLonger ? Self.handoverTime : Self.collectingTime
-        let isOver = since.advanced(by: timeout) <= now
+        let timeout = waitsLonger ? Self.handoverTime + view.stallAllowance : Self.collectingTime
+        let isOver = since.advanced(by: timeout + attempt.stalledTime) <= now
         guard missing.isEmpty || isOver, !view.isInSyncSetPending else {
             // The primary may answer, but nobody waits for it.
             return ask(missing + (mayGoOn ? [shard.primary] : []), &attempt, at: now)

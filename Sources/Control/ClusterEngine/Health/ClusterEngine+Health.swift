@@ -24,6 +24,7 @@ extension ClusterEngine {
 
     /// Call this at the end of each turn.
     mutating func measureHealth(at now: Instant) {
+        meter.nextSample = .distantFuture
         guard !isSilent, !local.isAdopting, !local.hasLeft, !dataPath.isLoading else { return }
         let limits = healthLimits
         let sample = HealthMeter.Sample(
@@ -32,7 +33,7 @@ extension ClusterEngine {
             isReplicationStalled: dataPath.isReplicationStalled || dataPath.stuck == .data)
         meter.take(sample, limits, at: now)
         if meter.wantsMoreSamples(limits, at: now) {
-            clock.wake(by: now.advanced(by: EngineClock.busyInterval))
+            meter.nextSample = now.advanced(by: EngineClock.busyInterval)
         }
         meter.expectTurn(by: max(nextDeadline, now))
     }
@@ -46,6 +47,7 @@ extension ClusterEngine {
         let cutPeers = watchCutPeers(at: now)
         guard meter.endInterval(following: primarySince ?? 0, limits) else { return }
         meter.note(cutPeers: cutPeers)
+        meter.note(holder.delays, limits, at: now)
         if !wasOverdue, let age = overdueFsync { outbox.log(.fsyncOverdue(for: age)) }
         announcePendingImpairments()
         let hasCutLink = state.cutLinks.contains { $0.ends.contains(local.id) }

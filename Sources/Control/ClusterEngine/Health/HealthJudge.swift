@@ -1,4 +1,4 @@
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 
 /// Decides on the leader which members are impaired (DESIGN D34).
 ///
@@ -41,6 +41,14 @@ struct HealthJudge: Sendable {
     private var nextLinkVerdict = Instant.zero
 
     var hasReports: Bool { !members.isEmpty }
+
+    /// The longest lease that at least two members need; zero if there is none. A single sick node
+    /// should lose its shard, and not delay the failovers of all others.
+    var neededLease: Duration {
+        let needs = members.map(\.report.neededLease).sorted(by: >)
+        if Mutant.oneNodeRaisesLease.isPlanted { return .milliseconds(needs.first ?? 0) }
+        return .milliseconds(needs.dropFirst().first ?? 0)
+    }
 
     mutating func heard(_ report: HealthReport, from node: NodeID, boot: Boot, at now: Instant) {
         var member = members[node] ?? Member(id: node, boot: boot, report: report, heardAt: now)
@@ -215,6 +223,8 @@ struct HealthJudge: Sendable {
         _ node: NodeID, like cause: Impairment.Cause, _ limits: HealthLimits
     ) -> Bool {
         guard let report = members[node]?.report else { return false }
+        // A long stall spoils only one interval, so the median hides it.
+        if cause == .cpuStarved, report.isStalling { return true }
         // The same bad disk shows as either, depending on the role and the persistence.
         let ofDisk: [Impairment.Cause] = [.fsyncOverdue, .diskSlow]
         return (ofDisk.contains(cause) ? ofDisk : [cause]).contains {

@@ -3,7 +3,7 @@ import EmberCluster
 /// The times and thresholds by which members are measured and judged (DESIGN D34).
 ///
 /// A long lease says that the machines have long delays in normal operation. So all times grow with
-/// the lease, from its default up to five times that.
+/// `lease_ms`, from its default up to five times that.
 struct HealthLimits: Sendable {
     /// A node takes one value of each kind in this time: 1 s at the default lease.
     let interval: Duration
@@ -47,7 +47,7 @@ struct HealthLimits: Sendable {
 
     func hasSymptom(_ report: HealthReport) -> Bool {
         Impairment.Cause.allCases.contains { isSymptom(report[$0], of: $0) }
-            || !report.cutPeers.isEmpty
+            || !report.cutPeers.isEmpty || report.neededLease > 0
             || report.links.contains { isSymptom($0.loss, of: .packetLoss) }
     }
 }

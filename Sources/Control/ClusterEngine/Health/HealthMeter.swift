@@ -48,6 +48,13 @@ struct HealthMeter: Sendable {
     /// Completes the report of the interval that has just ended.
     mutating func note(cutPeers: [NodeID]) { report.cutPeers = cutPeers }
 
+    /// Completes it with the node's recent stalls.
+    mutating func note(_ delays: DelayWatch, _ limits: HealthLimits, at now: Instant) {
+        let isStarved = limits.isSymptom(report.starvedShare, of: .cpuStarved)
+        report.neededLease = Int(delays.neededLease(isStarved: isStarved)?.wholeMilliseconds ?? 0)
+        report.isStalling = report.neededLease > 0 && delays.isStalling(at: now)
+    }
+
     /// The counters of the process at one moment.
     private struct Totals: Sendable {
         let at: Instant
@@ -64,6 +71,8 @@ struct HealthMeter: Sendable {
     private static let expectedDiskRate = 25e6
 
     var links = LossMeter()
+    /// When the engine must have a turn to take a sample. The periodic tasks need not run for it.
+    var nextSample = Instant.distantFuture
     /// Of all threads, since the start of the process.
     var processorTime = Duration.zero
     /// This is a fact and not a measurement, so the next report has it without smoothing.

@@ -1,4 +1,4 @@
-// How long leases last (DESIGN D5).
+// How long leases last (DESIGN D5, D37).
 //
 // The log has the length, and each grant names it. After a lowering, the log also keeps the former
 // length until a leader has waited that long. So every leader knows a bound for the leases of its
@@ -11,7 +11,7 @@ extension ClusterEngine {
     /// The longest lease that this node grants or holds now.
     package var leaseLength: Duration {
         if Mutant.ownLeaseLengthCounts.isPlanted { return settings.leaseLength }
-        return state.settings.leaseLength ?? settings.leaseLength
+        return state.settings.effectiveLease ?? settings.leaseLength
     }
 
     /// The leader counts as missing after this time without a word of it.
@@ -28,6 +28,15 @@ extension ClusterEngine {
         return decided.settings.longestLease ?? settings.leaseLength
     }
 
+    /// Raises the length while the members' machines stall, and lowers it afterwards.
+    mutating func adaptLease(at now: Instant) {
+        guard !calls.isAdaptingLease,
+            let length = controllers.lease.nextLength(
+                needed: controllers.health.neededLease, state.settings, at: now)
+        else { return }
+        proposeInternally(.automate(.adaptLease(length)), at: now)
+    }
+
     /// Takes the former length out of the log when its leases have ended.
     ///
     /// - Returns: Whether a change was proposed.
@@ -42,7 +51,7 @@ extension ClusterEngine {
 
     /// Nil if this node's settings fit the cluster.
     var timingConflict: TimingConflict? {
-        guard let length = state.settings.leaseLength, length < settings.leaseLengthMin else {
+        guard let length = state.settings.effectiveLease, length < settings.leaseLengthMin else {
             return nil
         }
         return .shortLease(length, electionTimeout: settings.raft.electionTimeout)

@@ -9,6 +9,10 @@ import WireCodec
 extension ClusterEngine {
     /// Until when the data path may serve this node's slots.
     package var leaseDeadline: Instant {
+        mayUseLease && !participant.isPaused ? holder.deadline(for: leaseKey) : .zero
+    }
+
+    private var mayUseLease: Bool {
         var isSealed = state.seal != nil
         if Mutant.sealedServesOn.isPlanted { isSealed = false }
         var isFit = !local.awaitsReadmission && follower.dispute == nil
@@ -16,17 +20,33 @@ extension ClusterEngine {
         // Until the applied state names this process, it may lack older entries, too. So some slots
         // may be of other shards by now.
         let isNamed = state.processes[local.id]?.boot == local.boot
-        guard !isSealed, isRunning, isFit, isNamed, !participant.isPaused else { return .zero }
-        return holder.deadline(for: leaseKey)
+        return !isSealed && isRunning && isFit && isNamed
     }
 
     /// Until when clients' commands wait if there is no lease, and are not refused: the shard's
-    /// primary is being decided, or this node is the primary and will soon have a lease. Both take
-    /// milliseconds.
+    /// primary is being decided, or this node is the primary and expects a lease.
     package var waitDeadline: Instant {
         guard state.seal == nil, isRunning else { return .zero }
-        return participant.clientDeadline(
+        let failoverEnd = participant.clientDeadline(
             awaitsLease: leaseKey.map { holder.deadline(for: $0) == .zero } ?? false)
+        if Mutant.lapsedLeaseRefuses.isPlanted { return failoverEnd }
+        return max(failoverEnd, holder.lapse.deadline)
+    }
+
+    /// Call this at the end of each turn.
+    mutating func watchLapse(at now: Instant) {
+        var key = mayUseLease ? leaseKey : nil
+        // A node whose disk hangs cannot apply the entry that has replaced it.
+        if let preview = follower.preview.state,
+            preview.leaseKey(of: local.id, boot: local.boot) != key
+        {
+            key = nil
+        }
+        // A lease lapses at least three fifths of its length after a cut, so this is known by then.
+        let silence = holder.delays.history.runningTime(since: holder.lapse.heardAt, at: now)
+        holder.lapse.update(
+            key, leaseEnd: leaseDeadline, isCutOff: silence >= leaseLength / 2,
+            limit: state.settings.leaseLengthMax, at: now)
     }
 
     /// Whether this process acts for its node: it has begun to, and has not ceased.
@@ -87,6 +107,7 @@ extension ClusterEngine {
         let key = leaseKey
         let wasHeld = holder.deadline(for: key) > now
         guard holder.granted(id, for: key, lasting: length, at: now) else { return }
+        holder.lapse.heardAt = now
         if !wasHeld, holder.deadline(for: key) > now {
             // The end of the former lease may not have been reported yet.
             watchLease(until: .zero, at: now)

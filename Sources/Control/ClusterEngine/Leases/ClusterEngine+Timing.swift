@@ -18,12 +18,15 @@ struct TimedSettings: Sendable {
         healthLimits = HealthLimits(lease: settings.leaseLength)
     }
 
+    /// Health is judged by the minimum. By a raised lease, the stalls that have raised it would
+    /// look normal.
+    ///
     /// - Returns: Whether the length is new.
-    mutating func follow(_ length: Duration) -> Bool {
+    mutating func follow(_ length: Duration, minimum: Duration) -> Bool {
+        healthLimits = HealthLimits(lease: minimum)
         guard length != lease else { return false }
         lease = length
         inForce = given.following(lease: length)
-        healthLimits = HealthLimits(lease: length)
         return true
     }
 }
@@ -32,10 +35,12 @@ extension ClusterEngine {
     /// Gives the machines the timings for the cluster's lease, if that has changed.
     mutating func followLease(at now: Instant) {
         // After a restart the log on disk has a later length than the applied state.
-        let logged = (recovery.remembered ?? state).settings.leaseLength
+        let logged = (recovery.remembered ?? state).settings
         // A node that has no log yet is not slower than the default, whatever cluster it joins.
-        let lease = logged ?? min(settings.leaseLength, ClusterSettings.defaultLeaseLength)
-        guard timedSettings.follow(lease) else { return }
+        let minimum =
+            logged.leaseLength ?? min(settings.leaseLength, ClusterSettings.defaultLeaseLength)
+        holder.delays.leaseMin = minimum
+        guard timedSettings.follow(logged.raisedLease ?? minimum, minimum: minimum) else { return }
         raft.setTiming(
             heartbeatInterval: settings.raft.heartbeatInterval,
             electionTimeout: settings.raft.electionTimeout, at: now)
@@ -45,11 +50,16 @@ extension ClusterEngine {
         granter.follow(settings)
     }
 
-    /// Call this at the end of each turn.
-    mutating func measureStall(at now: Instant) {
-        holder.delays.ran(at: now, lease: leaseLength)
+    /// Call this before any timeout is checked. Time in which this process did not run is no
+    /// evidence against its peers, because their messages may wait in its sockets.
+    mutating func noteStall(at now: Instant) {
+        guard let length = holder.delays.history.ran(at: now) else { return }
         // A node that starts is busy with its disk, and one that is alone has no failover to fear.
-        let counts = recovery.isComplete && state.nodes.count > 1 && !isSilent && !local.isAdopting
-        if counts { holder.delays.expectTurn(by: max(clock.deadline, now)) }
+        if recovery.isComplete, !dataPath.isLoading, state.nodes.count > 1 {
+            holder.delays.stalled(for: length, at: now)
+        }
+        raft.stalled(for: length, at: now)
+        outbox.routes.stalled(for: length)
+        controllers.failovers.stalled(for: length)
     }
 }

@@ -9,7 +9,7 @@ package struct LeaseRisk: Hashable, Sendable {
     /// A lease fits if it is this many times as long as the delays.
     package static let margin: Int64 = 3
 
-    /// The length in force.
+    /// The length that the delays were compared with.
     package let lease: Duration
     /// ``delayCountMin`` stalls were at least this long. Nil if they fit the lease.
     package let stall: Duration?
@@ -30,11 +30,11 @@ package struct LeaseRisk: Hashable, Sendable {
     }
 }
 
-/// Remembers the recent stalls and round trips that took more than half of the lease. A renewal is
-/// due with three fifths of the lease left, so a slightly longer delay lets the lease run out.
+/// Remembers the recent stalls and round trips that took more than half of the shortest lease. A
+/// renewal is due with three fifths of the lease left, so a slightly longer delay lets the lease
+/// run out.
 ///
-/// A stall is the lateness of the periodic tasks. The pause of the process may have begun up to one
-/// of their intervals earlier.
+/// Delays that fit a raised lease count too. Otherwise the lease would be lowered while they go on.
 struct DelayWatch: Sendable {
     /// Delays of one kind, oldest first.
     private struct Series: Sendable {
@@ -42,8 +42,11 @@ struct DelayWatch: Sendable {
         private static let countLimit = 32
         private var delays: [(length: Duration, end: Instant)] = []
 
-        mutating func note(from start: Instant, to end: Instant, lease: Duration) {
-            let length = start.duration(to: end)
+        var lastEnd: Instant? { delays.last?.end }
+
+        mutating func note(
+            _ length: Duration, from start: Instant, to end: Instant, lease: Duration
+        ) {
             guard length * 2 > lease else { return }
             // One pause of the leader delays all requests that wait for it. It counts once.
             if let last = delays.last, start < last.end {
@@ -66,22 +69,28 @@ struct DelayWatch: Sendable {
         }
     }
 
+    /// A node counts as stalling for this long after a stall.
+    private static let stallingTime = Duration.seconds(15)
+    /// A node that lacks CPU time needs at least this lease, however short its stalls are.
+    /// Heartbeats and probes then slow down, which leaves more of that time to clients.
+    private static let starvedLease = Duration.seconds(3)
+
+    var history = StallHistory()
+    /// `lease_ms`.
+    var leaseMin = ClusterSettings.defaultLeaseLength
     private var stalls = Series()
     private var roundTrips = Series()
-    private var nextTurn: Instant?
 
-    /// The engine has asked for a tick at this instant.
-    mutating func expectTurn(by deadline: Instant) { nextTurn = deadline }
-
-    /// The engine has a turn.
-    mutating func ran(at now: Instant, lease: Duration) {
-        guard let due = nextTurn.take(), due < now else { return }
-        stalls.note(from: due, to: now, lease: lease)
+    /// A stall of ``history`` has just ended. Those shortly before it add to it, because a renewal
+    /// passes through several nodes, and waits for each of them if they all stall that often.
+    mutating func stalled(for length: Duration, at now: Instant) {
+        let total = history.stalledTime(since: now.advanced(by: .zero - length * 3))
+        stalls.note(total, from: now.advanced(by: .zero - length), to: now, lease: leaseMin)
     }
 
     /// A renewal was granted, or the lease has ended without it.
-    mutating func waitedForGrant(since start: Instant, at now: Instant, lease: Duration) {
-        roundTrips.note(from: start, to: now, lease: lease)
+    mutating func waitedForGrant(since start: Instant, at now: Instant) {
+        roundTrips.note(start.duration(to: now), from: start, to: now, lease: leaseMin)
     }
 
     mutating func forget(at now: Instant) {
@@ -95,5 +104,18 @@ struct DelayWatch: Sendable {
         let roundTrip = roundTrips.excess(over: lease)
         guard stall != nil || roundTrip != nil else { return nil }
         return LeaseRisk(lease: lease, stall: stall, roundTrip: roundTrip)
+    }
+
+    /// The lease that this node asks the leader for; nil if the shortest one is enough. Late grants
+    /// alone ask for nothing, because one sick leader makes them late for all nodes.
+    func neededLease(isStarved: Bool) -> Duration? {
+        let risk = risk(to: leaseMin)
+        guard isStarved || risk?.stall != nil else { return nil }
+        let length = max(risk?.fittingLease ?? .zero, isStarved ? Self.starvedLease : .zero)
+        return length > leaseMin ? length : nil
+    }
+
+    func isStalling(at now: Instant) -> Bool {
+        stalls.lastEnd.map { now < $0.advanced(by: Self.stallingTime) } ?? false
     }
 }

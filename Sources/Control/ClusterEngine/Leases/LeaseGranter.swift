@@ -101,6 +101,9 @@ struct LeaseGranter: Sendable {
         max(inheritedEnd, reports[shard]?.until ?? .zero)
     }
 
+    /// When the shard's lease was last asked for, or else when this node became the leader.
+    func lastRequest(for shard: ShardID) -> Instant { reports[shard]?.at ?? leadsSince }
+
     /// Whether an entry of the log will end the lease. It is not renewed any more, unless the entry
     /// turns out to change nothing.
     func isEnding(_ key: LeaseKey) -> Bool { endings.contains { $0.key == key } }

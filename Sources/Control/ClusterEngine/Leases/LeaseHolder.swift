@@ -28,13 +28,12 @@ struct LeaseHolder: Sendable {
     private var servesSince: Instant?
     /// The stalls and round trips that put the lease at risk.
     var delays = DelayWatch()
+    var lapse = LapseWatch()
 
     /// Beyond this number, a request is kept only while its grant would still give a lease.
     private static let requestLimit = 16
     /// A timer may be this early by the wall clock, in milliseconds.
     private static let tolerance: Int64 = 5
-    /// A node without a lease asks this often.
-    private static let urgentInterval = Duration.milliseconds(50)
 
     init(settings: EngineSettings) {
         drift = settings.drift
@@ -49,6 +48,11 @@ struct LeaseHolder: Sendable {
     /// must outlast an election, so a short lease is renewed earlier.
     private var interval: Duration { min(max(length - electionTime, length / 5), length * 2 / 5) }
 
+    /// A node without a lease asks this often. A long lease says that the leader is slow anyway.
+    private var urgentInterval: Duration {
+        min(max(length / 30, .milliseconds(50)), .milliseconds(300))
+    }
+
     /// Until when this process may serve under the key; zero without such a lease.
     func deadline(for key: LeaseKey?) -> Instant {
         guard let lease, lease.key == key else { return .zero }
@@ -60,7 +64,7 @@ struct LeaseHolder: Sendable {
     func isRequestDue(for key: LeaseKey, at now: Instant) -> Bool {
         if nextRequest <= now { return true }
         return deadline(for: key) <= now.advanced(by: drift.shortened(length) / 3)
-            && lastRequest.advanced(by: Self.urgentInterval) <= now
+            && lastRequest.advanced(by: urgentInterval) <= now
     }
 
     /// The next request is due when the wall clock shows a multiple of the interval. So all
@@ -102,9 +106,7 @@ struct LeaseHolder: Sendable {
     ) -> Bool {
         guard let request = requests.first(where: { $0.id == id }) else { return false }
         // A first grant may have waited for the log, or for the end of another lease.
-        if deadline(for: key) != .zero {
-            delays.waitedForGrant(since: request.sentAt, at: now, lease: length)
-        }
+        if deadline(for: key) != .zero { delays.waitedForGrant(since: request.sentAt, at: now) }
         requests.removeAll { $0.id <= id }
         guard request.key == key else {
             nextRequest = now
@@ -148,16 +150,12 @@ struct LeaseHolder: Sendable {
 
     /// How long this node has served, if it has stopped since the last call.
     ///
-    /// - Parameters:
-    ///   - deadline: Until when the data path may serve.
-    ///   - length: Of leases in the cluster now.
-    mutating func stoppedServing(
-        with deadline: Instant, lease length: Duration, at now: Instant
-    ) -> Duration? {
+    /// - Parameter deadline: Until when the data path may serve.
+    mutating func stoppedServing(with deadline: Instant, at now: Instant) -> Duration? {
         guard let since = servesSince, deadline <= now else { return nil }
         servesSince = nil
         // The worst delays end in a failover, and no grant measures them.
-        if let sent = unansweredSince { delays.waitedForGrant(since: sent, at: now, lease: length) }
+        if let sent = unansweredSince { delays.waitedForGrant(since: sent, at: now) }
         return since.duration(to: now)
     }
 

@@ -46,7 +46,7 @@ extension ClusterEngine {
 
     /// For so long a process counts as heard. A silent process has not applied its log yet.
     private var hearingTime: Duration {
-        let length = recovery.remembered?.settings.leaseLength ?? leaseLength
+        let length = recovery.remembered?.settings.effectiveLease ?? leaseLength
         return settings.drift.lengthened(length)
     }
 

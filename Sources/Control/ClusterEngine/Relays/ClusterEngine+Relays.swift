@@ -8,9 +8,6 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// The sequence numbers of gossip stay far below this one.
-    private static let routePing = BusMessage.streamPing(.max)
-
     /// When the leader stalls, all nodes search at once. So each tries fewer in a large cluster.
     private var relaysPerSearch: Int { state.nodes.count <= 32 ? 5 : 2 }
 
@@ -27,9 +24,10 @@ extension ClusterEngine {
                 outbox.routes.forget(probe.address)
                 continue
             }
-            outbox.send(Self.routePing, to: node.address, through: nil)
+            let ping = BusMessage.streamPing(probe.sequence)
+            outbox.send(ping, to: node.address, through: nil)
             if let relay = probe.relay {
-                outbox.send(Self.routePing, to: node.address, through: relay)
+                outbox.send(ping, to: node.address, through: relay)
                 if probe.isNewRoute { relayBegan(to: node.id, through: relay, at: now) }
             }
             // After a mass failure, searches for all the dead would flood the Raft group.
@@ -37,7 +35,7 @@ extension ClusterEngine {
                 gossip.health(of: node.id)?.isPresent != false || RaftID(node.raftID) == leader
             guard let search = probe.search, mayBeAlive else { continue }
             for relay in relayCandidates(to: node, search: search) where relay != probe.relay {
-                outbox.send(Self.routePing, to: node.address, through: relay)
+                outbox.send(ping, to: node.address, through: relay)
             }
         }
     }
@@ -134,9 +132,11 @@ extension ClusterEngine {
             guard outbox.routes.answeredDirectly(by: peer.address, isPong: true) else { return }
             outbox.log(.routeChanged(to: peer.node, relay: nil))
         case (.reply, let relay?), (.streamPong, let relay?):
+            let sequence: UInt64? =
+                if case .streamPong(let number) = message { number } else { nil }
             outbox.routes.answered(
-                by: peer.address, through: relay, heartbeat: settings.raft.heartbeatInterval,
-                at: now)
+                by: peer.address, through: relay, sequence: sequence,
+                heartbeat: settings.raft.heartbeatInterval, at: now)
         case (.request, let relay?):
             guard outbox.routes.asked(by: peer.address, through: relay, at: now) else { return }
             relayBegan(to: peer.node, through: relay, at: now)

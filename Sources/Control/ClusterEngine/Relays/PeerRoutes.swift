@@ -7,11 +7,15 @@ import EmberCluster
 ///     no entry ◀─────┴─────────────┴── direct answer ──┴──────────────────┘
 ///
 /// Only pings try a route. Requests take it after a ping has returned on it while earlier direct
-/// pings have not, so a member that is dead or slow causes no relayed request.
+/// pings have not, so a member that is dead or slow causes no relayed request. The ping must belong
+/// to the present search: a slow relay may deliver the answer to an earlier one while the member
+/// itself stalls.
 struct PeerRoutes: Sendable {
     /// The pings that are due for one member. One of them always goes directly.
     struct Probe: Equatable, Sendable {
         let address: NodeAddress
+        /// Of the pings. It stays the same until the member answers directly.
+        let sequence: UInt64
         let relay: NodeAddress?
         /// How often other relays were tried before; nil if none must be tried now.
         let search: Int?
@@ -30,6 +34,9 @@ struct PeerRoutes: Sendable {
         var relayedSince: Instant?
         /// A ping has returned through this member. The direct answer may be just behind it.
         var candidate: NodeAddress?
+
+        /// The sequence numbers of gossip stay far below these.
+        var sequence: UInt64 { .max - number }
     }
 
     /// So many probes follow each other quickly. Then a silent relay is given up.
@@ -88,6 +95,13 @@ struct PeerRoutes: Sendable {
         }
     }
 
+    /// This process has not run for so long, so direct answers may wait in its sockets.
+    mutating func stalled(for length: Duration) {
+        for (address, route) in routes where route.nextProbe < .distantFuture {
+            routes[address]?.nextProbe = route.nextProbe.advanced(by: length)
+        }
+    }
+
     /// Goes on probing a link although no request needs it.
     mutating func keep(_ address: NodeAddress, at now: Instant) { routes[address]?.usedAt = now }
 
@@ -102,15 +116,17 @@ struct PeerRoutes: Sendable {
         return route.relay != nil
     }
 
+    /// - Parameter sequence: Of a pong; nil for another reply.
     mutating func answered(
-        by address: NodeAddress, through relay: NodeAddress, heartbeat: Duration, at now: Instant
+        by address: NodeAddress, through relay: NodeAddress, sequence: UInt64?,
+        heartbeat: Duration, at now: Instant
     ) {
         guard var route = routes[address], route.probeCount > 0 else { return }
         if route.relay == relay {
             route.probeCount = 0
             route.candidate = nil
             route.nextProbe = now.advanced(by: heartbeat * Self.slowProbeHeartbeats)
-        } else if route.candidate == nil, route.probeCount > 1 {
+        } else if route.candidate == nil, route.probeCount > 1, sequence == route.sequence {
             route.candidate = relay
             route.nextProbe = now.advanced(by: heartbeat / 2)
         }
@@ -169,7 +185,8 @@ struct PeerRoutes: Sendable {
             let search = route.probeCount > 0 ? route.probeCount - 1 : nil
             probes.append(
                 Probe(
-                    address: address, relay: route.relay, search: search, isNewRoute: found != nil))
+                    address: address, sequence: route.sequence, relay: route.relay, search: search,
+                    isNewRoute: found != nil))
             route.probeCount += 1
             route.nextProbe = now.advanced(by: heartbeat * (isQuick ? 1 : Self.slowProbeHeartbeats))
             routes[address] = route

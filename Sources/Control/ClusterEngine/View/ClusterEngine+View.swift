@@ -50,7 +50,7 @@ extension ClusterEngine {
         contact == .distantFuture
             ? contact
             : contact.advanced(
-                by: settings.raft.electionTimeout * 2 + EngineClock.idleInterval.upperBound)
+                by: raft.effectiveElectionTimeout * 2 + EngineClock.idleInterval.upperBound)
     }
 
     private var role: RaftView.Role {

@@ -21,6 +21,10 @@ package struct EngineSummary: Sendable {
     package let isSilent: Bool
     /// Until when the data path may serve; zero without a lease.
     package let leaseDeadline: Instant
+    /// Nil while `lease_ms` is in force.
+    package let raisedLease: Duration?
+    /// With its back-off.
+    package let electionTimeout: Duration
     /// When the engine needs its next tick at the latest.
     package let nextDeadline: Instant
 }
@@ -35,6 +39,7 @@ extension ClusterEngine {
             stalls: gossip.counters.stalls, nodeCount: state.nodes.count, revision: state.revision,
             isSealed: state.seal != nil, hasTombstones: !state.tombstones.isEmpty,
             isSilent: isSilent,
-            leaseDeadline: leaseDeadline, nextDeadline: nextDeadline)
+            leaseDeadline: leaseDeadline, raisedLease: state.settings.raisedLease,
+            electionTimeout: raft.effectiveElectionTimeout, nextDeadline: nextDeadline)
     }
 }

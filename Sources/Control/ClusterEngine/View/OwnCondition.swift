@@ -32,6 +32,8 @@ package struct OwnCondition: Hashable, Sendable {
     package var timingConflict: TimingConflict?
     /// This node has measured delays that are too long for the lease.
     package var leaseRisk: LeaseRisk?
+    /// This node has recently stalled or lacked CPU time, and asks for more than `lease_ms`.
+    package var needsLongerLease = false
 
     package init() {}
 }

@@ -8,7 +8,7 @@ package import EmberCluster
 //                    u8 cause, 1 if acknowledged
 // Outage             shard, varint primary since, u8 kind, signed varint time
 // AutomationChange   u8 kind: 0 pause, 1 resume, 2 skip, 3 acknowledge, 4 report, 5 specify,
-//                    6 diagnose, 7 note failures; then its subject
+//                    6 diagnose, 7 note failures, 8 adapt lease; then its subject
 
 /// Text that names a client. A client's address is short.
 private let clientByteLimit = 4_096
@@ -129,6 +129,9 @@ extension AutomationChange: WireCodable {
             writer.kind(7, list: nodes)
             writer.list(stopped)
             writer.signedVarint(time)
+        case .adaptLease(let length):
+            writer.uint8(8)
+            writer.leaseLength(length)
         }
     }
 
@@ -150,6 +153,7 @@ extension AutomationChange: WireCodable {
                 try reader.list("failing nodes", limit: ClusterState.nodeLimit),
                 stopped: try reader.list("stopped nodes", limit: ClusterState.nodeLimit),
                 at: try reader.signedVarint("time"))
+        case 8: self = .adaptLease(try reader.leaseLength())
         case let kind: throw reader.error("automation change", .unknownKind(UInt64(kind)))
         }
     }

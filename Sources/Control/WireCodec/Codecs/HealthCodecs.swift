@@ -5,7 +5,8 @@ package import EmberCluster
 // ClockSkew     node, signed varint milliseconds
 // CutLink       first node, second node
 // HealthReport  varints: disk full, fsync age, slow writes, starved, stalled, primary since; list
-//               of links (peer, varint loss); list of cut peers; whether the primary has lost keys
+//               of links (peer, varint loss); list of cut peers; whether the primary has lost keys;
+//               varint needed lease; whether the node is stalling
 
 extension Impairment: WireCodable {
     package func encode(into writer: inout WireWriter) {
@@ -66,6 +67,8 @@ extension HealthReport: WireCodable {
         writer.list(links)
         writer.list(cutPeers)
         writer.bool(hasPrimaryLostKeys)
+        writer.varint(UInt64(clamping: neededLease))
+        writer.bool(isStalling)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -79,6 +82,9 @@ extension HealthReport: WireCodable {
         links = try reader.list("links", limit: Self.linkLimit)
         cutPeers = try reader.list("cut peers", limit: Self.cutPeerLimit)
         hasPrimaryLostKeys = try reader.bool("primary has lost keys")
+        neededLease = try reader.number(
+            "needed lease", limit: Int(ClusterSettings.leaseLengthRange.upperBound))
+        isStalling = try reader.bool("is stalling")
     }
 }
 

@@ -1,9 +1,9 @@
 import EmberCluster
 
 // ClusterSettings  settings 1 and 2, varint revision, settings 3 and 6, Parameters, lease length,
-//                  optional FormerLease, the settings after 8 up to the last that is not its
-//                  default. Without a lease length it ends before that, and without Parameters
-//                  before those
+//                  other leases, the settings after 8 up to the last that is not its default.
+//                  Without a lease length it ends before that, and without Parameters before those
+// other leases     u8 flags, FormerLease if bit 0 is set, the raised lease length if bit 1 is set
 // FormerLease      lease length, varint revision
 // lease length     varint milliseconds
 // SettingsChange   varint count, then in the order of the tags: u8 tag, setting; tag 7 has
@@ -25,7 +25,7 @@ extension ClusterSettings: WireCodable {
         writer.parameters(parameters.mapValues { $0 })
         guard let leaseLength else { return }
         writer.leaseLength(leaseLength)
-        writer.optional(formerLease)
+        encodeOtherLeases(into: &writer)
         guard let last = Self.trailing.lastIndex(where: { !isDefault($0) }) else { return }
         encode(Array(Self.trailing[...last]), into: &writer)
     }
@@ -42,11 +42,23 @@ extension ClusterSettings: WireCodable {
             throw reader.error("parameter", .malformed("no value"))
         }
         leaseLength = try reader.trailingLeaseLength()
-        if leaseLength != nil { formerLease = try reader.optional("former lease") }
+        if leaseLength != nil { try readOtherLeases(from: &reader) }
         for setting in Self.trailing where reader.remaining > 0 {
             set(setting, to: try reader.value(of: setting))
             try reader.refuseDefaults("setting", isDefault(setting))
         }
+    }
+
+    private func encodeOtherLeases(into writer: inout WireWriter) {
+        writer.uint8((formerLease == nil ? 0 : 1) | (raisedLease == nil ? 0 : 2))
+        if let formerLease { writer.value(formerLease) }
+        if let raisedLease { writer.leaseLength(raisedLease) }
+    }
+
+    private mutating func readOtherLeases(from reader: inout WireReader) throws(WireError) {
+        let flags = try reader.number("other leases", limit: 3)
+        if flags & 1 != 0 { formerLease = try FormerLease(from: &reader) }
+        if flags & 2 != 0 { raisedLease = try reader.leaseLength() }
     }
 
     private func encode(_ settings: [ClusterSetting], into writer: inout WireWriter) {

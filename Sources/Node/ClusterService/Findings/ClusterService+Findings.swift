@@ -82,6 +82,7 @@ extension ClusterService {
         }
         if let conflict = view.condition.timingConflict { failing.append(conflict.failure) }
         if let risk = view.condition.leaseRisk { failing.append(risk.failure) }
+        if view.condition.needsLongerLease { failing.append(FindingRules.stalling) }
         if let plan = published.plans.leaderPlan(in: view, at: now()) {
             failing += FindingRules.failures(of: plan, in: view.state)
         }

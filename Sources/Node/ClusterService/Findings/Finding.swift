@@ -129,8 +129,11 @@ package struct Finding: Hashable, Sendable {
         /// leader can stop all shards until the next election ends.
         case leaseTooShort = "lease_too_short"
         /// Within ten minutes, three stalls of a node or three renewals of its lease have each
-        /// taken more than half of `lease_ms`. Slightly longer ones cause needless failovers.
+        /// taken more than half of the lease. Slightly longer ones cause needless failovers.
         case leaseAtRisk = "lease_at_risk"
+        /// Several nodes stall or lack CPU time, so the cluster has raised the lease above
+        /// `lease_ms`. A failover from a lost machine takes longer until the lease is back.
+        case leaseRaised = "lease_raised"
         /// The clock of a node is more than a second away from the median of all clocks. Keys and
         /// tokens expire by these clocks.
         case clockSkew = "clock_skew"
@@ -165,7 +168,8 @@ package struct Finding: Hashable, Sendable {
                 .stepsAdvised, .nodeMissing, .linkCut, .copiesOnOneHost,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
-                .clockSkew, .leaseTooShort, .leaseAtRisk, .domainDown, .maintenanceExpired,
+                .clockSkew, .leaseTooShort, .leaseAtRisk, .leaseRaised, .domainDown,
+                .maintenanceExpired,
                 .archiveUnavailable, .archiveBehind, .archiveDamaged, .archiveMaintenanceFailed,
                 .backupFailed, .backupOverdue, .keysFlushed, .slotsEmptied, .dataSetAside:
                 .warning

@@ -5,7 +5,33 @@ import ClusterEngine
 import EmberCluster
 
 extension FindingRules {
-    static let timingCodes: [Finding.Code] = [.leaseTooShort, .leaseAtRisk]
+    static let timingCodes: [Finding.Code] = [.leaseTooShort, .leaseAtRisk, .leaseRaised]
+
+    /// The entry in the report of a node that asks for a longer lease.
+    static let stalling = (
+        name: Finding.Code.leaseRaised.rawValue,
+        message: "the node has recently stalled or lacked CPU time"
+    )
+
+    /// The log shows the raised lease, so the finding does not depend on reports. Slow nodes may
+    /// not send theirs in time.
+    var leaseRaised: [Finding] {
+        guard let raised = state.settings.raisedLease, let minimum = state.settings.leaseLength
+        else { return [] }
+        var evidence = """
+            the lease is raised from \(minimum.wholeMilliseconds) ms to \
+            \(raised.wholeMilliseconds) ms, so a failover from a lost machine takes at least that \
+            long
+            """
+        let nodes = timingFailures(.leaseRaised).map(\.node)
+        if !nodes.isEmpty { evidence += "; recently stalled or short of CPU time: \(names(nodes))" }
+        let remedy = """
+            check the machines for CPU limits, exhausted CPU credits, swapping and pauses; the \
+            lease returns to lease_ms by itself within 30 minutes after the stalls have ended
+            """
+        let show = Finding.Command.shell("emberctl status")
+        return [Finding(.leaseRaised, of: cluster, evidence, remedy: remedy, [show])]
+    }
 
     /// One finding names all nodes, because one change can put them all in conflict.
     var leaseTooShort: [Finding] {
@@ -29,7 +55,7 @@ extension FindingRules {
         if !others.isEmpty { evidence += "; also affected: \(names(others))" }
         // A lease that outlasts the freezes of one machine would delay the failovers of all shards.
         let stalling = risks.filter { LeaseRisk.hasStalls(in: $0.message) }.map { $0.node }
-        let lease = state.settings.leaseLength ?? ClusterSettings.defaultLeaseLength
+        let lease = state.settings.effectiveLease ?? ClusterSettings.defaultLeaseLength
         let outlastsLease = .milliseconds(need(worst.message)) > lease * LeaseRisk.margin
         if stalling == [worst.node], outlastsLease, state.nodes.count > 1 {
             let remedy = """
@@ -41,9 +67,12 @@ extension FindingRules {
             return [Finding(.leaseAtRisk, of: cluster, evidence, remedy: remedy, [checks])]
         }
         let length = LeaseRisk.fittingLease(in: worst.message).map { "\($0)" } ?? "MILLISECONDS"
-        let remedy =
-            "fix the cause of the delays, such as a CPU limit or a slow network, or raise lease_ms"
-        let raise = Finding.Command.shell("emberctl config set lease_ms=\(length)")
+        let isAtMaximum = state.settings.raisedLease == state.settings.leaseLengthMax
+        let setting = isAtMaximum ? "max_lease_ms" : "lease_ms"
+        let remedy = """
+            fix the cause of the delays, such as a CPU limit or a slow network, or raise \(setting)
+            """
+        let raise = Finding.Command.shell("emberctl config set \(setting)=\(length)")
         return [Finding(.leaseAtRisk, of: cluster, evidence, remedy: remedy, [raise])]
     }
 
@@ -63,8 +92,8 @@ extension LeaseRisk {
         if let stall { kinds.append("stalls of \(stall.wholeMilliseconds) ms") }
         if let roundTrip { kinds.append("round trips of \(roundTrip.wholeMilliseconds) ms") }
         let message = """
-            the node has had repeated \(kinds.joined(separator: " and ")) or more; lease_ms is \
-            \(lease.wholeMilliseconds), but to tolerate these delays it must be at least \
+            the node has had repeated \(kinds.joined(separator: " and ")) or more; the lease is \
+            \(lease.wholeMilliseconds) ms, but to tolerate these delays it must be at least \
             \(fittingLease.wholeMilliseconds)
             """
         return (Finding.Code.leaseAtRisk.rawValue, message)

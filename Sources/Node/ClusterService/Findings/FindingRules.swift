@@ -102,6 +102,7 @@ package struct FindingRules: Sendable {
         case .mixedTLS: mixedTLS
         case .leaseTooShort: leaseTooShort
         case .leaseAtRisk: leaseAtRisk
+        case .leaseRaised: leaseRaised
         case .noCredentials: noCredentials
         case .clockSkew: state.clockSkews.compactMap(clockSkew)
         case .mixedVersions: mixedVersions

@@ -27,8 +27,9 @@ package final class ServingState: Sendable {
     /// This lock is held for every change of the routing.
     private let waiting = Mutex(WaitingSlots())
     private let generation = Atomic<UInt64>(1)
-    /// Positive: the end of the lease. Negative: there is none, and commands wait until then.
-    private let lease = Atomic<Int64>(0)
+    /// The two instants of ``ServingTerm``, in nanoseconds.
+    private let leaseEnd = Atomic<Int64>(0)
+    private let waitEnd = Atomic<Int64>(0)
     private let heldBack = Atomic<Bool>(false)
     private let readsWhenDown = Atomic<Bool>(false)
     /// In nanoseconds.
@@ -162,18 +163,18 @@ package final class ServingState: Sendable {
     /// A longer lease is published after its routing. So lease and routing belong together if
     /// ``routingGeneration`` is the same before and after the lease is read.
     package var servingTerm: ServingTerm {
-        let word = lease.load(ordering: .acquiring)
-        return ServingTerm(
-            leaseDeadline: Instant(nanoseconds: max(word, 0)),
-            waitDeadline: Instant(nanoseconds: max(-word, 0)))
+        ServingTerm(
+            leaseDeadline: Instant(nanoseconds: leaseEnd.load(ordering: .acquiring)),
+            waitDeadline: Instant(nanoseconds: waitEnd.load(ordering: .acquiring)))
     }
 
     /// - Parameters:
     ///   - deadline: Zero if there is no lease.
     ///   - end: Until when commands wait if there is no lease.
     package func publishLease(until deadline: Instant, orWaitUntil end: Instant) {
-        lease.store(
-            deadline > .zero ? deadline.nanoseconds : -end.nanoseconds, ordering: .releasing)
+        // A thread that finds the lease gone must also find the wait that replaces it.
+        waitEnd.store(max(deadline, end).nanoseconds, ordering: .releasing)
+        leaseEnd.store(deadline.nanoseconds, ordering: .releasing)
     }
 
     // MARK: Settings
@@ -203,12 +204,12 @@ package final class ServingState: Sendable {
     }
 }
 
-/// Until when a node serves its slots. Without a lease it may expect one, or its successor, within
-/// moments: then commands wait and are not refused.
+/// Until when a node serves its slots. Without a lease it may expect one, or its successor: then
+/// commands wait and are not refused.
 package struct ServingTerm: Hashable, Sendable {
-    /// Zero without a lease.
+    /// Zero without a lease, and in the past if the lease has lapsed.
     package let leaseDeadline: Instant
-    /// Zero with a lease, and when nothing is expected.
+    /// Never before ``leaseDeadline``, and equal to it when nothing is expected.
     package let waitDeadline: Instant
 }
 

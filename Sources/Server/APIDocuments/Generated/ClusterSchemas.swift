@@ -294,6 +294,10 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
     public var slots_dead: Int
     /// How many voters can fail while the others still have a quorum.
     public var failure_tolerance: Int
+    /// The length of the leases that are granted now. A failover waits this long for an
+    /// unresponsive primary. It is `lease_ms`, or up to `max_lease_ms` while several nodes stall.
+    /// Omitted while the node is starting.
+    public var effective_lease_ms: Int?
     /// The running operations.
     public var active_operations: [ActiveOperationDocument]
     /// The active pauses of automatic failover and the autopilot.
@@ -323,6 +327,7 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
         slots_suspect: Int,
         slots_dead: Int,
         failure_tolerance: Int,
+        effective_lease_ms: Int? = nil,
         active_operations: [ActiveOperationDocument],
         pauses: [PauseDocument],
         archive: ArchiveSummaryDocument? = nil
@@ -348,6 +353,7 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
         self.slots_suspect = slots_suspect
         self.slots_dead = slots_dead
         self.failure_tolerance = failure_tolerance
+        self.effective_lease_ms = effective_lease_ms
         self.active_operations = active_operations
         self.pauses = pauses
         self.archive = archive

@@ -102,6 +102,7 @@ extension ClusterDocument {
                 PauseDocument($0)
             })
         keyspace = "\(view.state.settings.keyspace)"
+        effective_lease_ms = view.state.settings.effectiveLease.map { Int($0.wholeMilliseconds) }
         archive = ArchiveSummaryDocument(view.state, at: now)
     }
 }

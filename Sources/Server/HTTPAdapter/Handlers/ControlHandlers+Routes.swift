@@ -24,6 +24,7 @@ extension ControlHandlers {
         case .later(let answer):
             handler = { request in .later { () async throws(Problem) in try await answer(request) }
             }
+        case .choosing(let answer): handler = answer
         case .read(let read): handler = reading(read)
         case .waitingRead(let read): handler = reading(read)
         case .operations(let kind):

@@ -5,9 +5,11 @@ import ClusterService
 import HTTPServer
 
 extension ControlHandlers {
-    func getPrimaryRole(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+    func getPrimaryRole(_ request: HTTPRequest) throws(Problem) -> Route.Answer {
         _ = try request.query()
-        return Self.role("primary", service.primaryRole)
+        let role = service.primaryRole
+        guard !role.holds, service.awaitsRenewal else { return .ready(Self.role("primary", role)) }
+        return .later { Self.role("primary", await service.primaryRoleAfterRenewal()) }
     }
 
     func getReplicaRole(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {

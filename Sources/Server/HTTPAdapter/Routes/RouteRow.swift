@@ -53,6 +53,8 @@ struct RouteRow: Sendable {
         case now(Route.Immediate)
         /// Always has to wait.
         case later(Route.Deferred)
+        /// Decides for each request whether it has to wait.
+        case choosing(Route.Choosing)
         /// Answers from the view that `?consistency=` asks for.
         case read(ControlHandlers.Read)
         /// The same, but it may have to wait for more than its view.

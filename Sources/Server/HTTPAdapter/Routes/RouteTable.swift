@@ -372,7 +372,9 @@ extension ControlHandlers {
         [
             Row(.get, "/livez", "getLiveness", .none, .now(getLiveness), .standalone),
             Row(.get, "/readyz", "getReadiness", .none, .now(getReadiness), .standalone),
-            Row(.get, "/role/primary", "getPrimaryRole", .none, .now(getPrimaryRole), .standalone),
+            Row(
+                .get, "/role/primary", "getPrimaryRole", .none, .choosing(getPrimaryRole),
+                .standalone),
             Row(.get, "/role/replica", "getReplicaRole", .none, .now(getReplicaRole), .standalone),
             Row(.get, "/role/leader", "getLeaderRole", .none, .now(getLeaderRole), .standalone),
             Row(.get, "/version", "getVersion", .none, .now(getVersion), .standalone),

@@ -27,6 +27,8 @@ struct InboundState {
     private var isBehind = false
     /// Set by a request that cannot be executed yet. It stays in the input.
     private(set) var isPostponed = false
+    /// Set while that request waits for a lease, a slot or room.
+    var awaitsService = false
     /// The size of the last such request.
     private var postponedByteCount = 0
     /// Set while the client leaves too many replies unread. No requests are executed then.

@@ -29,6 +29,8 @@ struct OutboundState {
     private var unsent = UnsentReplies()
     private var heldCount = 0
     private(set) var heldByteCount = 0
+    /// Whether the unsent replies wait for a new lease. ``WaitQueues`` has the connection then.
+    var awaitsLease = false
     /// The lease of the client's last write, for `WAIT`; nil before its first one.
     private(set) var writeLease: ReplyLease?
 
@@ -69,6 +71,9 @@ struct OutboundState {
         unsent.acknowledgesWrite = false
         return taken
     }
+
+    /// The replies of ``takeUnsent()`` stay where they are. Later ones wait behind them.
+    mutating func keep(_ replies: UnsentReplies) { unsent = replies }
 
     // MARK: Announcements
 

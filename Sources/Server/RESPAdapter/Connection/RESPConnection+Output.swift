@@ -44,20 +44,27 @@ extension RESPConnection {
     /// since it composed them. The clock is read again for that, because the process may have been
     /// stopped in between. Only ``delegateSend(after:)`` is another way out.
     ///
-    /// - Returns: False if the connection was closed.
+    /// - Returns: False if the connection was closed, or the replies wait for a new lease.
     @inline(__always) @discardableResult
     func release(_ context: ChannelHandlerContext) -> Bool {
         if outbound.isAnnouncing, awaitsAnnouncement() { return true }
         var unsent = outbound.takeUnsent()
-        let mayLeave = unsent.release(
+        let verdict = unsent.release(
             after: server.serving.effects, isCommitted: server.persistence?.commit() != false,
             clock: NodeClock.now, refreshedGate: refreshedGate)
-        guard mayLeave else {
-            closeWithoutReply(context)
+        guard verdict == .send else {
+            if verdict == .close { closeWithoutReply(context) } else { awaitLease(with: unsent) }
             return false
         }
         socket.flush()
         return true
+    }
+
+    @inline(never)
+    private func awaitLease(with unsent: UnsentReplies) {
+        outbound.keep(unsent)
+        thread.waits.resumeWhenServing(self)
+        outbound.awaitsLease = true
     }
 
     /// Call it only between two batches.
@@ -97,7 +104,7 @@ extension RESPConnection {
     /// - Parameter offset: Of the last effect that the reply depends on.
     /// - Returns: A descriptor for the caller to close; nil if this thread has to send the reply.
     func delegateSend(after offset: UInt64) -> NIOBSDSocket.Handle? {
-        guard inbound.keepsUp, !outbound.isAnnouncing,
+        guard inbound.keepsUp, !outbound.isAnnouncing, !outbound.awaitsLease,
             outbound.heldByteCount <= server.settings.outputPauseBytes
         else { return nil }
         server.serving.effects.send(through: offset)

@@ -332,7 +332,7 @@ extension RESPConnection {
     func closeIfAtWrongNode(after reply: UnsafeRawBufferPointer) {
         guard reply.starts(with: "-READONLY ".utf8) || reply.starts(with: "-CLUSTERDOWN ".utf8)
         else { return }
-        let lease = server.published.view.state.settings.leaseLength ?? .zero
+        let lease = server.published.view.state.settings.effectiveLease ?? .zero
         if thread.roles.closesRefusedClient(connectedAt: info.since, lease: lease) {
             inbound.closeWhenServed()
         }

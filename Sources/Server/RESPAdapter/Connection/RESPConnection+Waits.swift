@@ -54,10 +54,23 @@ extension RESPConnection {
     func wait(for reason: RequestWait) {
         inbound.postpone()
         switch reason {
-        case .service: thread.waits.resumeWhenServing(self)
+        case .service:
+            thread.waits.resumeWhenServing(self)
+            inbound.awaitsService = true
         case .links: thread.waits.resumeWhenUnthrottled(self)
         case .pause: thread.waits.resumeWhenUnpaused(self)
         }
+    }
+
+    /// Whether requests or replies wait in ``WaitQueues/resumeWhenServing(_:)``.
+    var awaitsService: Bool { inbound.awaitsService || outbound.awaitsLease }
+
+    /// That wait is over.
+    func resumeService() {
+        let hasReplies = exchange(&outbound.awaitsLease, with: false)
+        let hasRequests = exchange(&inbound.awaitsService, with: false)
+        if hasReplies { endTurn() }
+        if hasRequests { takeTurn() }
     }
 
     /// The present request is executed again after other clients have had their turn.
@@ -154,6 +167,14 @@ extension RESPConnection {
 
     // TCP does not show whether a client has closed its socket, or only its sending side. The
     // second kind gets its replies. The first kind must not keep its connection during a long wait.
+
+    /// A client that leaves during the wait for a new lease has probably timed out. It may repeat
+    /// its request elsewhere, so this node must not execute it seconds later.
+    func dropRequestsAwaitingLease(_ context: ChannelHandlerContext) {
+        guard inbound.awaitsService, refreshedGate().awaitsRenewal else { return }
+        inbound.close()
+        finishBatch(context)
+    }
 
     /// The client sends nothing more. `WAIT` answers now, and every other wait gets a time limit.
     func endWaits(_ context: ChannelHandlerContext) {

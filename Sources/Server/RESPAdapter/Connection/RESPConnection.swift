@@ -173,6 +173,7 @@ final class RESPConnection: ChannelInboundHandler {
         guard isInputClosed || event is ServerStopping else {
             return context.fireUserInboundEventTriggered(event)
         }
+        if isInputClosed { dropRequestsAwaitingLease(context) }
         drain(context, isInputClosed: isInputClosed)
         if isInputClosed { endWaits(context) }
     }
@@ -261,7 +262,11 @@ final class RESPConnection: ChannelInboundHandler {
             write(context)
             if pause == .turnOver { giveWay() }
             if pause != .inputUsed { isClockStale = true }
-            guard pause == .outputFull, release(context) else { break }
+            guard pause == .outputFull else { break }
+            guard release(context) else {
+                if inbound.isServing, input.readableBytes > 0 { giveWay() }
+                break
+            }
             guard canWrite(context) else {
                 inbound.outputFilled(hasMoreInput: input.readableBytes > 0)
                 // Now, because many connections may each compose a large reply in this turn.

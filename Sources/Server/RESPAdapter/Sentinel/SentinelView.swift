@@ -73,7 +73,7 @@ struct SentinelView {
     }
 
     var hasLeader: Bool { view.raft.leader != nil }
-    private var leaseLength: Duration { view.state.settings.leaseLength ?? .zero }
+    private var leaseLength: Duration { view.state.settings.effectiveLease ?? .zero }
     /// The majority of the voters.
     var quorum: Int { view.raft.members.count(where: \.isVoter) / 2 + 1 }
 

@@ -17,7 +17,7 @@ final class WaitQueues {
     static let handshakeTimeLimit = Duration.milliseconds(10)
     /// How often the gate is refreshed while requests wait. A handover takes milliseconds.
     private static let waitInterval = Duration.milliseconds(1)
-    /// The same during `CLIENT PAUSE`, which lasts for seconds.
+    /// The same during `CLIENT PAUSE` or after a lease has lapsed, which can last for seconds.
     private static let pauseInterval = Duration.milliseconds(10)
 
     private let server: ServerContext
@@ -114,17 +114,18 @@ final class WaitQueues {
     /// Resumes the connection when this node has a lease, or knows who has it.
     func resumeWhenServing(_ connection: RESPConnection) {
         let gate = connection.thread.gate
-        waiting.append(connection)
+        let isFirst = waiting.isEmpty && !connection.awaitsService
+        if !connection.awaitsService { waiting.append(connection) }
         if gate.mustWait || gate.disk.isRewriting || !gate.hasPausedSlots {
             routingOfWait = nil
-        } else if waiting.count == 1 {
+        } else if isFirst {
             routingOfWait = gate.routing
         }
-        if waiting.count == 1 { pollForService(on: connection.thread) }
+        if isFirst { pollForService(on: connection.thread) }
     }
 
     private func pollForService(on thread: IOThread) {
-        eventLoop.run(after: Self.waitInterval) {
+        eventLoop.run(after: thread.gate.awaitsRenewal ? Self.pauseInterval : Self.waitInterval) {
             thread.refresh()
             self.dropClosed(from: &self.waiting)
             guard self.waiting.isEmpty || !self.waitGoesOn(at: thread.gate) else {
@@ -132,7 +133,7 @@ final class WaitQueues {
             }
             let connections = self.waiting
             self.waiting = []
-            for connection in connections { connection.takeTurn() }
+            for connection in connections { connection.resumeService() }
         }
     }
 

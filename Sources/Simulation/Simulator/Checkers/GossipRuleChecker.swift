@@ -123,7 +123,7 @@ final class GossipRuleChecker: Checker {
             if stalls == stallsBefore[node.index] {
                 world.fail("1.5", "\(world.describe(node)) has slept and does not know it")
             }
-        } else if last.at.advanced(by: .seconds(2 * world.plan.gossipSlowdown)) < now {
+        } else if last.at.advanced(by: .seconds(2 * world.timings.gossipSlowdown)) < now {
             lastSteps[node.index]?.wokeAt = now
             stallsBefore[node.index] = last.stalls
         }
@@ -209,7 +209,7 @@ final class GossipRuleChecker: Checker {
             )
         else { return }
         let troubled = max(networkTrouble, trouble[subject.index] ?? 0)
-        guard world.time - troubled > Self.recovery * world.plan.gossipSlowdown else { return }
+        guard world.time - troubled > Self.recovery * world.timings.gossipSlowdown else { return }
         world.fail(
             "S7", "\(world.describe(node)) holds n\(subject.index) for dead, which is well")
     }

@@ -53,7 +53,7 @@ final class MoveChecker: Checker {
     // MARK: The log
 
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
-        guard world.hasMigrations, let (command, index) = action.change,
+        guard world.threads.hasMigrations, let (command, index) = action.change,
             seenEntries.insert(index).inserted
         else { return }
         switch command {
@@ -72,7 +72,7 @@ final class MoveChecker: Checker {
     // MARK: Primaries
 
     func stepped(_ node: SimNode, in world: World) {
-        guard world.hasMigrations, let process = node.process,
+        guard world.threads.hasMigrations, let process = node.process,
             case .primary? = process.replicator.assignment?.role,
             let histories = process.replicator.store.histories
         else { return }

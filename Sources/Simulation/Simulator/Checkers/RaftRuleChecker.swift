@@ -328,10 +328,10 @@ final class RaftRuleChecker: Checker {
         guard nextQuorumCheck[node.index, default: .zero] <= sample.at else { return }
         nextQuorumCheck[node.index] = sample.at.advanced(by: .milliseconds(20))
         let status = process.engine.raftStatus
-        var limit = process.engine.settings.raft.electionTimeout * 2
+        var limit = process.summary.electionTimeout * 2
         // The silence may have begun under a longer lease. `autopilot.md` says of the timings: "The
         // others follow it on every node".
-        if world.plan.followsLease { limit = world.plan.longestElectionTimeout * 2 }
+        if world.plan.followsLease { limit = max(limit, world.plan.longestElectionTimeout * 2) }
         for half in [status.configuration.voters, status.configuration.outgoingVoters] {
             let contacts = half.map { voter -> Instant in
                 if voter == status.id { return sample.at }

@@ -45,7 +45,7 @@ final class WatchdogChecker: Checker {
         stall.seenAt = world.time
         stalls[node.index] = stall
         let settings = process.engine.settings
-        let limit = (settings.threadTimeout + world.plan.longestLease).wholeNanoseconds
+        let limit = (settings.threadTimeout + world.timings.lease).wholeNanoseconds
         guard world.time - stall.since > limit + Self.allowance,
             process.published.leaseDeadline > node.clock.now(at: world.time)
         else { return }

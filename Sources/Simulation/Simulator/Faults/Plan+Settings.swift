@@ -11,21 +11,17 @@ extension Plan {
     private static let leaseLengths = [600, 1_500, 4_000]
     private static let electionTimeouts = [150, 300, 450]
 
-    /// No process of the run holds a longer lease.
+    /// No process of the run holds a longer lease, unless stalls raise it.
     var longestLease: Duration {
         hasOwnSettings ? .milliseconds(Self.leaseLengths.max() ?? 0) : settings.leaseLength
     }
 
-    /// No process of the run has a longer election timeout.
+    /// No process of the run has a longer election timeout, unless it backs off.
     var longestElectionTimeout: Duration {
         if followsLease { return LeaseTiming(lease: longestLease).electionTimeout }
         return hasOwnSettings
             ? .milliseconds(Self.electionTimeouts.max() ?? 0) : settings.raft.electionTimeout
     }
-
-    /// Gossip takes up to so many times as long as usual, because its probes follow the lease.
-    /// `autopilot.md` says of the timings: "The others follow it on every node".
-    var gossipSlowdown: Int64 { followsLease ? 3 : 1 }
 
     /// Leases are raised and lowered, and nodes are cut off just after that.
     static func ownSettings(_ random: inout SplitMix64, followsLease: Bool = false) -> Plan {

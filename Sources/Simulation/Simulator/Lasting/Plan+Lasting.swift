@@ -10,6 +10,8 @@ enum LastingMode: Sendable {
     case judged
     /// The same checker compares it with the links that are cut (DESIGN D35).
     case cutLinks
+    /// ``StallChecker`` expects that nodes which stall only make the cluster slow (DESIGN D37).
+    case stalls
     /// The run is repeated as ``baseline``, and the results are compared.
     case compared
     /// The cluster has its spec, but no node runs the autopilot.

@@ -35,6 +35,7 @@ extension World {
             if plan.lasting == .judged || plan.lasting == .cutLinks {
                 checker(LastingFaultChecker.self)?.judge(census)
             }
+            if plan.lasting == .stalls { checker(StallChecker.self)?.judge(census) }
         }
     }
 

@@ -32,6 +32,8 @@ struct WriteProbe {
     func receive(_ reply: DataReply, to request: DataRequest, in world: World) {
         if case .reply(let bytes, _, _, _) = reply, bytes.first == UInt8(ascii: "+") {
             world.autopilotRun.service.noteWrite(to: request.slot, at: world.time)
+        } else if world.plan.lasting == .stalls {
+            world.checker(StallChecker.self)?.refused(reply, to: request, by: node, in: world)
         }
         world.schedule(.probe(self), at: world.time + Self.interval)
     }

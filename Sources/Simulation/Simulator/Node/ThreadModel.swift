@@ -3,6 +3,8 @@ import EmberCluster
 /// When the control threads and the I/O threads of a run get to run, and for how long. Times are in
 /// nanoseconds.
 struct ThreadModel {
+    /// Whether slots move with their keys.
+    let hasMigrations: Bool
     /// Inputs within this time share a turn, as in a busy event loop.
     private static let turnLength = 200_000
 
@@ -15,7 +17,12 @@ struct ThreadModel {
     private var threadRandom: SplitMix64
     private var flushRandom: SplitMix64
 
-    init(_ plan: Plan, hasMigrations: Bool, _ streams: RandomStreams) {
+    init(_ plan: Plan, _ streams: RandomStreams) {
+        hasMigrations =
+            plan.clients.openSlots > 0 || plan.autopilot?.spec.shardCount != nil
+            || plan.schedule.faults.contains { fault in
+                if case .migrate = fault.action { true } else { false }
+            }
         hasManySlowCommands = plan.hasManySlowCommands
         // With migrations more commands are slow, so that slots are paused while one runs. The
         // steps of open slots are short, and only many commands meet them.

@@ -51,8 +51,10 @@ extension World {
     /// How often held replies are checked when nothing is released, as in the product.
     private static let heldCheckInterval: Int64 = 100_000_000
 
-    /// How often the published state is polled while requests wait for a lease, as in the product.
-    private static let waitInterval: Int64 = 1_000_000
+    /// When the published state is polled next while requests wait for a lease, as in the product.
+    private func nextPoll(of process: SimProcess?) -> Int64 {
+        time + (process?.gate.awaitsRenewal == true ? 10_000_000 : 1_000_000)
+    }
 
     /// Begins a command, and ends it at once or after some time.
     func receive(_ request: DataRequest, at node: SimNode) {
@@ -94,7 +96,7 @@ extension World {
     }
 
     private func postpone(_ request: DataRequest, at node: SimNode) {
-        schedule(.request(request, node: node.index), at: time + Self.waitInterval)
+        schedule(.request(request, node: node.index), at: nextPoll(of: node.process))
     }
 
     /// Executes the command now, with the topology that the thread had when the command began.
@@ -150,19 +152,22 @@ extension World {
 
     /// The reply leaves, if it may.
     func flush(_ written: WrittenReply, of node: SimNode) {
-        guard let process = node.process,
-            mayLeave(under: written.lease, behind: written.written, node, process)
-        else { return answer(written.request, .closed) }
+        guard let process = node.process else { return answer(written.request, .closed) }
+        switch verdict(under: written.lease, behind: written.written, node, process) {
+        case .send: break
+        case .awaitLease: return schedule(.flush(written), for: node, at: nextPoll(of: process))
+        case .close: return answer(written.request, .closed)
+        }
         guard let lease = written.lease else { return answer(written.request, written.reply) }
         for checker in checkers { checker.released(under: lease, by: node, in: self) }
         noteAcknowledged(written.written, by: node)
         answer(written.request, written.reply)
     }
 
-    private func mayLeave(
+    private func verdict(
         under lease: ReplyLease?, behind written: HistoryPosition?, _ node: SimNode,
         _ process: SimProcess
-    ) -> Bool {
+    ) -> UnsentReplies.Verdict {
         let effects = process.published.effects
         var unsent = UnsentReplies(
             lease: lease, acknowledgesWrite: written != nil, offset: effects.writtenOffset)
@@ -390,7 +395,8 @@ extension World {
         draining: while true {
             switch process.held.next(marks, process.gate) {
             case .write(let held)
-            where mayLeave(under: process.gate.replyLease, behind: held.written, node, process):
+            where verdict(under: process.gate.replyLease, behind: held.written, node, process)
+                == .send:
                 effects.noteWaiting(-1)
                 for checker in checkers {
                     checker.released(since: held.primarySince, by: node, in: self)

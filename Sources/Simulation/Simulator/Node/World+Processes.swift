@@ -230,6 +230,7 @@ extension World {
             whileThreadsUse: ports.topologyInUse, offset: ports.streamOffset,
             at: node.clock.now(at: time))
         process.summary = process.engine.summary()
+        timings.note(process.summary)
         turn.carryOut(through: ports)
         guard node.process === process else { return }
         reportThread(of: node, process)

@@ -31,7 +31,7 @@ extension World {
         let isAlone = reference?.state.shards.contains(where: \.replicas.isEmpty) == true
         let hasJobs = plan.clients.hasKeyJobs || plan.archive?.hasMistake == true
         let refuses =
-            storage.drawRefusal() && !hasMigrations && !(hasJobs && isAlone)
+            storage.drawRefusal() && !threads.hasMigrations && !(hasJobs && isAlone)
             || plan.hasOnlyMaintenances
         var change = SettingsChange(\.durability, .sync)
         change.set(\.withoutReplicas, to: refuses ? .refuse : .degrade)

@@ -52,7 +52,7 @@ extension World {
     func expectService(within limit: Int64) {
         guard plan.replicaCount > 0, violation == nil else { return }
         expectPrimaries(
-            within: limit + (plan.longestLease - plan.settings.leaseLength).wholeNanoseconds)
+            within: limit + (timings.lease - plan.settings.leaseLength).wholeNanoseconds)
         // A copy that has failed several times is begun again after a minute.
         let isAlike = { [self] in differences(of: isElsewhere).isEmpty }
         run(for: 100_000_000_000, until: isAlike)

@@ -347,7 +347,8 @@ extension World {
 
     /// Operators let everything go on that they have stopped.
     func releaseMigrations() {
-        guard hasMigrations, let contact = members.first(where: { $0.process != nil }) else {
+        guard threads.hasMigrations, let contact = members.first(where: { $0.process != nil })
+        else {
             return
         }
         spawn(on: contact) { [self] api in

@@ -81,12 +81,13 @@ extension World {
             return engine.health(of: victim) == .dead
                 || engine.state.tombstones[victim]?.mayReturn == true
         }
-        let isKnown = run(for: 8_000_000_000) { mourners.allSatisfy(knows) }
+        let limit = 8_000_000_000 * (timings.wasLeaseRaised ? timings.gossipSlowdown : 1)
+        let isKnown = run(for: limit) { mourners.allSatisfy(knows) }
         guard !isKnown, violation == nil else { return }
         let unaware = mourners.filter { !knows($0) }
         fail(
             "S7",
-            "n\(node.index) has been dead for 8 s, unknown to "
+            "n\(node.index) has been dead for \(seconds(limit)) s, unknown to "
                 + unaware.map { "n\($0.index)" }.joined(separator: ", "))
     }
 }

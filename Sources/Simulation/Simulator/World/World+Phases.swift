@@ -11,7 +11,7 @@ import WireCodec
 
 extension World {
     /// T, of which the bounds of liveness are multiples.
-    private var electionTimeout: Int64 { plan.longestElectionTimeout.wholeNanoseconds }
+    private var electionTimeout: Int64 { timings.electionTimeout.wholeNanoseconds }
 
     /// Runs every phase, up to the first violation.
     package func runToEnd() {

@@ -98,13 +98,12 @@ package final class World: @unchecked Sendable {
     var faultRandom: SplitMix64
     var dataRandom: SplitMix64
     var jobRandom: SplitMix64
-    /// Whether slots move with their keys.
-    let hasMigrations: Bool
     var activeFaults: [Int: Fault] = [:]
     var ambushes = Ambushes()
     var attacker: (any Attacker)?
     var messageClients: MessageClients?
     var autopilotRun = AutopilotRun()
+    var timings: LongestTimings
     /// Meetings of a scattered run that succeeded.
     var meetings: [Meeting] = []
     /// The nodes that an operator has tried to remove from a cluster of founders.
@@ -114,14 +113,10 @@ package final class World: @unchecked Sendable {
     package init(plan: Plan, seed: UInt64, keepsText: Bool = false) {
         self.plan = plan
         self.seed = seed
+        timings = LongestTimings(of: plan)
         streams = RandomStreams(seed: seed)
-        hasMigrations =
-            plan.clients.openSlots > 0 || plan.autopilot?.spec.shardCount != nil
-            || plan.schedule.faults.contains { fault in
-                if case .migrate = fault.action { true } else { false }
-            }
         storage = StorageModel(plan, streams)
-        threads = ThreadModel(plan, hasMigrations: hasMigrations, streams)
+        threads = ThreadModel(plan, streams)
         faultRandom = streams.stream("faults")
         dataRandom = streams.stream("data")
         jobRandom = streams.stream("jobs")

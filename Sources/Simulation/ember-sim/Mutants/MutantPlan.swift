@@ -31,7 +31,6 @@ enum MutantPlan {
         case .fileNotFlushed, .directoryNotFlushed, .appliedBeforeDurable:
             ["raft-storage", "raft-3"]
         case .badRecordAccepted, .failedFlushIgnored: ["raft-storage", "swarm"]
-        case .replyWithoutLease: ["failovers", "lease-drift", "stale-reads"]
         case .silentFounderIgnored, .promiseNotAwaited, .survivorsIgnored, .removedNodeReturns,
             .predecessorForgotten, .layoutIgnoresZones:
             ["founders"]
@@ -45,17 +44,8 @@ enum MutantPlan {
             ["messages"]
         case .silenceTakenForUpgrade: ["versions"]
         case .sealedServesOn, .tombstoneIgnored: ["joining", "raft-membership"]
-        case .leaseFromReceipt, .repliesLeaveLate, .leaseUnconfirmed, .quarantineReleasedEarly,
-            .newLeaderForgetsLeases, .readUnconfirmed, .olderRoundConfirms:
-            ["stale-reads", "lease-drift"]
-        case .servedWithoutLease: ["stale-reads", "failovers"]
-        case .ownLeaseLengthCounts, .formerLeaseForgotten, .formerLeaseExpiredEarly,
-            .renewalShortensLease:
-            ["own-settings"]
         case .unfitServesOn: ["wrong-topology", "copies", "old-disk"]
-        case .stuckThreadKeepsLease: ["stuck-threads"]
         case .engineSpeaksForThreads: ["slots-return", "stale-reads"]
-        case .leaseEndsLate: ["meetings", "joining", "raft-3"]
         case .leaseBeforeRouting, .answerBeforeView: ["raft-3"]
         case .unlistedLacksMigration, .commitBeforeReplicas: ["late-replicas"]
         case .voterRemoved, .failedNodeLeadsAgain, .impairedReplicaKept, .impairedPrimaryKept,
@@ -69,6 +59,23 @@ enum MutantPlan {
         case .otherGrantsIgnored, .grantGuardIgnored, .nodesNotProbed, .coveredNodeReplaced,
             .grantedBeforeHandover, .leaderGranted, .grantedBeforeLink:
             ["maintenance", "maintenance-faults"]
+        default: scenarios(forLeases: mutant)
+        }
+    }
+
+    private static func scenarios(forLeases mutant: Mutant) -> [String] {
+        switch mutant {
+        case .leaseFromReceipt, .repliesLeaveLate, .leaseUnconfirmed, .quarantineReleasedEarly,
+            .newLeaderForgetsLeases, .readUnconfirmed, .olderRoundConfirms:
+            ["stale-reads", "lease-drift"]
+        case .servedWithoutLease: ["stale-reads", "failovers"]
+        case .ownLeaseLengthCounts, .formerLeaseForgotten, .formerLeaseExpiredEarly,
+            .renewalShortensLease:
+            ["own-settings"]
+        case .oneNodeRaisesLease, .ownStallBlamesPrimary, .lapsedLeaseRefuses: ["stalls"]
+        case .replyWithoutLease: ["failovers", "lease-drift", "stale-reads"]
+        case .stuckThreadKeepsLease: ["stuck-threads"]
+        case .leaseEndsLate: ["meetings", "joining", "raft-3"]
         default: scenarios(forKeys: mutant)
         }
     }

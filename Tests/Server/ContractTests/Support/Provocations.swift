@@ -84,8 +84,8 @@ struct Provocation {
             fail(["disk_space", "memory", "certificate", "witness"], for: 60_000)
             return (peer, false)
         case .leaseTooShort, .leaseAtRisk: fail([code.rawValue], for: 0)
-        // The stub is open from its start.
-        case .noCredentials: break
+        case .leaseRaised: cluster.apply(.automate(.adaptLease(.seconds(5))))
+        case .noCredentials: break  // The stub is open from its start.
         case .clockSkew, .nodeImpaired, .linkCut: return (diagnose(code), false)
         case .mixedVersions: report(of: 1) { $0.release = "1.2.4" }
         case .reportsMissing: cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }

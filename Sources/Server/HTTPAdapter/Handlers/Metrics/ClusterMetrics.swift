@@ -24,6 +24,10 @@ enum ClusterMetrics {
             "Time left on the lease that allows this node to serve its slots.",
             Double(max(0, now.duration(to: service.published.leaseDeadline).wholeMilliseconds))
                 / 1e3)
+        page.gauge(
+            "ember_lease_seconds",
+            "Length of the leases that are granted now. It rises while machines stall.",
+            Double(view.state.settings.effectiveLease?.wholeMilliseconds ?? 0) / 1e3)
         writeRaft(view, now: now, to: &page)
         writeGossip(view, to: &page)
     }

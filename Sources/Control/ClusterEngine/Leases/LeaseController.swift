@@ -1,0 +1,36 @@
+import EmberCluster
+
+/// Decides on the leader how long leases last (DESIGN D37).
+///
+/// It raises the length at once, because every stall that outlasts the lease can cause a failover.
+/// It lowers the length in steps, and only after a while, because stalls come in waves.
+struct LeaseController: Sendable {
+    /// The stalls must fit the next lower length for this long.
+    private static let loweringDelay = Duration.seconds(180)
+    /// Lengths are multiples of this, in milliseconds, so that few entries are needed.
+    private static let granularity: Int64 = 500
+
+    /// Since when the stalls have fitted the next lower length. A new leader begins again.
+    private var fitsSince: Instant?
+
+    /// - Parameter needed: The length that the members' stalls call for; zero without such stalls.
+    /// - Returns: The length to propose; nil if the present one stays.
+    mutating func nextLength(
+        needed: Duration, _ settings: ClusterSettings, at now: Instant
+    ) -> Duration? {
+        guard let minimum = settings.leaseLength, let present = settings.effectiveLease else {
+            return nil
+        }
+        let steps = (needed.wholeMilliseconds + Self.granularity - 1) / Self.granularity
+        let wanted = min(.milliseconds(steps * Self.granularity), settings.leaseLengthMax)
+        let lower = max(minimum, .milliseconds(present.wholeMilliseconds / 2))
+        guard lower < present, wanted <= lower else {
+            fitsSince = nil
+            return wanted > present ? wanted : nil
+        }
+        let since = fitsSince ?? now
+        let isDue = since.advanced(by: Self.loweringDelay) <= now
+        fitsSince = isDue ? nil : since
+        return isDue ? lower : nil
+    }
+}
