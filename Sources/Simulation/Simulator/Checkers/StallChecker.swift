@@ -1,6 +1,7 @@
 import ClusterEngine
 import ClusterService
 import EmberCluster
+import WireCodec
 
 /// Machines that stall make the cluster slow, not unavailable (DESIGN D37). The rules hold in the
 /// scenario `stalls`. Where stalls go on, the cluster first gets 30 s to adapt to them.
@@ -10,6 +11,7 @@ import EmberCluster
 /// - L7: a killed primary is replaced within 10 s, and a cut-off or starved one within 20 s.
 /// - L8: the lease is raised while several nodes stall, and is back at its minimum 30 minutes
 ///   later. One node alone never raises it.
+/// - L9: no slow node is taken for a cut link, so no request is relayed.
 final class StallChecker: Checker {
     /// In nanoseconds, as are all times here.
     private static let second: Int64 = 1_000_000_000
@@ -61,6 +63,13 @@ final class StallChecker: Checker {
             text = String(decoding: bytes.dropLast(2), as: UTF8.self)
         }
         if !text.hasPrefix("-MOVED") { fail("L5", "a write at n\(node) gets \(text)", census) }
+    }
+
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard world.plan.lasting == .stalls, case .message(.relay(.request, _), _) = action,
+            loss == nil, let census = FaultCensus(of: world)
+        else { return }
+        fail("L9", "n\(node.index) relays a request, although no link is cut", census)
     }
 
     private func note(_ action: Fault.Action, in census: FaultCensus) {
