@@ -6,13 +6,15 @@ import contextlib
 import functools
 import re
 import socket
+import time
 
 import pytest
 import redis
 
 from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import HTTP_OFFSET, Process, Repeater, entered, free_ports, wait_until
-from Tests.Harness.resp import Connection, SentinelClient
+from Tests.Harness.processes import (
+    HTTP_OFFSET, Process, Repeater, entered, free_ports, paused_together, wait_until)
+from Tests.Harness.resp import Connection, SentinelClient, TLSConnection
 from Tests.Harness.servers import DEFAULT_TIMINGS, Node, credentials, with_tls, with_token
 from Tests.Harness.tools import REPOSITORY
 from Tests.Harness.workloads import Writer
@@ -329,14 +331,30 @@ class Proxy(Process):
     def __init__(self, nodes):
         super().__init__("haproxy", "haproxy", "-db", "-f", "haproxy.cfg")
         self.nodes = nodes
-        self.connection = Connection(free_ports(1)[0], timeout=5)
-        self.read_port, = free_ports(1)
-        ports = {"7009": self.read_port, "7010": self.connection.port}
+        self.authority = nodes[0].tls and credentials() / "ca.crt"
+        self.port, self.read_port = free_ports(2)
+        self.connection = self.connect(self.port)
+        ports = {"7009": self.read_port, "7010": self.port}
         for number, node in enumerate(nodes, 1):
             ports |= {f"700{number}": node.port, f"800{number}": node.port + HTTP_OFFSET}
         text = (REPOSITORY / "deploy/haproxy/haproxy.cfg").read_text()
-        (self.directory / "haproxy.cfg").write_text(
-            re.sub("|".join(ports), lambda found: str(ports[found[0]]), text))
+        text = re.sub("|".join(ports), lambda found: str(ports[found[0]]), text)
+        if self.authority:
+            options = f"check-ssl verify required ca-file {self.authority}"
+            text = text.replace("default-server", f"default-server {options}", 1)
+        (self.directory / "haproxy.cfg").write_text(text)
+
+    def connect(self, port):
+        if self.authority:
+            return TLSConnection(port, timeout=5, ssl_ca_certs=self.authority)
+        return Connection(port, timeout=5)
+
+    def await_checks(self, *states):
+        """Returns the seconds that it has waited for these lines of the log."""
+        began = time.monotonic()
+        wait_until(lambda: all(state in self.log_text() for state in states),
+                   f"HAProxy reports {states}", process=self, interval=0.01)
+        return time.monotonic() - began
 
     def __call__(self, *words):
         try:
@@ -363,16 +381,67 @@ def test_haproxy_sends_reads_to_the_replica_and_not_to_the_spare(cluster_with_sp
                 assert reader("GET", "key") == b"value"
                 assert reader.info("server")["tcp_port"] == node.port
 
-    def await_checks(*states):
-        wait_until(lambda: all(f"replicas/{state}" in proxy.log_text() for state in states),
-                   f"HAProxy reports {states}", process=proxy)
-
     _, replica, spare = cluster_with_spare.nodes
     # The manual warns of a check for this role.
     assert spare.info("replication")["role"] == "slave"
     with Proxy(cluster_with_spare.nodes) as proxy:
-        await_checks("node1 is DOWN", "node3 is DOWN")
+        proxy.await_checks("replicas/node1 is DOWN", "replicas/node3 is DOWN")
         assert_reads_reach(replica)
         replace_replica(cluster_with_spare)
-        await_checks("node2 is DOWN", "node3 is UP")
+        proxy.await_checks("replicas/node2 is DOWN", "replicas/node3 is UP")
         assert_reads_reach(spare)
+
+
+@pytest.fixture(params=["plain", "tls"])
+def transport(request):
+    return with_tls() if request.param == "tls" else {}
+
+
+@contextlib.contextmanager
+def proxied(**settings):
+    """A cluster, and a proxy that has found its primary, which is the first node."""
+    with databases(**settings) as cluster, Proxy(cluster.nodes) as proxy:
+        proxy.await_checks("primary/node2 is DOWN", "primary/node3 is DOWN",
+                           "replicas/node1 is DOWN")
+        yield cluster, proxy
+
+
+def test_haproxy_keeps_its_clients_while_their_nodes_stall(transport):
+    """The lease is long here, so that only the proxy could end a connection."""
+    with (proxied(**transport) as (cluster, proxy), proxy.connect(proxy.read_port) as reader,
+          Counter(cluster.nodes, "proxied", proxy) as counter):
+        reader_id = reader("CLIENT", "ID")
+        for nodes in [cluster.nodes[:1], cluster.nodes[1:]] * 2:
+            counter.await_writes(20)
+            with paused_together(nodes):
+                time.sleep(1.5)
+        counter.await_writes(20)
+        assert counter.refusals == set()
+        assert reader("CLIENT", "ID") == reader_id
+
+
+def test_haproxy_drops_its_clients_at_once_if_the_primary_refuses_its_check(transport):
+    with proxied(**transport) as (cluster, proxy), proxy.connect(proxy.port) as client:
+        primary, *replicas = cluster.nodes
+        client.send_command("BLPOP", "nothing", 0)
+        primary.ask("CONFIG", "SET", "maxmemory", 1)
+        waits = [proxy.await_checks("primary/node1 is DOWN, reason: Layer7 wrong status")]
+        with pytest.raises(redis.ConnectionError):
+            client.read_response()
+        replicas[0].kill()
+        waits.append(proxy.await_checks("replicas/node2 is DOWN, reason: Layer4 connection"))
+        print(f"503: {waits[0] * 1e3:.0f} ms, refused connection: {waits[1] * 1e3:.0f} ms")
+        assert max(waits) < 1
+
+
+def test_haproxy_leaves_a_frozen_primary_soon_after_the_failover(transport):
+    with (proxied(timeouts=DEFAULT_TIMINGS, **transport) as (cluster, proxy),
+          Counter(cluster.nodes, "proxied", proxy) as counter):
+        counter.await_writes(10)
+        with (frozen := counter.owner).suspended():
+            milliseconds = counter.outage(frozen)
+            print(f"frozen primary: {milliseconds:.0f} ms")
+            assert milliseconds < 4_000
+            for _ in range(4):
+                with proxy.connect(proxy.port) as client:
+                    assert client.info("server")["tcp_port"] == counter.owner.port
