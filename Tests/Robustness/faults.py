@@ -7,16 +7,19 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
+from Tests.Harness.hosted import DEFAULT_LEASE_MS
 from Tests.Harness.machines import power_cut
-from Tests.Harness.processes import end, entered
+from Tests.Harness.processes import REFUSALS, end, entered, stalling
 from Tests.Harness.resp import slot_of
 from Tests.Harness.zones import ZONES
 from Tests.Robustness.history import TAGS
-from Tests.Robustness.losses import Harm
+from Tests.Robustness.losses import STALL_SECONDS, Harm
 
 # A fault ends well within the default lease of 1.5 s, about when the lease does, or well after it.
 # A rare one outlasts `max_lag_ms` and `--restart-wait-ms`, which are 10 s.
 WEIGHTS_OF_DURATIONS = {(0.1, 0.8): 10, (1.2, 2.0): 10, (2.5, 3.5): 10, (12, 12): 1}
+# Half of the stalls last this long before the other faults begin, so that the lease is raised.
+LONG_STALLS_SECONDS = 20
 
 
 class Scene:
@@ -32,12 +35,15 @@ class Scene:
             self.shard_id = cluster.get(f"/v1/slots/{self.slot}")["shard_id"]
         self.members = self.shards.get(self.shard_id)
         self.leader = cluster.leader()
+        self.lease_ms = cluster.effective_lease_ms()
         # The links on which the latest fault drops packets, each as a set of two addresses.
         self.links = []
 
     def duration(self):
+        """A raised lease makes a fault longer by as much, or it would cause no failover."""
         ranges, weights = zip(*WEIGHTS_OF_DURATIONS.items())
-        return self.random.uniform(*self.random.choices(ranges, weights)[0])
+        seconds = self.random.uniform(*self.random.choices(ranges, weights)[0])
+        return seconds + (self.lease_ms - DEFAULT_LEASE_MS) / 1_000
 
     def one(self):
         primary = self.members[0]
@@ -45,6 +51,9 @@ class Scene:
 
     def shard(self):
         return self.members
+
+    def several(self):
+        return self.others([])[:self.random.randint(2, len(self.cluster.nodes))]
 
     def everyone(self):
         return self.cluster.nodes
@@ -99,6 +108,19 @@ def jump_clock(scene, victims):
     seconds = scene.random.choice((-86_400, -60, -2, 2, 60, 86_400))
     scene.note(f"by {seconds} s")
     return victims[0].host.clock_ahead(seconds)
+
+
+@contextlib.contextmanager
+def stall(scene, victims):
+    seconds, is_long = scene.random.choice(STALL_SECONDS), scene.random.random() < 0.5
+    scene.note(f"in spells of about {seconds} s")
+    with stalling(victims, seconds, seed=scene.random.random()):
+        if is_long:
+            time.sleep(LONG_STALLS_SECONDS)
+            with contextlib.suppress(*REFUSALS):
+                scene.lease_ms = scene.cluster.effective_lease_ms()
+                scene.note(f"the lease is {scene.lease_ms} ms")
+        yield
 
 
 def partition(scene, victims):
@@ -160,6 +182,7 @@ KINDS = {
     "move": Kind(Harm.NONE, Scene.shard, move_slots, weight=2),
     "handover": Kind(Harm.NONE, Scene.shard, hand_over),
     "clock-jump": Kind(Harm.NONE, Scene.one, jump_clock),
+    "stalls": Kind(Harm.STALLS, Scene.several, stall, weight=2),
     "partition": Kind(Harm.NETWORK, Scene.one, partition, weight=2),
     "one-way-partition": Kind(Harm.NETWORK, Scene.one, partition_one_way),
     "bridged-partition": Kind(Harm.NETWORK, Scene.one, partition_with_bridge),

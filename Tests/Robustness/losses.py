@@ -10,6 +10,8 @@ from Tests.Robustness.history import time_of_day
 
 # How long a write may remain "not yet sent to the replica" on a busy machine.
 IN_FLIGHT_SECONDS = 0.25
+# The mean lengths of the spells in which nodes stall. One spell lasts up to 1.5 times as long.
+STALL_SECONDS = 0.4, 0.8
 
 
 class Mode(NamedTuple):
@@ -22,6 +24,7 @@ class Harm(enum.Enum):
     NETWORK = enum.auto()
     DISK = enum.auto()
     PAUSE = enum.auto()
+    STALLS = enum.auto()
     KILL = enum.auto()
     POWER = enum.auto()
 
@@ -95,6 +98,8 @@ class Round(NamedTuple):
         replicas = set().union(*self.shards_of(primary)) - {primary}
         if fault.harm is Harm.NETWORK:
             return any({primary, replica} in fault.links for replica in replicas)
+        if fault.harm is Harm.STALLS:  # Each victim has its own spells, so the primary may run.
+            return not replicas.isdisjoint(fault.victims)
         return (fault.harm is not Harm.NONE and primary not in fault.victims
                 and not replicas.isdisjoint(fault.victims))
 
@@ -121,6 +126,8 @@ class Round(NamedTuple):
         since = -math.inf
         if mode.persistence == "everysec":
             since = self.having(Harm.POWER, Harm.DISK)[0].began - UNFLUSHED_SECONDS
+            if self.having(Harm.STALLS):  # A node does not flush while it is stopped.
+                since -= 1.5 * max(STALL_SECONDS)
         yield Allowance(self.tags_of(nodes), since, crashes[0].began, crashes[-1].injected,
                         "they were on no disk")
 

@@ -9,7 +9,7 @@ import random
 import tempfile
 import time
 
-from Tests.Harness.hosted import HostedCluster
+from Tests.Harness.hosted import DEFAULT_LEASE_MS, HostedCluster
 from Tests.Harness.processes import REFUSALS, wait_until
 from Tests.Harness.tools import Failure, report
 from Tests.Robustness.clients import Workload
@@ -68,6 +68,8 @@ class Trial:
         # The former primary of each failover that was no handover, by the id of its record.
         self.failovers = {}
         self.recoveries = []
+        # Of the rounds that have ended with a raised lease, in milliseconds.
+        self.raised_leases = []
 
     def run(self):
         report(self.title)
@@ -99,6 +101,7 @@ class Trial:
             self.cluster.timeline.note(f"ROUND {number}, lists {list(self.workload.lists)}")
             report(f"round {number}, after {self.counts.total()} faults: {', '.join(hand)}")
             self.play_round(number, hand, random.Random(f"{options.seed} round {number}"))
+            self.lower_lease()
             if self.counts.total() >= options.faults:
                 return
         raise Violation("progress", f"only {self.counts.total()} faults could be injected")
@@ -131,6 +134,26 @@ class Trial:
         self.event_samples.append(latest_events(generator.choice(self.cluster.nodes)))
         # The watcher may not have reached the last sample yet.
         check_events(self.watcher.segments, self.event_samples[-2:])
+
+    def lower_lease(self):
+        """By itself, the cluster would keep a raised lease for many minutes, and few rounds would
+        try the default one. A maximum at the default lowers it at once."""
+        def retried(request, what):
+            return wait_until(request, what, RECOVERY_SECONDS)
+
+        def set_maximum(milliseconds):
+            retried(lambda: cluster.configure(max_lease_ms=milliseconds), "a new maximum lease")
+
+        cluster = self.cluster
+        if (length := retried(cluster.effective_lease_ms, "the lease")) == DEFAULT_LEASE_MS:
+            return
+        self.raised_leases.append(length)
+        cluster.timeline.note(f"the lease of {length} ms is lowered")
+        maximum = retried(lambda: cluster.get("/v1/cluster/config"), "the settings")["max_lease_ms"]
+        set_maximum(DEFAULT_LEASE_MS)
+        retried(lambda: cluster.effective_lease_ms() == DEFAULT_LEASE_MS, "the default lease")
+        set_maximum(maximum)
+        self.await_recovery("the lease was lowered")
 
     def inject(self, names, scene):
         """Returns the faults when they have ended. Those that could not begin do not count."""
@@ -274,6 +297,8 @@ class Trial:
             " and ".join(f"{self.successes[name]} of {self.counts[name]} {name}s"
                          for name in JOB_FAULTS) + " have succeeded",
             f"{len(self.failovers)} failovers",
+            f"{len(self.raised_leases)} rounds ended with a raised lease; the longest lease was "
+            f"{max(self.raised_leases, default=DEFAULT_LEASE_MS):,} ms",
             f"with all faults ended, a shard took no write for at most {worst.outage:.1f} s, "
             f"after {worst.title}",
             f"the longest recovery took {max(self.recoveries, key=lambda each: each.seconds)}",
