@@ -328,6 +328,9 @@ package struct Scenario: Sendable {
         Scenario("reshaping", "the planner forms and empties shards while nodes fail") {
             .reshaping(&$0)
         },
+        Scenario("shared-hosts", "shards begin on one host each, and nodes fail as they part") {
+            .sharingHosts(&$0)
+        },
         Scenario("balance", "the planner balances a Zipf load, and then ignores noise") {
             .balancing(&$0)
         },
@@ -348,6 +351,9 @@ package struct Scenario: Sendable {
         },
         Scenario("late-returns", "a replaced primary returns with writes that its shard lacks") {
             .lateReturn(&$0)
+        },
+        Scenario("second-faults", "a fault follows one that has passed or was planned") {
+            .secondFault(&$0)
         },
         Scenario("long-commands", "a primary computes for seconds, and is stuck later") {
             .longCommand(&$0)

@@ -29,6 +29,26 @@ import WireCodec
         #expect(world.violation?.rule == rule, "\(world.violation?.message ?? "")")
     }
 
+    @Test(arguments: [("starve", 25, "H3"), ("restart", 0, "H15"), ("maintain", 14, "H1")])
+    func `a second fault that a paused autopilot ignores breaks a rule`(
+        fault: String, pausedAt: Int64, rule: String
+    ) throws {
+        let scenario = try #require(Scenario.named("second-faults"))
+        let seeds = (1...50 as ClosedRange<UInt64>).filter {
+            scenario.plan(seed: $0).schedule.text.contains(fault)
+        }
+        // Only some seeds draw a shard that refuses writes without a replica.
+        let isBroken = seeds.prefix(6).contains { seed in
+            var plan = scenario.plan(seed: seed)
+            plan.schedule.add(Fault(at: pausedAt * Self.second, .request(.pause, 600_000)))
+            let world = World(plan: plan, seed: seed)
+            world.checkers = [LastingFaultChecker()]
+            world.runToEnd()
+            return world.violation?.rule == rule
+        }
+        #expect(isBroken)
+    }
+
     private final class RelayBlocker: Attacker {
         func frames(replacing frame: [UInt8]) -> [[UInt8]] {
             let body = Array(frame.dropFirst(BusFrame.headerByteCount))

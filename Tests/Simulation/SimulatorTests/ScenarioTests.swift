@@ -38,7 +38,7 @@ import Testing
         #expect(ambushes == MoveStep.allCases.count * MoveParty.processes.count)
     }
 
-    @Test(arguments: ["autopilot", "reshaping"])
+    @Test(arguments: ["autopilot", "reshaping", "shared-hosts"])
     func `the planner brings a cluster to its spec through faults`(name: String) throws {
         #expect(try PassedRun(name, seed: 11).count(of: "plannerSteps") > 0)
     }

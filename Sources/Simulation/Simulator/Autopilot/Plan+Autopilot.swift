@@ -13,6 +13,8 @@ struct AutopilotPlan: Sendable {
     var maintenances: MaintenanceMode?
     /// Nil if the run heals its faults.
     var lasting: LastingMode?
+    /// Whether the first replicas are dealt out evenly, instead of two for each primary.
+    var hasEqualShards = false
 
     static let zoneNames = ["a", "b", "c"]
 }
@@ -59,12 +61,36 @@ extension Plan {
         return plan
     }
 
+    /// Two or three shards each have both members on one host. Most runs have no spare, so the
+    /// shards must exchange replicas, and in some a process fails during the first copy.
+    static func sharingHosts(_ random: inout SplitMix64) -> Plan {
+        let spareCount = random.pick([0, 0, 0, 1])
+        var plan = piloted(size: (all: 6 + spareCount, shards: 3), movesSlots: false, &random)
+        plan.replicaCount = 3
+        plan.promisingShare = 200
+        var spec = drawSpec(shardCount: nil, &random)
+        spec.replicasPerShard = 1
+        let numbers = [0, 1, 2] + (0..<spareCount).map { _ in random.below(3) }
+        let hosts = (numbers + [0, 1, random.below(3)]).map { AutopilotPlan.zoneNames[$0] }
+        // The Helm chart makes each machine a zone, unless the machine has one.
+        let zones = random.chance(500) ? hosts : hosts.map { _ in "z" }
+        plan.autopilot = AutopilotPlan(spec: spec, zones: zones, hosts: hosts, hasEqualShards: true)
+        if random.chance(500) {
+            let failure = random.pick([CopyFailure.primary, .primaryPower, .replica, .both])
+            plan.schedule.add(
+                Fault(at: 0, .interrupt(failure), for: time(random.pick([50, 5_000]))))
+        }
+        return plan
+    }
+
     private static func time(_ milliseconds: Int) -> Int64 { Int64(milliseconds) * 1_000_000 }
 
-    private static func piloted(movesSlots: Bool, _ random: inout SplitMix64) -> Plan {
+    private static func piloted(
+        size: (all: Int, shards: Int)? = nil, movesSlots: Bool, _ random: inout SplitMix64
+    ) -> Plan {
         // Faults choose among `nodeCount` nodes, so all count as such until the faults are drawn.
-        let all = 6 + random.below(4)
-        let shardCount = 2 + random.below(2)
+        let all = size?.all ?? 6 + random.below(4)
+        let shardCount = size?.shards ?? 2 + random.below(2)
         var plan = varied(nodeCount: all, &random)
         plan.drawReplicas(&random)
         plan.spareCount = 0

@@ -21,6 +21,7 @@ import WireCodec
 /// - H13: no request is relayed around a link that has never been cut.
 /// - H14: the autopilot hands no shard to a node that is listed as cut off from the leader, or from
 ///   another member of the shard.
+/// - H15: a spare replaces a replica before its clean stops add up to twice the wait.
 ///
 /// H1 to H4 and H8 to H12 are broken by a problem that persists beyond its limit. A new fault
 /// starts all limits again.
@@ -46,6 +47,9 @@ final class LastingFaultChecker: Checker {
     /// The entries of the failovers from and to each flapping node.
     private var failovers: [NodeID: [Revision]] = [:]
     private var lastFailover: Revision = 0
+    /// The time that each node has been stopped since it last ran for a whole wait, and its end.
+    private var stops: [NodeID: (total: Int64, end: Int64)] = [:]
+    private var judgedAt: Int64 = 0
 
     func judge(_ census: FaultCensus) {
         let world = census.world
@@ -58,6 +62,7 @@ final class LastingFaultChecker: Checker {
             lastFailover = record.id
             count(record, in: census)
         }
+        countStops(in: census)
         let known = exchange(&problems, with: [:])
         for problem in findProblems(in: census) {
             let since = known[problem] ?? world.time
@@ -117,10 +122,12 @@ final class LastingFaultChecker: Checker {
                 "H3", "keeps its sick primary \(census.world.describe(shard.primary))",
                 extraTime: backoff)
         }
-        // A flapping replica is a copy for most of the time.
+        // A flapping replica is a copy for most of the time, and one in a window is not replaced.
         let followers = shard.replicas.filter {
             census.canFollow($0, shard.primary) || census.conditions[$0] == .flapping
+                || census.isCovered($0)
         }
+        if spec.shapeMode == .off { return found }
         if followers.count < spec.replicasPerShard, census.isHealthy(shard.primary),
             census.hasSpare(for: shard.primary)
         {
@@ -133,8 +140,8 @@ final class LastingFaultChecker: Checker {
     }
 
     /// In seconds. "If the successor gets the same impairment, the plan reports
-    /// `impairment_persists`", and the next attempt waits: "twice as long for each further failure
-    /// of the nodes that it has tried" (`autopilot.md`).
+    /// `impairment_persists`", and the next attempt waits. The delay "doubles with each further
+    /// failure of the nodes that the autopilot has tried" (`autopilot.md`).
     private func backoff(of shard: Shard, in census: FaultCensus) -> Int64 {
         let faulty = faultyMembers[shard.id, default: []]
         let causes = faulty.compactMap(census.sickness)
@@ -143,6 +150,22 @@ final class LastingFaultChecker: Checker {
         }
         let count = faulty.reduce(0) { $0 + (census.state.failures[$1]?.failureCount ?? 1) }
         return spec.repairWait.components.seconds << min(count - 1, 16)
+    }
+
+    /// "Outside a maintenance window, the downtime of repeated clean shutdowns adds up"
+    /// (`autopilot.md`).
+    private func countStops(in census: FaultCensus) {
+        let time = census.world.time
+        let elapsed = time - exchange(&judgedAt, with: time)
+        guard let wait = census.state.automation.spec?.repairWait.wholeNanoseconds else { return }
+        for shard in census.shards {
+            for id in shard.replicas where census.isStopped(id) {
+                let earlier = stops[id].map { time - $0.end < wait ? $0.total : 0 } ?? 0
+                stops[id] = (earlier + elapsed, time)
+                guard earlier > 2 * wait, census.hasSpare(for: shard.primary) else { continue }
+                fail("H15", "\(census.world.describe(id)) keeps stopping, and stays", census)
+            }
+        }
     }
 
     // MARK: The verdict

@@ -59,7 +59,17 @@ struct FaultCensus {
     }
 
     /// The manual: "More than a third of the nodes are down. No step is taken."
-    var isMassFailure: Bool { view.absentMembers.count * 3 > state.nodes.count }
+    var isMassFailure: Bool {
+        let down = state.nodes.count { !view.health(of: $0.id).isPresent && !isCovered($0.id) }
+        return down * 3 > state.nodes.count
+    }
+
+    func isCovered(_ id: NodeID) -> Bool { state.nodesUnderMaintenance[id] != nil }
+
+    /// Whether an operator has stopped the node in good order, and not started it yet.
+    func isStopped(_ id: NodeID) -> Bool {
+        world.activeFaults.values.contains { $0.action == index(of: id).map { .restart($0) } }
+    }
 
     func isCut(_ first: NodeID, _ second: NodeID) -> Bool {
         guard let first = index(of: first), let second = index(of: second) else { return false }
@@ -171,6 +181,7 @@ extension Fault.Action {
     fileprivate var condition: (node: Int, FaultCensus.Condition)? {
         switch self {
         case .destroy(let node), .kill(let node), .crash(let node), .pause(let node): (node, .dead)
+        case .restart(let node), .maintain(let node, .node, _): (node, .dead)
         case .recurring(.starve, let node, _): (node, .sick(.cpuStarved))
         case .recurring(_, let node, _): (node, .flapping)
         case .fillKeys(let node, _), .full(let node): (node, .sick(.diskFull))

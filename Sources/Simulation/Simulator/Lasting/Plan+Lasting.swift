@@ -61,7 +61,7 @@ extension Plan {
         let numbers = Array(0..<layout.shards) + spares + replicas
         plan.autopilot = AutopilotPlan(
             spec: spec, zones: numbers.map { AutopilotPlan.zoneNames[$0 % 3] },
-            hosts: numbers.indices.map { "host\($0)" }, lasting: mode)
+            hosts: numbers.indices.map { "host\($0)" }, lasting: mode, hasEqualShards: true)
         return plan
     }
 

@@ -42,5 +42,63 @@ extension Plan {
         return plan
     }
 
+    /// The past must not keep the autopilot from helping with the present fault.
+    static func secondFault(_ random: inout SplitMix64) -> Plan {
+        switch random.below(3) {
+        case 0: starvingInTurn(&random)
+        case 1: stoppingRepeatedly(&random)
+        default: losingBorrowedSpare(&random)
+        }
+    }
+
+    /// One member lacks CPU time for a while, and later the primary does for good (`H3`). If the
+    /// first one was the primary, the second one is its successor.
+    private static func starvingInTurn(_ random: inout SplitMix64) -> Plan {
+        var plan = converged((shards: 1, replicas: 1, spares: 1), .judged, &random)
+        let (first, second) = random.pick([(0, 2), (2, 0)])
+        // The first member is not replaced, and the first back-off fits into the limit of the rule.
+        plan.autopilot?.spec.repairWait = .seconds(first == 0 ? 6 : 30)
+        plan.autopilot?.spec.shapeMode = .off
+        plan.schedule = Schedule([
+            Fault(at: 0, .transfer(1)),
+            Fault(
+                at: time(2_000), .recurring(.starve, first, milliseconds: 400), for: time(15_000)),
+            Fault(
+                at: time(30_000 + random.below(10_000)),
+                .recurring(.starve, second, milliseconds: 400)),
+        ])
+        plan.faultDuration = time(65_000)
+        return plan
+    }
+
+    /// The replica stops cleanly again and again, each time for less than the wait (`H15`).
+    private static func stoppingRepeatedly(_ random: inout SplitMix64) -> Plan {
+        var plan = converged((shards: 1, replicas: 1, spares: 1), .judged, &random)
+        plan.autopilot?.spec.repairWait = .seconds(10)
+        plan.schedule = Schedule([Fault(at: 0, .transfer(random.below(3)))])
+        for round in 0..<7 {
+            let absence = time(3_500 + random.below(1_000))
+            plan.schedule.add(Fault(at: time(2_000 + round * 7_000), .restart(2), for: absence))
+        }
+        plan.faultDuration = time(52_000)
+        return plan
+    }
+
+    /// With `sync`, the only replica stops in a maintenance window. The spare that has taken its
+    /// place then dies, and the shard needs another one for its writes (`H1`).
+    private static func losingBorrowedSpare(_ random: inout SplitMix64) -> Plan {
+        var plan = converged((shards: 1, replicas: 1, spares: 3), .judged, &random)
+        plan.promisingShare = 1_000
+        plan.autopilot?.maintenances = .amongFaults
+        // Only the first spare is in the third zone, so the shard borrows that one.
+        plan.schedule = Schedule([
+            Fault(at: 0, .transfer(random.below(5))),
+            Fault(at: time(2_000), .maintain(4, .node, .delete), for: time(45_000)),
+            Fault(at: time(15_000 + random.below(2_000)), .destroy(1)),
+        ])
+        plan.faultDuration = time(55_000)
+        return plan
+    }
+
     private static func time(_ milliseconds: Int) -> Int64 { Int64(milliseconds) * 1_000_000 }
 }

@@ -10,15 +10,16 @@ import ShardReplication
 extension World {
     // MARK: Before the faults
 
-    /// Spare nodes join and become replicas, two of each primary. With lasting faults, all
-    /// primaries get the same number.
+    /// Spare nodes join and become replicas, two of each primary, unless the plan wants equal
+    /// shards.
     func addReplicas() {
         guard plan.replicaCount > 0, violation == nil else { return }
         enter("replicas")
         var random = streams.stream("replicas")
         let spares = nodes.suffix(plan.replicaCount - plan.firstReplicaCount)
         for (position, spare) in spares.enumerated() {
-            let index = plan.lasting == nil ? position / 2 : position % plan.nodeCount
+            let isEqual = plan.autopilot?.hasEqualShards == true
+            let index = isEqual ? position % plan.nodeCount : position / 2
             guard let primary = nodes[index].identity?.node else { continue }
             add(spare, asReplicaOf: primary, &random)
         }
