@@ -188,10 +188,10 @@ package struct Transaction {
 
     /// Calls `body` with every command, in order. The frames are valid during the call.
     package func forEach(_ body: (CommandID, CommandFrame) -> Void) {
-        // One byte more, so that there is an address even when every argument is empty.
-        (bytes + [0]).withUnsafeBytes { bytes in
+        bytes.withUnsafeBytes { bytes in
             ranges.withUnsafeBufferPointer { ranges in
                 for command in commands {
+                    // There are bytes, because the name of a command is never empty.
                     let frame = CommandFrame(
                         base: bytes.baseAddress!, ranges: ranges.baseAddress! + command.start,
                         count: command.count)
