@@ -189,7 +189,7 @@ package struct Backlog: Sendable {
     /// Keeps references to large units. Their first bytes fill the last block.
     @inline(never)
     private mutating func share(_ units: EffectBlock) {
-        journal?.append(units)
+        journal?.append(.effects, units)
         guard isKept else {
             end += UInt64(units.bytes.count)
             return

@@ -382,8 +382,11 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         }
         keyspace.copyKeys(
             of: slot, from: &cursor, byteLimit: byteLimit, spillingTo: disk?.spillDisk
-        ) { units in
-            log.withBacklog { $0.journal?.append(.copy, units) }
+        ) { units, large in
+            log.withBacklog { backlog in
+                backlog.journal?.append(.copy, units)
+                if let large { backlog.journal?.append(.copy, large) }
+            }
         }
         if cursor.isAtEnd {
             number += 1

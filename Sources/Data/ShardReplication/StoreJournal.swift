@@ -48,7 +48,7 @@ package struct StoreJournal: Sendable {
 
         private var bytes: [UInt8] = []
         private var records: [Record] = []
-        /// Large units, which the backlog has too.
+        /// Large units, which are not copied.
         private var blocks: [EffectBlock] = []
         private var sharedByteCount = 0
         /// The stream's offset behind the last record.
@@ -139,8 +139,8 @@ package struct StoreJournal: Sendable {
             bytes += part
         }
 
-        fileprivate mutating func add(_ units: EffectBlock) {
-            records.append(Record(kind: .effects, start: bytes.count, isShared: true))
+        fileprivate mutating func add(_ kind: Kind, _ units: EffectBlock) {
+            records.append(Record(kind: kind, start: bytes.count, isShared: true))
             blocks.append(units)
             sharedByteCount += units.bytes.count
         }
@@ -194,8 +194,8 @@ package struct StoreJournal: Sendable {
         byteCount &+= UInt64(unit.byteCount)
     }
 
-    mutating func append(_ units: EffectBlock) {
-        batch.add(units)
+    mutating func append(_ kind: Kind, _ units: EffectBlock) {
+        batch.add(kind, units)
         byteCount &+= UInt64(units.bytes.count)
     }
 

@@ -68,6 +68,51 @@ import Testing
         }
     }
 
+    private func primaryWithLargeElements() throws -> KeptStore {
+        let kept = try primary()
+        kept.send("HSET", "{h}", "field", value)
+        kept.send("RPUSH", "{l}", "first", value, value, "last")
+        kept.send("XADD", "{s}", "*", "field", value)
+        kept.send("EXPIRE", "{s}", "1000")
+        return kept
+    }
+
+    @Test(arguments: [false, true])
+    func `a base has large elements of collections`(isWritten: Bool) throws {
+        let kept = try primaryWithLargeElements()
+        #expect(kept.store.beginBase())
+        while kept.store.copyNext(byteLimit: 16 << 10) {
+            guard kept.journal.withBacklog({ $0.journal?.waitingByteCount ?? 0 }) > 1 << 20
+            else { continue }
+            if isWritten { for key in ["{h}n", "{l}n", "{s}n"] { kept.send("INCR", key) } }
+            try kept.flush()
+            #expect(try KeptStore(volume.platter()).digest == kept.digest)
+        }
+        try kept.flush()
+        #expect(try KeptStore(volume).digest == kept.digest)
+    }
+
+    @Test(arguments: [false, true])
+    func `a copy of a slot has large elements of collections`(withGeneration: Bool) throws {
+        let kept = try primaryWithLargeElements()
+        let other = try KeptStore(SimVolume())
+        other.store.follow(primaryOf: KeptStore.shard)
+        other.store.beginCopy(at: 0)
+        for slot in ["h", "l", "s"].map({ keySlot($0) }) {
+            var cursor = SlotCursor()
+            for _ in 0..<100 where !cursor.isAtEnd {
+                var part: [UInt8] = []
+                _ = kept.store.keyspace.copyKeys(
+                    of: slot, from: &cursor, byteLimit: 16 << 10, withGeneration: withGeneration,
+                    into: &part)
+                _ = try part.withUnsafeBytes { try other.store.apply(copy: $0) }
+            }
+            #expect(cursor.isAtEnd)
+            let digests = [kept, other].map { $0.store.keyspace.digest(of: slot).digest }
+            #expect(digests[0] == digests[1])
+        }
+    }
+
     @Test func `a disk that fills within a large unit takes it when there is room`() throws {
         let kept = try primary()
         let before = volume.usedByteCount

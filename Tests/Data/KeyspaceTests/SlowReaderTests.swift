@@ -62,7 +62,7 @@ import Testing
         store.keyspace.setUsualCatchUp(byteCount: 1_000)
         var cursor = SlotCursor()
         for _ in 0..<2_000 where !cursor.isAtEnd {
-            store.keyspace.copyKeys(of: slot, from: &cursor, byteLimit: 1) { _ in }
+            store.keyspace.copyKeys(of: slot, from: &cursor, byteLimit: 1) { _, _ in }
             _ = store.send("SET", "{t}hot", String(value.prefix(2_000)))
         }
         #expect(cursor.isAtEnd)

@@ -126,9 +126,7 @@ final class EffectOutput {
     /// Completes the unit in ``composed``, and gives that memory to the sink.
     @inline(never)
     private func appendLarge(_ head: EffectHead, from start: Int) {
-        let end = composed.count
-        withUnsafeBytes(of: head.word) { composed.raw($0) }
-        composed.bringForward(from: end, to: start)
+        composed.insert(head, at: start)
         copyRequest()
         let storage = exchange(&composed, with: ReplyWriter(capacity: 256))
         commandStart = 0
@@ -245,6 +243,12 @@ final class EffectOutput {
 }
 
 extension ReplyWriter {
+    mutating func insert(_ head: EffectHead, at position: Int) {
+        let end = count
+        withUnsafeBytes(of: head.word) { raw($0) }
+        bringForward(from: end, to: position)
+    }
+
     mutating func select(_ database: Database) {
         array(2)
         bulk("SELECT")

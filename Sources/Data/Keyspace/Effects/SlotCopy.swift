@@ -84,7 +84,9 @@ extension EmbeddedKeyspace {
     ) -> UInt64 {
         exchangeSpilled(&cursor, with: disk, isBeforePart: true)
         return withPartition(of: slot) { partition in
-            partition.copy(slot, &cursor, byteLimit, withGeneration: withGeneration, into: &stream)
+            let large = partition.copy(
+                slot, &cursor, byteLimit, withGeneration: withGeneration, into: &stream)
+            if let large { withExtendedLifetime(large) { stream += large.bytes } }
             return partition.effects?.sink.offset ?? 0
         }
     }
@@ -101,16 +103,19 @@ extension EmbeddedKeyspace {
 
     /// Like the other `copyKeys`, for a base of the append-only log. `deliver` gets the units, if
     /// there are any, before anybody can change the keys: so the position in the stream is right.
+    /// A block, which it may keep, follows the other units.
     package func copyKeys(
         of slot: HashSlot, from cursor: inout SlotCursor, byteLimit: Int,
-        spillingTo disk: (any SpillDisk)? = nil, deliver: (UnsafeRawBufferPointer) -> Void
+        spillingTo disk: (any SpillDisk)? = nil,
+        deliver: (UnsafeRawBufferPointer, _ large: EffectBlock?) -> Void
     ) {
         exchangeSpilled(&cursor, with: disk, isBeforePart: true)
         withPartition(of: slot) { partition in
             var stream: [UInt8] = []
             cursor.isOfBase = true
-            partition.copy(slot, &cursor, byteLimit, withGeneration: true, into: &stream)
-            if !stream.isEmpty { stream.withUnsafeBytes { deliver($0) } }
+            let large = partition.copy(
+                slot, &cursor, byteLimit, withGeneration: true, into: &stream)
+            if !stream.isEmpty || large != nil { stream.withUnsafeBytes { deliver($0, large) } }
         }
     }
 
@@ -163,19 +168,20 @@ extension StorePartition {
     /// This partition's part of ``EmbeddedKeyspace/copyByteCount``.
     var copyByteCount: Int { bytesUsed + 96 * keyCount + contents.copyOverhead }
 
+    /// - Returns: A large unit that follows those of `stream`. It is never in the last part.
     fileprivate mutating func copy(
         _ slot: HashSlot, _ cursor: inout SlotCursor, _ byteLimit: Int, withGeneration: Bool,
         into stream: inout [UInt8]
-    ) {
+    ) -> EffectBlock? {
         // The stream has emptied the receiver's slot too.
         if cursor.snapshot?.state == .emptied {
             cursor.snapshot = nil
             cursor.isAtEnd = true
         }
-        guard !cursor.isAtEnd else { return }
+        guard !cursor.isAtEnd else { return nil }
         if case .outrun(let byteCount)? = cursor.snapshot?.state, !withGeneration {
             cursor.outrunByteCount = byteCount
-            return
+            return nil
         }
         if cursor.snapshot?.state != .running {
             if withGeneration { copyGeneration(of: slot, isDue: cursor.hasBegun, into: &stream) }
@@ -186,28 +192,32 @@ extension StorePartition {
             cursor.restored = []
             guard keyCount(in: slot) > 0 else {
                 cursor.isAtEnd = true
-                return
+                return nil
             }
             cursor.snapshot = snapshot(of: slot, as: .commands, byteLimit: byteLimit)
             let limits = catchUpLimits(
                 of: slot, restartsOfBase: cursor.isOfBase ? cursor.restartCount : nil)
             cursor.snapshot?.catchUp = CatchUp(limits: limits)
         }
-        guard let snapshot = cursor.snapshot else { return }
+        guard let snapshot = cursor.snapshot else { return nil }
         let restored = exchange(&cursor.restored, with: [])
         let pieces = restored.isEmpty ? nextPieces(of: snapshot) : restored
         cursor.isAtEnd = snapshot.isAtEnd && snapshot.catchUp?.waitingByteCount ?? 0 == 0
         if Mutant.catchUpCut.isPlanted { cursor.isAtEnd = snapshot.isAtEnd }
+        let large = snapshot.largeCommands.take()
+        if large != nil { cursor.isAtEnd = false }
         let keyspace = keyspace(of: slot)
         let isMarked = withGeneration && (cursor.hasBegun || !cursor.isAtEnd)
+        let kind: EffectHead.Kind = isMarked ? .copyPart : .commands
         for piece in pieces where isMarked || !piece.isEmpty {
-            stream.addUnit(isMarked ? .copyPart : .commands, in: slot, of: keyspace, piece)
+            stream.addUnit(kind, in: slot, of: keyspace, piece)
         }
         cursor.hasBegun = true
-        guard cursor.isAtEnd else { return }
+        guard cursor.isAtEnd else { return large?.takeUnit(kind, in: slot, of: keyspace) }
         if isMarked { stream.addUnit(.copyEnd, in: slot, of: keyspace, []) }
         end(snapshot)
         cursor.snapshot = nil
+        return nil
     }
 
     private mutating func nextPieces(of snapshot: SlotSnapshot) -> [[UInt8]] {

@@ -60,6 +60,9 @@ final class SlotSnapshot: @unchecked Sendable {
     fileprivate(set) var digest = SlotDigest()
     /// The effects on the slot since its moment; nil unless a copy needs them.
     var catchUp: CatchUp?
+    /// Has the commands of the last piece instead of it, if a large element is among them. The
+    /// reader must take them before it reads on.
+    var largeCommands: ValueOutput?
 
     /// The reversed hash at which the walk goes on; nil after its end.
     fileprivate var position: UInt32? = 0
@@ -359,7 +362,11 @@ extension StorePartition {
             if snapshot.form == .digest, !hasMore {
                 snapshot.digest += SlotDigest(keyCount: 1, sum: output.digest)
             }
-            bytes += output.take()
+            if snapshot.form == .commands, output.pendingByteCount >= EffectBlock.byteCountMin {
+                snapshot.largeCommands = output
+            } else {
+                bytes += output.take()
+            }
             return hasMore
         }
     }

@@ -66,6 +66,16 @@ final class ValueOutput {
         return Array(commands.bytes)
     }
 
+    /// Like ``take()`` for commands that are large. They become a unit, and stay in their memory.
+    func takeUnit(_ kind: EffectHead.Kind, in slot: HashSlot, of keyspace: KeyspaceKind)
+        -> EffectBlock
+    {
+        finishElements()
+        let head = EffectHead(kind, slot: slot, in: keyspace, bodyByteCount: commands.count)
+        commands.insert(head, at: 0)
+        return EffectBlock(adopting: exchange(&commands, with: ReplyWriter(capacity: 16)), from: 0)
+    }
+
     // MARK: Elements
 
     /// - Parameters:
