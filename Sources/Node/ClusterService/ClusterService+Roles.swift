@@ -47,11 +47,7 @@ extension ClusterService {
     }
 
     /// Whether the lease has lapsed, and commands wait for a new one.
-    package var awaitsRenewal: Bool {
-        let term = published.serving.servingTerm
-        return term.leaseDeadline > .zero
-            && (term.leaseDeadline..<max(term.leaseDeadline, term.waitDeadline)).contains(now())
-    }
+    package var awaitsRenewal: Bool { ServingGate(published.serving, at: now()).awaitsRenewal }
 
     /// ``primaryRole`` once the wait for a new lease is over, or after a second. A load balancer
     /// drops its clients at the first negative answer, although their commands only wait.

@@ -128,9 +128,16 @@ package struct ServingGate {
         routing.mayServe(at: now, leaseUntil: term.leaseDeadline)
     }
 
-    /// Whether commands wait because the lease has run out, which can take seconds. Otherwise
-    /// ``mustWait`` is about a handover, which takes milliseconds.
-    package var awaitsRenewal: Bool { mustWait && term.leaseDeadline > .zero }
+    /// For how long commands have waited because the lease has run out, which can take seconds. Nil
+    /// during a handover, which takes milliseconds.
+    package var renewalWait: Duration? {
+        guard mustWait, term.lastDeadline > .zero, term.lastDeadline <= refreshedAt else {
+            return nil
+        }
+        return term.lastDeadline.duration(to: refreshedAt)
+    }
+
+    package var awaitsRenewal: Bool { renewalWait != nil }
 
     /// The lease under which commands are executed since the last refresh; nil without one.
     package var replyLease: ReplyLease? {

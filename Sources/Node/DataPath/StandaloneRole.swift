@@ -10,7 +10,7 @@ package import EmberCluster
 package enum StandaloneRole: Hashable, Sendable {
     /// The primary, with its lease.
     case primary
-    /// The primary during a handover, or just before it gets its lease. Commands wait.
+    /// The primary during a handover, or while it expects a lease. Commands wait.
     case pausedPrimary
     /// The primary by the log as this node has it, but without a lease. There may be a successor.
     case fencedPrimary

@@ -50,13 +50,9 @@ package struct UnsentReplies {
         if Mutant.repliesBeforeEffects.isPlanted { offset = 0 }
         effects.send(through: offset)
         if Mutant.repliesLeaveLate.isPlanted { return .send }
-        if clock() < lease.until { return .send }
-        let gate = refreshedGate()
-        // Another node may have been the primary in between, without these effects.
-        guard gate.routing.primarySince == lease.primarySince else { return .close }
-        if gate.holdsLease { return .send }
-        self.lease = lease
-        return gate.mustWait ? .awaitLease : .close
+        let verdict = lease.verdict(at: clock(), refreshedGate)
+        if verdict == .awaitLease { self.lease = lease }
+        return verdict
     }
 }
 
@@ -67,13 +63,20 @@ package struct ReplyLease: Hashable, Sendable {
     /// ``RoutingSnapshot/primarySince`` at that time.
     package let primarySince: Revision
 
-    /// Whether what was written under this lease is still part of the shard's data.
+    /// Replies may be sent if what was written under this lease is still part of the shard's data.
     ///
     /// No other node is the primary while the lease lasts, unless this node has returned the lease;
     /// then the successor has all its writes.
     ///
     /// - Parameter refreshedGate: Called when the lease has ended, to see if it was renewed.
-    package func isUnbroken(at now: Instant, _ refreshedGate: () -> ServingGate) -> Bool {
-        now < until || refreshedGate().replyLease?.primarySince == primarySince
+    package func verdict(
+        at now: Instant, _ refreshedGate: () -> ServingGate
+    ) -> UnsentReplies.Verdict {
+        if now < until { return .send }
+        let gate = refreshedGate()
+        // Another node may have been the primary in between, without these effects.
+        guard gate.routing.primarySince == primarySince else { return .close }
+        if gate.holdsLease { return .send }
+        return gate.mustWait ? .awaitLease : .close
     }
 }

@@ -33,6 +33,15 @@ import Testing
         #expect(rules.findings(.leaseAtRisk).map(\.commands) == [[raise]])
     }
 
+    @Test func `nobody is advised to make a raised lease permanent`() throws {
+        var draft = ViewDraft.three
+        draft.state.settings.raisedLease = .seconds(4)
+        var rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 60_000)
+        rules.answers = [answer(of: node(1), stall: 2_500)]
+        let found = try #require(rules.findings(.leaseAtRisk).first)
+        #expect(found.commands == [FindingRules.showChecks(of: node(1))])
+    }
+
     @Test func `one finding has the delays of the node that needs the longest lease`() throws {
         let view = ClusterService(ScriptedControl(.three)).view
         var rules = FindingRules(view, ClusterSummary(view), wallTime: 60_000)

@@ -18,13 +18,17 @@ import Testing
         published.publishLease(until: NodeClock.now(), orWaitUntil: later)
     }
 
-    @Test func `a command that waits for a new lease is dropped if its client leaves`()
-        async throws
-    {
+    @Test(arguments: [false, true])
+    func `a command that waits for a new lease is dropped if its client leaves`(
+        isFailingOver: Bool
+    ) async throws {
         try await withNode { node, client in
             let leaver = try await node.client()
             try await leaver.expect("PING", is: "+PONG\r\n")
             lapse(node.control.published)
+            if isFailingOver {
+                node.control.published.publishLease(until: .zero, orWaitUntil: later)
+            }
             try await client.send("INCR k\r\n")
             try await leaver.send("INCRBY k 100\r\n")
             try await leaver.closeOutput()

@@ -99,6 +99,20 @@ import Testing
         func wait(for count: Int, until deadline: Instant) async -> Int { count }
     }
 
+    @Test func `WAIT waits for the renewal of a lapsed lease`() async throws {
+        let node = try await TestNode.start(Self.healthy, replicas: PromptReplicas())
+        let (client, other) = (try await node.client(), try await node.client())
+        let end = NodeClock.now().advanced(by: .seconds(1))
+        node.control.published.publishLease(until: end, orWaitUntil: .distantFuture)
+        try await client.expect("SET", "b", "1", is: ok)
+        try await other.wait { NodeClock.now() > end }
+        try await client.send("WAIT 1 0\r\n")
+        try await other.wait { NodeClock.now() > end.advanced(by: .milliseconds(200)) }
+        node.control.published.publishLease(until: .distantFuture)
+        try await client.expectReply(is: ":1\r\n")
+        await node.stop()
+    }
+
     @Test func `WAIT counts no replica for a write from before a failover`() async throws {
         let node = try await TestNode.start(Self.healthy, replicas: PromptReplicas())
         let client = try await node.client()

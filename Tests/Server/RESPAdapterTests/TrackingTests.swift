@@ -1,6 +1,7 @@
 import ClusterService
 import DataPath
 import EmberCluster
+import HostSystem
 import Keyspace
 import RESPAdapter
 import RESPCodec
@@ -181,6 +182,18 @@ import Testing
             node.control.published.publishLease(until: .zero)
             try await reader.expectReply(is: flush)
             #expect(try await pushes(of: reader) == [])
+        }
+    }
+
+    @Test func `a reader whose invalidation would wait long for a lease is closed`() async throws {
+        try await withReader { node, reader, writer in
+            let published = node.control.published
+            published.effects.release(through: 0)
+            published.effects.write(through: 1)
+            try await reader.send("GET k\r\n")
+            try await writer.wait { published.effects.hasWaiting }
+            published.publishLease(until: NodeClock.now(), orWaitUntil: .distantFuture)
+            try await reader.waitForClose()
         }
     }
 

@@ -18,7 +18,7 @@ extension ClusterEngine {
         controllers.pendingInSyncSets = controllers.pendingInSyncSets.filter {
             $0.value > applied.rawValue
         }
-        controllers.barrier.applied(through: applied, grace: healthLimits.interval * 2, at: now)
+        controllers.barrier.advance(committed: raft.commitIndex, at: now)
         for job in state.jobs where !job.status.isEnded { endIfDone(job, at: now) }
         for shard in state.shards { decideFailover(of: shard, at: now) }
     }
@@ -33,7 +33,9 @@ extension ClusterEngine {
             isAppended: calls.isFailingOver(shard.id), isSynchronous: isSynchronous(shard),
             fork: state.failovers[shard.primarySince]?.fork, wallClock: clock.wallTime(at: now))
         view.restraint = state.restraint(on: shard.id, at: view.wallClock)
-        view.isExcused = !view.hasEnded && leaseEnd < now && excuses(shard, leaseEnd, at: now)
+        if !view.hasEnded, leaseEnd < now {
+            view.isExcused = !confirmExpiry(of: shard, leaseEnd, at: now)
+        }
         view.stallAllowance = state.settings.stallAllowance
         view.isSyncOrdered = state.settings.durability == .sync
         view.requiresReplicas = state.settings.requiresReplicas
@@ -63,21 +65,25 @@ extension ClusterEngine {
         }
     }
 
-    /// Whether the lease may have expired because of this leader or the disks, and not because of
-    /// the primary. The primary then gets a little more time to renew it (DESIGN D37).
-    private mutating func excuses(_ shard: Shard, _ leaseEnd: Instant, at now: Instant) -> Bool {
-        if Mutant.ownStallBlamesPrimary.isPlanted { return false }
+    /// The lease may have expired because of this leader or the disks, and not because of the
+    /// primary. The primary then gets a little more time to renew it (DESIGN D37).
+    ///
+    /// - Returns: Whether that time is over.
+    private mutating func confirmExpiry(
+        of shard: Shard, _ leaseEnd: Instant, at now: Instant
+    ) -> Bool {
+        if Mutant.ownStallBlamesPrimary.isPlanted { return true }
         // A leader that cannot propose is handing leadership over. The next run tries again.
         if controllers.barrier.isNeeded(after: leaseEnd), let entry = try? raft.proposeBarrier() {
             controllers.barrier.proposed(entry.index, at: now)
         }
         let stalls = holder.delays.history
         let lost = stalls.stalledTime(since: granter.lastRequest(for: shard.id))
-        let isExcused =
-            stalls.runningTime(since: leaseEnd, at: now) < min(lost, healthLimits.interval)
-            || !controllers.barrier.isPassed(after: leaseEnd, at: now)
-        if isExcused { clock.wake(by: now.advanced(by: EngineClock.busyInterval)) }
-        return isExcused
+        let isConfirmed =
+            stalls.runningTime(since: leaseEnd, at: now) >= min(lost, healthLimits.interval)
+            && controllers.barrier.isPassed(after: leaseEnd)
+        if !isConfirmed { clock.wake(by: now.advanced(by: EngineClock.busyInterval)) }
+        return isConfirmed
     }
 
     private mutating func record(

@@ -6,33 +6,43 @@ import RaftConsensus
 /// When shared storage stalls, every primary lets its lease expire, because it takes its own disk
 /// for broken. Their failovers would wait in the log, and be committed just when all disks work
 /// again. So the leader first commits an empty entry, which normally takes a few milliseconds. If
-/// it takes long, the primaries get time to renew their leases afterwards.
+/// it takes long, the primaries get as much time again to renew their leases, up to a limit.
 struct FailoverBarrier: Sendable {
+    private enum Phase {
+        case idle
+        case committing(LogIndex, proposedAt: Instant)
+        case grace(until: Instant, proposedAt: Instant)
+    }
+
     /// A commit that takes this long has waited for a disk or a node that stalled.
     private static let slowCommitMin = Duration.milliseconds(250)
+    private static let graceMax = Duration.seconds(2)
 
-    /// The entry, until it is applied.
-    private var pending: LogIndex?
-    private var proposedAt = Instant.zero
-    /// When the primaries have had their time after the last entry.
-    private var graceEnd = Instant.zero
+    private var phase = Phase.idle
+    /// When the last entry whose grace is over was proposed.
+    private var passedAt = Instant.zero
 
     /// Whether an entry must be proposed for a lease that has expired at this instant.
-    func isNeeded(after leaseEnd: Instant) -> Bool { pending == nil && proposedAt <= leaseEnd }
-
-    func isPassed(after leaseEnd: Instant, at now: Instant) -> Bool {
-        pending == nil && proposedAt > leaseEnd && graceEnd <= now
+    func isNeeded(after leaseEnd: Instant) -> Bool {
+        if case .idle = phase { !isPassed(after: leaseEnd) } else { false }
     }
+
+    func isPassed(after leaseEnd: Instant) -> Bool { passedAt > leaseEnd }
 
     mutating func proposed(_ index: LogIndex, at now: Instant) {
-        pending = index
-        proposedAt = now
+        phase = .committing(index, proposedAt: now)
     }
 
-    /// - Parameter grace: The time that primaries get after a slow commit.
-    mutating func applied(through index: LogIndex, grace: Duration, at now: Instant) {
-        guard let awaited = pending, awaited <= index else { return }
-        pending = nil
-        if proposedAt.duration(to: now) >= Self.slowCommitMin { graceEnd = now.advanced(by: grace) }
+    /// Call this before the queries.
+    mutating func advance(committed: LogIndex, at now: Instant) {
+        if case .committing(let index, let proposedAt) = phase, index <= committed {
+            let time = proposedAt.duration(to: now)
+            let grace = time < Self.slowCommitMin ? .zero : min(time, Self.graceMax)
+            phase = .grace(until: now.advanced(by: grace), proposedAt: proposedAt)
+        }
+        if case .grace(let end, let proposedAt) = phase, end <= now {
+            passedAt = proposedAt
+            phase = .idle
+        }
     }
 }

@@ -36,7 +36,8 @@ struct FailoverParticipant: Sendable {
 
     /// The leader may be gone, so a member resumes by itself after this time.
     private static let pauseTimeout = Duration.seconds(2)
-    /// How long clients wait through a series of attempts: twice as long as a failover takes.
+    /// How long clients wait through a series of attempts: twice as long as a failover takes. Those
+    /// of a primary may wait longer, see ``LapseWatch``.
     private static let clientTimeout = Duration.seconds(3)
     /// How long they wait for the lease of a primary, which gets one with the next heartbeats.
     private static let leaseTimeout = Duration.seconds(1)

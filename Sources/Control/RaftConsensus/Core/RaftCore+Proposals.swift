@@ -65,7 +65,7 @@ extension RaftCore {
         return appendAsLeader(.command(command), byteCount: byteCount)
     }
 
-    /// Appends an entry without a command. When it is applied, the disks of a quorum have worked
+    /// Appends an entry without a command. When it is committed, the disks of a quorum have worked
     /// since this call.
     ///
     /// - Throws: ``RaftRefusal/notLeader(leader:)``, ``RaftRefusal/transferring(to:)`` or

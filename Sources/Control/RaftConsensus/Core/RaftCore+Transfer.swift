@@ -19,7 +19,7 @@ extension RaftCore {
         if let transfer = leadership.transfer, transfer.target != target {
             throw .transferring(to: transfer.target)
         }
-        let deadline = now.advanced(by: settings.electionTimeout)
+        let deadline = now.advanced(by: effectiveElectionTimeout)
         self.leadership?.transfer = Leadership.Transfer(target: target, deadline: deadline)
         handOverIfCaughtUp(target)
     }
@@ -73,7 +73,7 @@ extension RaftCore {
     }
 
     private func isHeard(_ peer: PeerProgress, at now: Instant) -> Bool {
-        peer.lastContact.map { $0.duration(to: now) < settings.electionTimeout } ?? false
+        peer.lastContact.map { $0.duration(to: now) < effectiveElectionTimeout } ?? false
     }
 
     /// Tries to hand leadership over, at every heartbeat until another member leads. Proposals are

@@ -57,17 +57,19 @@ extension FindingRules {
         let stalling = risks.filter { LeaseRisk.hasStalls(in: $0.message) }.map { $0.node }
         let lease = state.settings.effectiveLease ?? ClusterSettings.defaultLeaseLength
         let outlastsLease = .milliseconds(need(worst.message)) > lease * LeaseRisk.margin
-        if stalling == [worst.node], outlastsLease, state.nodes.count > 1 {
+        let isAlone = stalling == [worst.node] && outlastsLease && state.nodes.count > 1
+        let isAtMaximum = state.settings.raisedLease == state.settings.leaseLengthMax
+        // A raised lease grows further by itself if a second node needs that.
+        if isAlone || state.settings.raisedLease != nil && !isAtMaximum {
             let remedy = """
                 check the node's machine for pauses, swapping and CPU limits, or replace the \
-                node; raising lease_ms is not recommended, because no other node stalls and a \
-                longer lease delays every failover
+                node; raising lease_ms is not recommended, because no other node stalls as \
+                much and a longer lease delays every failover
                 """
             let checks = Self.showChecks(of: worst.node)
             return [Finding(.leaseAtRisk, of: cluster, evidence, remedy: remedy, [checks])]
         }
         let length = LeaseRisk.fittingLease(in: worst.message).map { "\($0)" } ?? "MILLISECONDS"
-        let isAtMaximum = state.settings.raisedLease == state.settings.leaseLengthMax
         let setting = isAtMaximum ? "max_lease_ms" : "lease_ms"
         let remedy = """
             fix the cause of the delays, such as a CPU limit or a slow network, or raise \(setting)

@@ -27,9 +27,10 @@ package final class ServingState: Sendable {
     /// This lock is held for every change of the routing.
     private let waiting = Mutex(WaitingSlots())
     private let generation = Atomic<UInt64>(1)
-    /// The two instants of ``ServingTerm``, in nanoseconds.
+    /// The instants of ``ServingTerm``, in nanoseconds.
     private let leaseEnd = Atomic<Int64>(0)
     private let waitEnd = Atomic<Int64>(0)
+    private let lastLeaseEnd = Atomic<Int64>(0)
     private let heldBack = Atomic<Bool>(false)
     private let readsWhenDown = Atomic<Bool>(false)
     /// In nanoseconds.
@@ -165,13 +166,17 @@ package final class ServingState: Sendable {
     package var servingTerm: ServingTerm {
         ServingTerm(
             leaseDeadline: Instant(nanoseconds: leaseEnd.load(ordering: .acquiring)),
-            waitDeadline: Instant(nanoseconds: waitEnd.load(ordering: .acquiring)))
+            waitDeadline: Instant(nanoseconds: waitEnd.load(ordering: .acquiring)),
+            lastDeadline: Instant(nanoseconds: lastLeaseEnd.load(ordering: .relaxed)))
     }
 
     /// - Parameters:
     ///   - deadline: Zero if there is no lease.
     ///   - end: Until when commands wait if there is no lease.
     package func publishLease(until deadline: Instant, orWaitUntil end: Instant) {
+        if deadline > .zero || end == .zero {
+            lastLeaseEnd.store(deadline.nanoseconds, ordering: .relaxed)
+        }
         // A thread that finds the lease gone must also find the wait that replaces it.
         waitEnd.store(max(deadline, end).nanoseconds, ordering: .releasing)
         leaseEnd.store(deadline.nanoseconds, ordering: .releasing)
@@ -211,6 +216,9 @@ package struct ServingTerm: Hashable, Sendable {
     package let leaseDeadline: Instant
     /// Never before ``leaseDeadline``, and equal to it when nothing is expected.
     package let waitDeadline: Instant
+    /// The last ``leaseDeadline`` that was not zero, for as long as commands wait. An attempt to
+    /// fail over takes a lapsed lease away, although the node may get a new one.
+    var lastDeadline = Instant.zero
 }
 
 extension RoutingSnapshot {

@@ -148,9 +148,9 @@ struct Client {
 
     /// Lets the handler write to the channel itself.
     ///
-    /// - Returns: False if it would overtake replies that wait for replicas or for the disk.
+    /// - Returns: False if it would overtake replies that wait for replicas, the disk or a lease.
     func shareChannel() -> Bool {
-        guard !connection.outbound.hasHeldReplies, !thread.dependencies.hasKeys else {
+        guard !connection.outbound.hasWaitingReplies, !thread.dependencies.hasKeys else {
             return false
         }
         connection.socket.share()

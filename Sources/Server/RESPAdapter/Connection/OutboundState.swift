@@ -72,6 +72,9 @@ struct OutboundState {
         return taken
     }
 
+    /// Whether replies are held, or wait for a lease.
+    var hasWaitingReplies: Bool { hasHeldReplies || awaitsLease }
+
     /// The replies of ``takeUnsent()`` stay where they are. Later ones wait behind them.
     mutating func keep(_ replies: UnsentReplies) { unsent = replies }
 

@@ -63,7 +63,7 @@ extension RESPConnection {
     }
 
     /// Whether requests or replies wait in ``WaitQueues/resumeWhenServing(_:)``.
-    var awaitsService: Bool { inbound.awaitsService || outbound.awaitsLease }
+    var isInServiceQueue: Bool { inbound.awaitsService || outbound.awaitsLease }
 
     /// That wait is over.
     func resumeService() {
@@ -147,9 +147,7 @@ extension RESPConnection {
             acknowledgeWrite()
             reply.ok()
         case .success(.integer(let value)): reply.integer(value)
-        case .success(.copies(let count)):
-            let isKept = outbound.writeLease?.isUnbroken(at: NodeClock.now(), refreshedGate)
-            reply.integer(isKept == false ? 0 : count)
+        case .success(.copies(let count)): reply.integer(dependOnLastWrite() ? count : 0)
         case .success(.text(let text)): reply.simple(text: text)
         case .success(.bulk(let text)): reply.bulk(text: text)
         case .success(.several(let results)):
@@ -161,6 +159,17 @@ extension RESPConnection {
             if case .forbidden = error { recordMissingRole() }
             reply.error(text: RESPErrorTable.line(for: error, in: thread.gate.routing.keyspace))
         }
+    }
+
+    /// Makes the present reply wait if the lease of the client's last write has just lapsed.
+    ///
+    /// - Returns: False if a failover may have discarded that write.
+    private func dependOnLastWrite() -> Bool {
+        guard let lease = outbound.writeLease else { return true }
+        let verdict = lease.verdict(at: NodeClock.now(), refreshedGate)
+        guard verdict == .awaitLease, thread.gate.awaitsRenewal else { return verdict == .send }
+        thread.dependencies.depend(on: lease)
+        return true
     }
 
     // MARK: Half-closed clients

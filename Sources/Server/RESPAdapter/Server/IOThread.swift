@@ -276,7 +276,20 @@ final class IOThread: @unchecked Sendable {
             isLeaseCheckDue = false
             refresh()
             let hasCaches = server.keyEvents.readTable { $0.clientCount } > 0
+            if hasCaches { closeStaleCaches() }
             if hasCaches || standalone?.isPrimary == true { watchLease() }
+        }
+    }
+
+    /// An invalidation cannot overtake a reply that waits for the lease. So its connection is
+    /// closed after a while, which also makes the client empty its cache.
+    private func closeStaleCaches() {
+        guard let wait = gate.renewalWait, wait >= HeldReplies<Never>.leaselessLimit else { return }
+        for connection in pushes.connections.values where connection.outbound.hasWaitingReplies {
+            guard connection.info.details.withLock({ $0.tracking != nil }),
+                let context = connection.context
+            else { continue }
+            connection.closeWithoutReply(context)
         }
     }
 

@@ -114,8 +114,8 @@ final class WaitQueues {
     /// Resumes the connection when this node has a lease, or knows who has it.
     func resumeWhenServing(_ connection: RESPConnection) {
         let gate = connection.thread.gate
-        let isFirst = waiting.isEmpty && !connection.awaitsService
-        if !connection.awaitsService { waiting.append(connection) }
+        let isFirst = waiting.isEmpty && !connection.isInServiceQueue
+        if !connection.isInServiceQueue { waiting.append(connection) }
         if gate.mustWait || gate.disk.isRewriting || !gate.hasPausedSlots {
             routingOfWait = nil
         } else if isFirst {

@@ -83,15 +83,26 @@ import Testing
         var barrier = FailoverBarrier()
         #expect(barrier.isNeeded(after: at(100)))
         barrier.proposed(.init(7), at: at(101))
-        barrier.applied(through: .init(6), grace: .seconds(2), at: at(102))
-        #expect(!barrier.isPassed(after: at(100), at: at(102)))
-        barrier.applied(through: .init(7), grace: .seconds(2), at: at(105))
-        #expect(barrier.isPassed(after: at(100), at: at(105)))
-        #expect(barrier.isNeeded(after: at(200)))
+        barrier.advance(committed: .init(6), at: at(102))
+        #expect(!barrier.isPassed(after: at(100)))
+        barrier.advance(committed: .init(7), at: at(105))
+        #expect(barrier.isPassed(after: at(100)) && barrier.isNeeded(after: at(200)))
         barrier.proposed(.init(8), at: at(201))
-        barrier.applied(through: .init(8), grace: .seconds(2), at: at(16_000))
-        #expect(!barrier.isPassed(after: at(200), at: at(17_999)))
-        #expect(barrier.isPassed(after: at(200), at: at(18_000)))
+        for time in [16_000, 17_999] { barrier.advance(committed: .init(8), at: at(time)) }
+        #expect(!barrier.isPassed(after: at(200)))
+        barrier.advance(committed: .init(8), at: at(18_000))
+        #expect(barrier.isPassed(after: at(200)))
+    }
+
+    @Test func `the expiry of another lease does not delay a failover`() {
+        var barrier = FailoverBarrier()
+        barrier.proposed(.init(7), at: at(101))
+        barrier.advance(committed: .init(7), at: at(401))
+        #expect(!barrier.isNeeded(after: at(400)))
+        barrier.advance(committed: .init(7), at: at(701))
+        #expect(barrier.isNeeded(after: at(400)))
+        barrier.proposed(.init(8), at: at(701))
+        #expect(barrier.isPassed(after: at(100)) && !barrier.isPassed(after: at(400)))
     }
 
     // MARK: The log
