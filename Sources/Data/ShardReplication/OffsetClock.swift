@@ -4,7 +4,7 @@ package import EmberCluster
 package struct OffsetClock: Sendable {
     private struct Sample {
         let offset: UInt64
-        let time: Instant
+        var time: Instant
     }
 
     /// With one sample every 100 ms these are 20 s. A lag above that is shown as 20 s or more.
@@ -20,6 +20,13 @@ package struct OffsetClock: Sendable {
         if samples.count > 1, samples.last?.offset == offset { samples.removeLast() }
         samples.append(Sample(offset: offset, time: now))
         samples.removeFirst(max(0, samples.count - Self.sampleLimit))
+    }
+
+    /// So much of the time since the last sample does not count as lag.
+    package mutating func skip(_ time: Duration) {
+        for index in samples.indices {
+            samples[index].time = samples[index].time.advanced(by: time)
+        }
     }
 
     /// For how long the stream has been beyond this offset; zero when it is not.

@@ -388,11 +388,13 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         connect(at: now)
     }
 
-    /// A huge value can keep this node busy for a second. It hears nobody meanwhile.
-    private func excuseReplicas(at now: Instant) {
+    /// This node hears nobody while its machine stalls, or a huge value keeps it busy. That time
+    /// counts neither as silence of its replicas nor as their lag. Call this before judging them.
+    package func excuseReplicas(at now: Instant) {
         let last = exchange(&ticked, with: now)
         let stall = last.duration(to: now) - settings.heartbeatInterval
         guard stall > settings.heartbeatInterval else { return }
+        clock.skip(stall)
         // A replica that was silent before the stall may have stopped, so it is not excused.
         for index in replicas.indices
         where replicas[index].heard.advanced(by: settings.heartbeatInterval * 3) >= last {

@@ -146,6 +146,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         guard let assignment = replicator.assignment, assignment.isPrimary, hasPeers else {
             return nil
         }
+        replicator.excuseReplicas(at: now)
         inSync.update(
             replicator.progress(at: now), end: replicator.store.offset,
             isMoving: isMoving, at: now)
