@@ -17,7 +17,6 @@ that does nothing.
 import contextlib
 import functools
 import json
-import os
 import re
 import time
 import urllib.request
@@ -45,8 +44,6 @@ HTTP_SECONDS = 3
 # redis-benchmark writes `key:NUMBER`, and does not start without CONFIG GET.
 USER, PASSWORD = "app", "password-of-the-benchmark"
 RULES = f"on >{PASSWORD} ~key:* +@read +@write -@dangerous +config|get".split()
-# A system's configuration of OpenSSL can choose slower code or other ciphers.
-OPENSSL_DEFAULTS = {"OPENSSL_CONF": os.devnull}
 
 # As an administrator would tune it for one small file. `user` lets the workers read the temporary
 # directory, and only counts when we are root.
@@ -88,7 +85,6 @@ def measure_resp(part, options, table):
     has_user, is_standalone = part in ("user", "tls"), part == "databases"
     node = Node(persistence="none", **(with_secret() if has_user else {}))
     redis = Peer(options.redis, cluster_enabled="no" if is_standalone else "yes")
-    redis.environment = OPENSSL_DEFAULTS
     flags = ["--user", USER, "-a", PASSWORD] if has_user else []
     if part == "tls":
         flags += ["--tls", "--cacert", credentials() / "ca.crt"]
@@ -101,7 +97,7 @@ def measure_resp(part, options, table):
         port = server.settings.get("tls_port", server.port)
         count = REQUESTS[pipeline] // options.size(1, 20)
         return with_cost(server, lambda: (request_rate(
-            port, count, "-t", command, *flags, pipeline=pipeline, **OPENSSL_DEFAULTS), count))
+            port, count, "-t", command, *flags, pipeline=pipeline), count))
 
     with node, redis:
         if is_standalone:

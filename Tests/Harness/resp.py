@@ -218,12 +218,11 @@ def load(server, requests, batch=1_000):
     send(server, pipelines(requests, batch))
 
 
-def request_rate(port, count, *words, clients=50, pipeline=1, program="redis-benchmark",
-                 **environment):
+def request_rate(port, count, *words, clients=50, pipeline=1, program="redis-benchmark"):
     """Requests per second. `words` are options of redis-benchmark, and `-t TEST` or a command."""
     # Enough keys that no store is measured on one cache line.
     output = run(program, "-h", HOST, "-p", port, "-n", count, "-c", clients, "-P", pipeline,
-                 "-r", 100_000, "--csv", *words, **environment)
+                 "-r", 100_000, "--csv", *words)
     fields = output[output.rindex('\n"'):].strip().strip('"').split('","')
     if "-t" in words and not fields[0].lower().startswith(words[words.index("-t") + 1]):
         raise Failure(f"{program} says: {output.strip()[-200:]}")
