@@ -108,7 +108,7 @@ package struct ServingGate {
         term = latest
         isHeldBack = serving.isHeldBack
         holdsLease = holdsLease(at: refreshedAt)
-        mustWait = !holdsLease && refreshedAt < term.waitDeadline
+        mustWait = term.leaseDeadline <= refreshedAt && refreshedAt < term.waitDeadline
         standalone = StandaloneRole(routing, holdsLease: holdsLease, mustWait: mustWait)
         hasDatabases = standalone != nil
         disk = serving.effects.diskAdmission

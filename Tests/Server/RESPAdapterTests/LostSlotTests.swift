@@ -101,7 +101,8 @@ import Testing
 
     @Test func `WAIT waits for the renewal of a lapsed lease`() async throws {
         let node = try await TestNode.start(Self.healthy, replicas: PromptReplicas())
-        let (client, other) = (try await node.client(), try await node.client())
+        let client = try await node.client()
+        let other = try await node.client()
         let end = NodeClock.now().advanced(by: .seconds(1))
         node.control.published.publishLease(until: end, orWaitUntil: .distantFuture)
         try await client.expect("SET", "b", "1", is: ok)
