@@ -63,7 +63,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// The links to replicas. They are few, so a linear search is fast.
     package internal(set) var replicas: [PrimaryLink] = []
     /// The link to the primary; nil on a primary, and between two attempts.
-    package private(set) var primary: ReplicaLink?
+    package internal(set) var primary: ReplicaLink?
     /// When the store last had everything that its primary had; nil: never.
     package private(set) var current: Instant?
     /// The last end of the primary's stream that is known.
@@ -417,64 +417,6 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// The device has so many bytes of the journal. The primary may wait for that.
     package func noteFlushed(_ byteCount: UInt64) { primary?.noteFlushed(byteCount) }
-
-    // MARK: Comparing
-
-    /// Compares all slots with all replicas that are complete.
-    package func verify(at now: Instant) {
-        verification = Verification(
-            of: replicas.filter(\.isComplete).compactMap { $0.replica?.node }, at: now)
-        continueVerification(at: now)
-    }
-
-    /// Whether the digest of a large slot is being made. Call ``continueDigests(at:)`` soon.
-    package var hasPendingDigest: Bool {
-        verification?.pending != nil || primary?.hasPendingDigest == true
-    }
-
-    /// Takes the next step of such a digest.
-    package func continueDigests(at now: Instant) {
-        guard !store.areKeysBusy else { return }
-        primary?.continueDigests(in: store.keyspace)
-        continueVerification(at: now)
-    }
-
-    /// Answers wait in their links until the primary has its own digest.
-    private func continueVerification(at now: Instant) {
-        guard !store.areKeysBusy else { return }
-        repeat {
-            if verification?.isDone == true { verification?.pending = nil }
-            if let pending = verification?.pending {
-                guard let digest = store.keyspace.advance(pending.digest) else { return }
-                verification?.expect(digest, at: now)
-            }
-            for index in replicas.indices {
-                guard let node = replicas[index].replica?.node else { continue }
-                for answer in replicas[index].takeDigests() {
-                    verification?.receive(answer.digest, of: answer.slot, from: node, at: now)
-                }
-            }
-        } while askForNextDigest(at: now)
-    }
-
-    /// Each digest is asked for at the offset that the primary's own has.
-    ///
-    /// - Returns: False if no slot is due.
-    private func askForNextDigest(at now: Instant) -> Bool {
-        guard let slot = verification?.nextSlot else { return false }
-        // Replies wait for the lock of the feeds. So a script in the way is waited for before it.
-        _ = store.keyspace.generation(of: slot)
-        withLinks { links in
-            let digest = store.keyspace.beginDigest(of: slot)
-            verification?.pending = (digest, now)
-            for index in links.indices {
-                guard let node = links[index].replica?.node, verification?.isOpen(for: node) == true
-                else { continue }
-                links[index].output.insert(.compare(slot), at: digest.offset)
-            }
-        }
-        return true
-    }
 
     // MARK: Invariants
 
