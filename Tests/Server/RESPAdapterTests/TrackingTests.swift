@@ -91,6 +91,23 @@ import Testing
         }
     }
 
+    @Test func `a prefix is compared with those of all earlier requests`() async throws {
+        try await withReader("BCAST PREFIX m PREFIX xy") { _, reader, _ in
+            func refuse(_ prefix: String, because existing: String) async throws {
+                try await reader.expectInline(
+                    "CLIENT TRACKING ON BCAST PREFIX \(prefix)",
+                    begins: "-ERR Prefix '\(prefix)' overlaps with an existing prefix '\(existing)'"
+                )
+            }
+            try await run("CLIENT TRACKING ON BCAST PREFIX pq PREFIX c", on: reader)
+            try await refuse("p", because: "pq")
+            try await refuse("mn", because: "m")
+            try await refuse("xy", because: "xy")
+            try await run("CLIENT TRACKING ON BCAST", on: reader)
+            try await refuse("z", because: "")
+        }
+    }
+
     /// If all pairs of prefixes are compared byte by byte, this takes minutes.
     @Test func `a thousand long prefixes that begin alike are added again and again`() async throws
     {

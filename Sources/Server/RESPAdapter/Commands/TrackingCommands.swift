@@ -1,6 +1,7 @@
 // The subcommands of `CLIENT` for client-side caching, with the checks of Redis 7.0 in their order.
 
 import DataPath
+import EmberCluster
 import Keyspace
 import RESPCodec
 import Synchronization
@@ -20,7 +21,7 @@ struct TrackingOptions: Sendable {
 }
 
 enum TrackingCommands {
-    /// A request that adds a prefix sorts all those of its client.
+    /// A request that adds a prefix copies the list of its client's prefixes.
     private static let prefixLimit = 1_024
     private static let prefixByteLimit = 1_024
 
@@ -39,7 +40,10 @@ enum TrackingCommands {
         let former = sender.details.withLock { $0.tracking }
         try checkModes(options, after: former)
         let added = try newPrefixes(options, beside: former?.prefixes ?? [])
-        options.prefixes = (former?.prefixes ?? []) + added
+        options.prefixes = former?.prefixes ?? []
+        for prefix in added {
+            options.prefixes.insert(prefix, at: position(of: prefix, in: options.prefixes))
+        }
         var hasRoom = false
         server.keyEvents.changeTable(in: server) { table in
             hasRoom = table.enable(
@@ -130,12 +134,14 @@ enum TrackingCommands {
     }
 
     /// `BCAST` without a prefix means the empty one.
+    ///
+    /// - Parameter existing: In the order of their bytes.
     private static func newPrefixes(
         _ options: TrackingOptions, beside existing: [[UInt8]]
     ) throws(CommandError) -> [[UInt8]] {
         let prefixes = options.prefixes
         guard !prefixes.isEmpty else {
-            return options.isBroadcast && !existing.contains([]) ? [[]] : []
+            return options.isBroadcast && existing.first != [] ? [[]] : []
         }
         guard prefixes.count + existing.count <= prefixLimit,
             prefixes.allSatisfy({ $0.count <= prefixByteLimit })
@@ -146,12 +152,21 @@ enum TrackingCommands {
                 bytes each
                 """)
         }
-        if let index = firstOverlapping(of: prefixes + existing), index < prefixes.count {
-            try refuseOverlap(of: prefixes[index], with: existing[...], "an existing")
+        let overlapping = firstOverlapping(of: prefixes)
+        for (index, prefix) in prefixes.enumerated() {
+            // Only the empty prefix, which comes first, can overlap without being a neighbor.
+            let neighbors = existing.dropFirst(max(0, position(of: prefix, in: existing) - 1))
             try refuseOverlap(
-                of: prefixes[index], with: prefixes[(index + 1)...], "another provided")
+                of: prefix, with: existing.prefix(1) + neighbors.prefix(2), "an existing")
+            guard index == overlapping else { continue }
+            try refuseOverlap(of: prefix, with: prefixes[(index + 1)...], "another provided")
         }
         return prefixes
+    }
+
+    /// The number of sorted prefixes that come before this one.
+    private static func position(of prefix: [UInt8], in sorted: [[UInt8]]) -> Int {
+        sorted.partitioningIndex { !$0.sortsBefore(prefix) }
     }
 
     /// The position of the first prefix that overlaps with any other; nil if none does. In sorted
@@ -237,8 +252,6 @@ enum TrackingCommands {
         reply.field("redirect", details.redirect)
         reply.bulk("prefixes")
         reply.array(options.prefixes.count)
-        for prefix in options.prefixes.sorted(by: { $0.sortsBefore($1) }) {
-            prefix.withUnsafeBytes { reply.bulk($0) }
-        }
+        for prefix in options.prefixes { prefix.withUnsafeBytes { reply.bulk($0) } }
     }
 }
