@@ -72,7 +72,7 @@ final class BusyResponder {
         if let script = server.scripts.slow.busy(at: start, server.scripts.settings) {
             acceptConnections(on: thread)
             serveConnections(of: thread, during: script)
-            thread.waits.continueHandshakes(for: WaitQueues.handshakeTimeLimit)
+            thread.waits.continueHandshakes(for: WaitQueues.turnTimeLimit)
         }
         // Many connections take at most a fifth of the script's time.
         let end = NodeClock.now()

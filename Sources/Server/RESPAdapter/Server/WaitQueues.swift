@@ -12,9 +12,9 @@ import TransportSecurity
 final class WaitQueues {
     /// Long enough to lie in the future when NIO checks for further tasks.
     private static let turnPause = Duration.microseconds(20)
-    /// The longest turn of TLS handshakes. Below it they get a quarter of the time that all other
-    /// work has just taken, so that neither new nor connected clients starve.
-    static let handshakeTimeLimit = Duration.milliseconds(10)
+    /// The longest turn of pipelines, and of TLS handshakes. Below it they get a share of the time
+    /// that all other work has just taken, so that nobody starves on a busy thread.
+    static let turnTimeLimit = Duration.milliseconds(10)
     /// How often the gate is refreshed while requests wait. A handover takes milliseconds.
     private static let waitInterval = Duration.milliseconds(1)
     /// The same during `CLIENT PAUSE` or after a lease has lapsed, which can last for seconds.
@@ -88,13 +88,25 @@ final class WaitQueues {
     }
 
     private func takeTurn(waitingSince start: Instant) {
-        if !yielding.isEmpty { yielding.removeFirst().takeTurn() }
+        if !yielding.isEmpty {
+            let othersTime = start.duration(to: NodeClock.now())
+            continuePipelines(for: min(othersTime, Self.turnTimeLimit))
+        }
         if !handshakes.isEmpty {
             let othersTime = start.duration(to: NodeClock.now())
-            continueHandshakes(for: min(othersTime / 4, Self.handshakeTimeLimit))
+            continueHandshakes(for: min(othersTime / 4, Self.turnTimeLimit))
         }
         isTurnDue = false
         if !yielding.isEmpty || !handshakes.isEmpty { scheduleTurn() }
+    }
+
+    /// Resumes one connection, and further ones until the time is over. None gets a second turn.
+    private func continuePipelines(for time: Duration) {
+        let end = NodeClock.now().advanced(by: time)
+        for _ in 0..<yielding.count {
+            yielding.removeFirst().takeTurn()
+            if NodeClock.now() >= end { return }
+        }
     }
 
     /// Continues one handshake, and further ones until the time is over.
