@@ -30,8 +30,8 @@ package struct RaftBars: Sendable {
         var dice = world.streams.stream("kills")
         var times: [Int64] = []
         while times.count < kills, world.violation == nil {
-            // Anywhere between two heartbeats.
-            world.run(for: 1_000_000_000 + Int64(dice.below(1_000_000)) * 1_000)
+            // Anywhere between two heartbeats, and so rarely that the elections do not back off.
+            world.run(for: 10_000_000_000 + Int64(dice.below(1_000_000)) * 1_000)
             guard let time = loseLeader(of: world, watch) else { break }
             times.append(time)
         }

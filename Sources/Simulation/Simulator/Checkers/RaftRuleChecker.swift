@@ -11,6 +11,7 @@ final class RaftRuleChecker: Checker {
     /// A node as it was after its last step.
     private struct Sample {
         let bootCount: Int
+        let resumeCount: Int
         let generation: UInt64
         let term: Term
         let isLeader: Bool
@@ -137,11 +138,14 @@ final class RaftRuleChecker: Checker {
         let isElected = isLeader && (before?.isLeader != true || before?.term != term)
         let configuration = summary.raftConfiguration
         let hasOthers = before.map { $0.configuration != configuration } ?? true
-        let hasSlept = before.map { $0.at.duration(to: now) > .milliseconds(150) } ?? true
+        let hasSlept =
+            before.map {
+                $0.resumeCount != node.resumeCount || $0.at.duration(to: now) > .milliseconds(150)
+            } ?? true
         let sample = Sample(
-            bootCount: node.bootCount, generation: summary.identity.generation, term: term,
-            isLeader: isLeader, commit: summary.commitIndex,
-            configuration: configuration, at: now,
+            bootCount: node.bootCount, resumeCount: node.resumeCount,
+            generation: summary.identity.generation, term: term, isLeader: isLeader,
+            commit: summary.commitIndex, configuration: configuration, at: now,
             graceStart: isElected || hasSlept || hasOthers ? now : before?.graceStart ?? now)
         if before?.term != term {
             termConfigurations[node.index] = [

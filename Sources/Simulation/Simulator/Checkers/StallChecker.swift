@@ -11,7 +11,7 @@ import WireCodec
 /// - L7: a killed primary is replaced within 10 s, and a cut-off or starved one within 20 s.
 /// - L8: the lease is raised while several nodes stall, and is back at its minimum 30 minutes
 ///   later. One node alone never raises it.
-/// - L9: no slow node is taken for a cut link, so no request is relayed.
+/// - L9: no slow node is taken for a cut link, so no request is relayed unless packets are lost.
 final class StallChecker: Checker {
     /// In nanoseconds, as are all times here.
     private static let second: Int64 = 1_000_000_000
@@ -67,7 +67,8 @@ final class StallChecker: Checker {
 
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard world.plan.lasting == .stalls, case .message(.relay(.request, _), _) = action,
-            loss == nil, let census = FaultCensus(of: world)
+            world.plan.network.loss == 0, world.plan.network.corruption == 0, loss == nil,
+            let census = FaultCensus(of: world)
         else { return }
         fail("L9", "n\(node.index) relays a request, although no link is cut", census)
     }

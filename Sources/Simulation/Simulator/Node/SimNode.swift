@@ -27,6 +27,8 @@ package final class SimNode {
     package internal(set) var bootCount = 0
     /// Whether the process is stopped, as by `SIGSTOP`.
     package internal(set) var isPaused = false
+    /// How often the node has run again after a pause.
+    var resumeCount = 0
     /// Processes of this node have ended without leaving all keys on the disk. What was written
     /// within these times may be gone.
     package internal(set) var keyLosses: [ClosedRange<Int64>] = []

@@ -163,6 +163,7 @@ extension World {
     func resume(_ node: SimNode) {
         guard node.isPaused else { return }
         node.isPaused = false
+        node.resumeCount += 1
         let backlog = node.backlog
         node.backlog = []
         // An event loop may handle a late timer before or after the data that waits in its sockets.
