@@ -127,10 +127,11 @@ extension Planner {
             < Layout.urgentWait
     }
 
-    /// Adds the replicas without which a waiting maintenance could not be granted (DESIGN D27).
+    /// Adds the replicas that a maintenance needs for its grant (DESIGN D27), and replaces those
+    /// that fail after it.
     private mutating func reinforceForMaintenances() {
         var ahead = Set(view.state.nodesUnderMaintenance.keys)
-        for maintenance in view.state.openMaintenances where maintenance.state == .waiting {
+        for maintenance in view.state.openMaintenances {
             let stopping = Set(maintenance.nodes)
             ahead.formUnion(stopping)
             func isNeedy(_ group: Layout.Group) -> Bool {

@@ -130,8 +130,10 @@ extension Planner {
 
     /// Whether no members or slots are changing, so that exchanges do not overlap, and no member
     /// has just restarted. A rolling restart may reach the primary next, which needs its replica.
+    /// A spare that is about to return makes the exchange needless.
     private var isQuiet: Bool {
         layout.copyCount == 0 && !layout.isMoving && !view.state.hasOpenMaintenance
+            && !layout.spares.contains { $0.status == .away }
             && layout.groups.filter(\.isServing).allSatisfy { group in
                 !group.isTouched
                     && group.staying.allSatisfy {
@@ -146,7 +148,8 @@ extension Planner {
 
     // MARK: Donors
 
-    /// A group that can take a spare in exchange for a replica which the needy one lacks.
+    /// A group that can take a spare in exchange for a replica which the needy one lacks. It loses
+    /// no failure domain and no second host, and neither group loses a replica that may take over.
     private func donor(for needy: Layout.Group) -> Donor? {
         let sites = Set(layout.spares.lazy.filter(\.isUsable).map(\.site))
         guard !sites.isEmpty else { return nil }
@@ -168,7 +171,8 @@ extension Planner {
             group.members.append(spare)
             // Later plans choose the surplus anew. If they chose the spare, it would go in circles.
             guard !hasRecentDefect(spare), let freed = surplus(of: group), freed.id != spare.id,
-                helps(freed), layout.groups[index].keepsSpread(replacing: freed, by: spare.site)
+                helps(freed), layout.groups[index].keepsSpread(replacing: freed, by: spare.site),
+                (spare.node.promotion == .mustNot) == (freed.node.promotion == .mustNot)
             else { continue }
             return (index, position)
         }

@@ -40,13 +40,23 @@ extension Planner {
         let isUrgent = impairment != nil && view.state.settings.durability == .sync
         let wait = isUrgent ? min(spec.repairWait, Layout.urgentWait) : spec.repairWait
         let backoff = backoff(after: predecessors(withFaultOf: replica, in: group))
-        guard failedTime(of: replica) >= wait + backoff else { return nil }
+        guard failedTime(ofReplica: replica, in: group) >= wait + backoff else { return nil }
         return impairment.map { .impaired($0.cause) } ?? .flapping
     }
 
     func failedTime(of member: Layout.Member) -> Duration {
         view.state.failures[member.id]?
             .failedTime(at: view.wallMilliseconds, repairWait: spec.repairWait) ?? .zero
+    }
+
+    /// The load may have impaired a former primary, so only the time since its failover counts.
+    private func failedTime(ofReplica replica: Layout.Member, in group: Layout.Group) -> Duration {
+        guard let record = view.state.failures[replica.id], record.symptom?.isOfPrimary == true,
+            let failover = view.state.failovers.last(where: { $0.shard == group.id }),
+            failover.formerPrimary == replica.id
+        else { return failedTime(of: replica) }
+        let end = record.endedAt ?? view.wallMilliseconds
+        return min(failedTime(of: replica), .milliseconds(max(0, end - failover.account.beganAt)))
     }
 
     /// A replica does not enforce its limit, so an excess of a tenth is not worth a copy.

@@ -89,14 +89,14 @@ import Testing
         var book = PlanBook()
         book.begin("A shard is in one zone, and a spare is in another.", "aa bc", spares: "b")
         book.begin("A shard is in one zone, and so is the spare.", "aa bc", spares: "a")
-        book.begin("Two shards are each on one host.", "aa aa") { $0.place(on: "11 22") }
+        book.begin("Two shards are each on one host.", "aa aa") { $0.assignHosts("11 22") }
         book.run()
         book.begin("With sync, two shards are each on one host.", "aa aa") {
-            $0.place(on: "11 22")
+            $0.assignHosts("11 22")
             $0.useSync()
         }
         book.then("A spare joins on a third host.") { $0.addSpare(in: "a") }
-        book.begin("All nodes are on one host.", "aa aa") { $0.place(on: "11 11") }
+        book.begin("All nodes are on one host.", "aa aa") { $0.assignHosts("11 11") }
         try book.compare(with: "placement")
     }
 

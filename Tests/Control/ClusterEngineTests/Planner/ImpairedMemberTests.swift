@@ -379,6 +379,21 @@ import Testing
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a primary that is relieved late gets the whole wait to recover`(recovers: Bool) {
+        var cluster = cluster("ab", spares: "a")
+        cluster.impair(0, .cpuStarved)
+        cluster.wait(seconds: 120)
+        cluster.run()
+        cluster.wait(seconds: 59)
+        cluster.run()
+        #expect(cluster.history == ["hand over 1"])
+        if recovers { cluster.impair(0, nil) }
+        cluster.wait(seconds: 1)
+        cluster.run()
+        #expect(cluster.history.contains("add 2") != recovers)
+    }
+
     @Test func `a fault that follows the role is not worth a forced failover`() {
         var cluster = cluster("ab")
         cluster.impair(0, .cpuStarved)

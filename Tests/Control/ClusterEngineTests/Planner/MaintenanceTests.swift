@@ -299,6 +299,17 @@ import Testing
         #expect(cluster.copyCount(of: cluster.shard(of: 0)) == 2)
     }
 
+    @Test func `a borrowed spare that is lost is replaced while the node still runs`() {
+        var cluster = cluster("ab", spares: "ccc", isSync: true)
+        cluster.ask(.of(1))
+        cluster.run()
+        cluster.serve()
+        cluster.kill(4)
+        cluster.wait(seconds: 60)
+        cluster.run()
+        #expect(cluster.history.prefix(2) == ["add 4", "add 3"])
+    }
+
     @Test(arguments: [false, true])
     func `a shard whose window lets it refuse writes still asks for a spare`(isDown: Bool) {
         var cluster = cluster("ab", isSync: true)

@@ -134,7 +134,7 @@ struct PlannedCluster {
     }
 
     /// Puts the nodes on hosts, with one character for each node. Spaces are skipped.
-    mutating func place(on hosts: String) {
+    mutating func assignHosts(_ hosts: String) {
         for (number, host) in hosts.filter({ $0 != " " }).enumerated() {
             describe(number) { $0.host = "m\(host)" }
         }

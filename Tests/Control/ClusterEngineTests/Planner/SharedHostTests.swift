@@ -16,7 +16,7 @@ import Testing
         spec.primariesMode = .off
         spec.loadMode = .off
         var cluster = PlannedCluster(zones(shards), spares: zones(spares), spec)
-        cluster.place(on: shards + spares)
+        cluster.assignHosts(shards + spares)
         cluster.voters = [0]
         return cluster
     }
@@ -38,7 +38,7 @@ import Testing
 
     @Test func `the verdict and the plan agree that nodes in two zones are apart`() {
         var cluster = PlannedCluster("ab ba", spares: "c", ClusterSpec(replicasPerShard: 1))
-        cluster.place(on: "11 11 2")
+        cluster.assignHosts("11 11 2")
         cluster.voters = [0]
         #expect(ClusterSummary(cluster.view).health == .healthy && cluster.plan.isConverged)
     }
@@ -84,6 +84,19 @@ import Testing
         #expect(cluster.plan.blockers.contains { $0.code == .waiting })
         cluster.wait(seconds: 1)
         #expect(cluster.plan.steps.first?.isReady == true)
+    }
+
+    @Test func `no exchange begins while a spare restarts`() {
+        var cluster = cluster("11 22", spares: "3")
+        cluster.stop(4)
+        #expect(!cluster.plan.steps.contains { $0.isReady })
+    }
+
+    @Test(arguments: [1, 3])
+    func `no shard trades a replica that may take over for one that may not`(forbidden: Int) {
+        var cluster = cluster("11 23")
+        cluster.describe(forbidden) { $0.promotion = .mustNot }
+        #expect(cluster.plan.steps.isEmpty && Set(cluster.blockers) == [.tooFewDomains])
     }
 
     @Test func `no exchange puts the other shard on one host`() {
