@@ -27,6 +27,9 @@ final class StallChecker: Checker {
         var isReplaced = false
     }
 
+    /// The first stall comes later than this. Until then, a primary may still be learning that the
+    /// log lists its new replica.
+    private var endOfSetup = Int64.max
     /// When the first and the last census have seen several nodes stall.
     private var stalls: ClosedRange<Int64>?
     private var loss: Loss?
@@ -40,11 +43,12 @@ final class StallChecker: Checker {
 
     func judge(_ census: FaultCensus) {
         let world = census.world
+        endOfSetup = min(endOfSetup, world.time + 2 * Self.second)
         let actions = world.activeFaults.sorted { $0.key < $1.key }.map(\.value.action)
         let stallingCount = actions.count(where: \.isStalling)
         if stallingCount > 1 { stalls = (stalls?.lowerBound ?? world.time)...world.time }
         for action in actions { note(action, in: census) }
-        checkFailovers(census, mayHandOver: stallingCount < world.nodes.count)
+        checkFailovers(census, mayHandOver: stallingCount < world.nodes.count || loss != nil)
         checkLease(census)
         guard isAdapted(world), !haveDisksHung else { return }
         for shard in world.autopilotRun.service.shards where shard.id != loss?.shard {
@@ -55,7 +59,9 @@ final class StallChecker: Checker {
 
     /// A ``WriteProbe`` has got something else than an acknowledgement.
     func refused(_ reply: DataReply, to request: DataRequest, by node: Int, in world: World) {
-        guard isAdapted(world), !haveDisksHung, let census = FaultCensus(of: world) else { return }
+        guard world.time > endOfSetup, isAdapted(world), !haveDisksHung,
+            let census = FaultCensus(of: world)
+        else { return }
         for fault in world.activeFaults.values { note(fault.action, in: census) }
         guard census.state.slots.owner(of: request.slot) != loss?.shard else { return }
         var text = "no reply"
@@ -83,7 +89,7 @@ final class StallChecker: Checker {
     }
 
     /// - Parameter mayHandOver: The autopilot moves shards away from machines that are worse than
-    ///   others. That loses nothing.
+    ///   others, and evens out the primaries after a loss. That loses no write.
     private func checkFailovers(_ census: FaultCensus, mayHandOver: Bool) {
         let world = census.world
         for record in census.state.failovers where record.id > lastFailover {
