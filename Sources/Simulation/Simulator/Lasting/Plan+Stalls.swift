@@ -70,6 +70,7 @@ extension Plan {
             let change = Fault.Action.setLease(
                 random.below(count), milliseconds: random.pick([1_000, 1_500, 4_000]))
             plan.schedule.add(Fault(at: plan.drawMoment(&random), change))
+            plan.followsLease = true
         }
         return plan
     }

@@ -29,7 +29,7 @@ package struct Plan: Sendable {
     package var settings = EngineSettings()
     /// Whether each process draws the settings that an operator can give a node.
     package var hasOwnSettings = false
-    /// With ``hasOwnSettings``: the timings of most processes follow the lease.
+    /// Whether the lease changes, and the timings of most processes follow it.
     package var followsLease = false
     package var network = NetworkConditions()
     /// Mean of the exponential part of a disk operation, in nanoseconds; 100 µs come on top.
