@@ -18,9 +18,9 @@ import Testing
         published.publishLease(until: NodeClock.now(), orWaitUntil: later)
     }
 
-    @Test(arguments: [false, true])
-    func `a command that waits for a new lease is dropped if its client leaves`(
-        isFailingOver: Bool
+    @Test(arguments: [false, true], [1, 50_000])
+    func `commands that wait for a new lease are dropped if their client leaves`(
+        isFailingOver: Bool, count: Int
     ) async throws {
         try await withNode { node, client in
             let leaver = try await node.client()
@@ -30,7 +30,7 @@ import Testing
                 node.control.published.publishLease(until: .zero, orWaitUntil: later)
             }
             try await client.send("INCR k\r\n")
-            try await leaver.send("INCRBY k 100\r\n")
+            try await leaver.send(String(repeating: "INCRBY k 100\r\n", count: count))
             try await leaver.closeOutput()
             try await leaver.waitForClose()
             node.control.published.publishLease(until: .distantFuture)

@@ -174,13 +174,16 @@ extension RESPConnection {
     }
 
     /// Whether requests are read while earlier ones wait. A wait that the client has asked for may
-    /// never end, and only reading shows that the client has closed its socket.
+    /// never end, and one for a new lease may take seconds. Only reading shows that the client has
+    /// closed its socket meanwhile.
     private func mayReadAhead() -> Bool {
         let held = backlog.readableBytes
         if inbound.isServing { return true }
         guard access.login != nil else { return false }
         if held <= Self.waitingInputLimit { return true }
-        guard inbound.isWaiting else { return false }
+        guard inbound.isWaiting || inbound.awaitsService && thread.gate.awaitsRenewal else {
+            return false
+        }
         memory.holdInput(held)
         return held < server.settings.heldInputLimit && !server.memory.isUsedUp
     }
