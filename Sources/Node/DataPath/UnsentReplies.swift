@@ -7,7 +7,7 @@ import ClusterEngine
 /// one that has waited in ``HeldReplies`` (DESIGN D13). A reply that another thread sends is
 /// checked by its ``ReplyCondition`` alone.
 package struct UnsentReplies {
-    /// What becomes of the replies.
+    /// Says whether the replies may be sent now, must wait, or are never sent.
     package enum Verdict: Sendable {
         case send
         /// The lease has lapsed, and this node expects a new one. The caller asks again later.

@@ -65,7 +65,7 @@ extension RESPConnection {
     /// Whether requests or replies wait in ``WaitQueues/resumeWhenServing(_:)``.
     var isInServiceQueue: Bool { inbound.awaitsService || outbound.awaitsLease }
 
-    /// That wait is over.
+    /// Sends the replies and executes the requests that have waited for a lease, a slot or room.
     func resumeService() {
         let hasReplies = exchange(&outbound.awaitsLease, with: false)
         let hasRequests = exchange(&inbound.awaitsService, with: false)

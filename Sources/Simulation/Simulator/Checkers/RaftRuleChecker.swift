@@ -138,6 +138,8 @@ final class RaftRuleChecker: Checker {
         let isElected = isLeader && (before?.isLeader != true || before?.term != term)
         let configuration = summary.raftConfiguration
         let hasOthers = before.map { $0.configuration != configuration } ?? true
+        // "Time in which a node was itself stalled does not count toward that timeout"
+        // (`autopilot.md`).
         let hasSlept =
             before.map {
                 $0.resumeCount != node.resumeCount || $0.at.duration(to: now) > .milliseconds(150)

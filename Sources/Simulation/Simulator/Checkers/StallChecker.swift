@@ -71,6 +71,7 @@ final class StallChecker: Checker {
         if !text.hasPrefix("-MOVED") { fail("L5", "a write at n\(node) gets \(text)", census) }
     }
 
+    /// "A relay can also be used for a moment after a lost packet" (`autopilot.md`).
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard world.plan.lasting == .stalls, case .message(.relay(.request, _), _) = action,
             world.plan.network.loss == 0, world.plan.network.corruption == 0, loss == nil,
