@@ -95,11 +95,12 @@ import Testing
 
     @Test func `many keys that expire at once are an event`() async throws {
         try await withNode(configure: { $0.latencyThreshold = .milliseconds(1) }) { _, client in
-            // One transaction writes the keys, so that one cycle finds them all.
-            let writes = (0..<20_000).map { "SET {k}\($0) v PX 1\r\n" }.joined()
+            // One transaction writes the keys, so that one cycle finds them all. No machine
+            // removes so many within the cycle's millisecond.
+            let writes = (0..<50_000).map { "SET {k}\($0) v PX 1\r\n" }.joined()
             try await client.send("CLIENT REPLY OFF\r\nMULTI\r\n" + writes + "EXEC\r\n")
             try await client.expectInline("CLIENT REPLY ON", is: "+OK\r\n")
-            try await client.waitForInfo("expired_keys", toBe: "20000")
+            try await client.waitForInfo("expired_keys", toBe: "50000")
             try await client.expectInline("LATENCY LATEST", shows: "expire-cycle")
             #expect(try await client.info("stats")["expired_time_cap_reached_count"] != "0")
         }

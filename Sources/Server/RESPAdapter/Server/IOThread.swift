@@ -237,7 +237,9 @@ final class IOThread: @unchecked Sendable {
             server.pause.endIfOver(at: gate.refreshedAt, in: server.keyspace)
             let delay = expiry.runCycle(
                 on: server.keyspace, gate: gate, now: wallMilliseconds, clock: NodeClock.now)
-            server.latency.add(.expireCycle, nanoseconds: timer.lap())
+            // The budget uses the same clock and start, so a full cycle never counts as shorter.
+            let elapsed = gate.refreshedAt.duration(to: NodeClock.now())
+            server.latency.add(.expireCycle, nanoseconds: elapsed.wholeNanoseconds)
             server.serving.effects.sendAll()
             if delay == ActiveExpiry.pause, !gate.isThrottled {
                 counters.add(1, to: .interruptedExpiryCycles)
