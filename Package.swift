@@ -412,7 +412,8 @@ let checks: [Target] = [
     .testTarget(
         name: "LibraryTests",
         dependencies: [
-            "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "TestKit",
+            "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "WireCodec",
+            "TestKit",
         ],
         swiftSettings: strict),
     .testTarget(name: "TidyTests", dependencies: ["TestKit"], swiftSettings: strict),
@@ -449,6 +450,7 @@ let package = Package(
     products: [
         .library(name: "EmberCluster", targets: ["EmberCluster"]),
         .library(name: "GossipProtocol", targets: ["GossipProtocol"]),
+        .library(name: "WireCodec", targets: ["WireCodec"]),
         .library(name: "RaftConsensus", targets: ["RaftConsensus"]),
         .library(name: "SlotMigration", targets: ["SlotMigration"]),
         .executable(name: "ember-node", targets: ["ember-node"]),

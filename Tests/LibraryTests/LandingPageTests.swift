@@ -21,6 +21,10 @@ final class Example {
         try expectPage(in: "Sources/Control/GossipProtocol") { $0.gossipProtocol() }
     }
 
+    @Test func `the page of WireCodec shows its example`() throws {
+        try expectPage(in: "Sources/Control/WireCodec") { try $0.wireCodec() }
+    }
+
     @Test func `the page of RaftConsensus shows its example`() throws {
         try expectPage(in: "Sources/Control/RaftConsensus") { try $0.raftConsensus() }
     }

@@ -1,33 +1,34 @@
-package import EmberCluster
+public import EmberCluster
+public import GossipProtocol
 
-// One gossip packet over UDP. Numbers are little-endian.
-//
-//   offset  bytes
-//        0      4  "EMBG"
-//        4      1  version, 2
-//        5      1  protection: 0 none (others are reserved for authentication)
-//        6     20  cluster id
-//       26      4  CRC32C of bytes 0..<26 and the payload
-//       30      n  payload: one packet
-//
-// UDP's own 16-bit checksum lets one damaged datagram in 65,536 through.
-
-/// The header around a gossip packet.
-package enum GossipDatagram {
+/// The binary form of a `GossipPacket`: one UDP datagram, as `ember-node` sends it.
+///
+/// Numbers are little-endian. <doc:WireCodec#Layout> describes the payload.
+///
+///     offset  bytes
+///          0      4  "EMBG"
+///          4      1  version, 2
+///          5      1  protection: 0 none (others are reserved for authentication)
+///          6     20  cluster id
+///         26      4  CRC32C of bytes 0..<26 and the payload
+///         30      n  payload: one packet
+///
+/// The header has a checksum because UDP's own lets one damaged datagram in 65,536 through. The
+/// checksum does not authenticate the sender.
+public enum GossipDatagram {
     package static let headerByteCount = 30
     /// In bytes from the start. The witness process writes the checksum of a death notice there.
     package static let checksumPosition = 26
     /// It does not change any more; see ``BusFrame``.
     package static let version: UInt8 = 2
 
-    /// - Returns: Nil when header and payload exceed ``WireLimit/datagramByteCount``.
+    /// Encodes a packet for the nodes of `cluster`.
     ///
-    /// - Parameter capacity: How long it may become, so far as the caller knows.
-    package static func bytes(
-        cluster: ClusterID, _ packet: some WireCodable,
-        capacity: Int = WireLimit.datagramByteCount
-    ) -> [UInt8]? {
-        var writer = WireWriter(reservingCapacity: capacity)
+    /// - Returns: Nil if the datagram would be longer than 1,432 bytes. With its default settings,
+    ///   a `GossipCore` makes no such packet.
+    public static func bytes(cluster: ClusterID, _ packet: GossipPacket) -> [UInt8]? {
+        guard packet.rumors.count <= GossipPacket.rumorCountLimit else { return nil }
+        var writer = WireWriter(reservingCapacity: packet.byteCountMax)
         writer.raw(magic)
         writer.uint8(version)
         writer.uint8(0)
@@ -40,25 +41,28 @@ package enum GossipDatagram {
         return writer.bytes
     }
 
-    /// Decodes a datagram that holds one packet of our cluster. Fields behind the packet are those
-    /// of a later version.
-    package static func decode<Packet: WireCodable>(
-        _ bytes: UnsafeRawBufferPointer, in cluster: ClusterID, as type: Packet.Type = Packet.self
-    ) throws(WireError) -> Packet {
+    /// Decodes one whole datagram, which may come from anyone. Bytes behind the packet are the
+    /// fields of a later version, and are ignored.
+    ///
+    /// - Throws: ``WireError`` if the datagram is damaged, is not from `cluster`, or exceeds one of
+    ///   the <doc:WireCodec#Limits>.
+    public static func decode(
+        _ bytes: UnsafeRawBufferPointer, in cluster: ClusterID
+    ) throws(WireError) -> GossipPacket {
         try WireReader.read(bytes) { (reader) throws(WireError) in
             try readHeader(bytes, &reader, in: cluster)
-            let packet = try reader.value(as: Packet.self)
+            let packet = try reader.value(as: GossipPacket.self)
             reader.skipRest()
             return packet
         }
     }
 
-    /// Decodes a datagram that holds one packet of our cluster.
-    package static func decode<Packet: WireCodable>(
-        _ bytes: [UInt8], in cluster: ClusterID, as type: Packet.Type = Packet.self
-    ) throws(WireError) -> Packet {
+    /// Decodes a datagram in an array, with the same rules and errors as for a buffer.
+    public static func decode(
+        _ bytes: [UInt8], in cluster: ClusterID
+    ) throws(WireError) -> GossipPacket {
         try bytes.withUnsafeBufferPointer { (bytes) throws(WireError) in
-            try decode(UnsafeRawBufferPointer(bytes), in: cluster, as: type)
+            try decode(UnsafeRawBufferPointer(bytes), in: cluster)
         }
     }
 

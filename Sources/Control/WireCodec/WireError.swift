@@ -1,6 +1,7 @@
 /// Why bytes were refused: the field that was being read, where it stands, and what was wrong.
-package struct WireError: Error, Hashable, Sendable {
-    package enum Reason: Hashable, Sendable {
+public struct WireError: Error, Hashable, Sendable {
+    /// What was wrong with the field.
+    public enum Reason: Hashable, Sendable {
         /// The bytes end inside the field.
         case truncated(needed: Int, available: Int)
         /// A count or length above its limit.
@@ -9,7 +10,7 @@ package struct WireError: Error, Hashable, Sendable {
         case unknownKind(UInt64)
         /// A format version that this node does not speak.
         case unknownVersion(UInt64)
-        /// Not one of ours at all.
+        /// The bytes do not begin like a message of ember-cluster.
         case wrongMagic
         /// From a node of another cluster.
         case foreignCluster
@@ -21,10 +22,12 @@ package struct WireError: Error, Hashable, Sendable {
         case trailing(Int)
     }
 
-    package let field: String
+    /// The name of the field, such as `checksum`. It is meant for people, and may change.
+    public let field: String
     /// Bytes from the start of what was being decoded.
-    package let offset: Int
-    package let reason: Reason
+    public let offset: Int
+    /// What was wrong with the field.
+    public let reason: Reason
 
     package init(field: StaticString, offset: Int, reason: Reason) {
         self.field = "\(field)"
@@ -34,11 +37,13 @@ package struct WireError: Error, Hashable, Sendable {
 }
 
 extension WireError: CustomStringConvertible {
-    package var description: String { "\(field) at byte \(offset): \(reason)" }
+    /// For example `cluster at byte 6: from another cluster`.
+    public var description: String { "\(field) at byte \(offset): \(reason)" }
 }
 
 extension WireError.Reason: CustomStringConvertible {
-    package var description: String {
+    /// The reason in words, for a log.
+    public var description: String {
         switch self {
         case .truncated(let needed, let available):
             "truncated: expected \(needed) bytes, found \(available)"

@@ -217,10 +217,9 @@ final class GossipFleet {
         switch payloads[Int(item)] {
         case .datagram(let bytes):
             totals.packetsDelivered += 1
-            guard
-                let packet = try? GossipDatagram.decode(
-                    bytes, in: cluster, as: GossipPacket.self)
-            else { preconditionFailure("a datagram that cannot be read") }
+            guard let packet = try? GossipDatagram.decode(bytes, in: cluster) else {
+                preconditionFailure("a datagram that cannot be read")
+            }
             nodes[index].core.receive(packet, at: instant)
         case .sync(let bytes):
             guard case .gossipSync(let sync)? = try? BusMessage(wireBytes: bytes) else {
@@ -275,10 +274,7 @@ final class GossipFleet {
     }
 
     private func send(_ packet: GossipPacket, to receiver: Int) {
-        guard
-            let bytes = GossipDatagram.bytes(
-                cluster: cluster, packet, capacity: packet.byteCountMax)
-        else {
+        guard let bytes = GossipDatagram.bytes(cluster: cluster, packet) else {
             preconditionFailure("a packet that does not fit")
         }
         totals.datagramsSent += 1

@@ -96,22 +96,45 @@ struct EnvelopeTests {
         var draw = Draw(seed: 4)
         for (name, packet) in draw.packets() {
             let bytes = try #require(GossipDatagram.bytes(cluster: ours, packet))
-            #expect(try GossipDatagram.decode(bytes, in: ours, as: GossipPacket.self) == packet)
+            #expect(try GossipDatagram.decode(bytes, in: ours) == packet)
             for offset in bytes.indices {
                 var damaged = bytes
                 damaged[offset] ^= 0x20
                 #expect(throws: WireError.self, "\(name), byte \(offset)") {
-                    try GossipDatagram.decode(damaged, in: ours, as: GossipPacket.self)
+                    try GossipDatagram.decode(damaged, in: ours)
                 }
                 #expect(throws: WireError.self, "\(name), \(offset) bytes") {
-                    try GossipDatagram.decode(
-                        Array(bytes[..<offset]), in: ours, as: GossipPacket.self)
+                    try GossipDatagram.decode(Array(bytes[..<offset]), in: ours)
                 }
             }
             let foreign = #expect(throws: WireError.self) {
-                try GossipDatagram.decode(bytes, in: theirs, as: GossipPacket.self)
+                try GossipDatagram.decode(bytes, in: theirs)
             }
             #expect(foreign?.reason == .foreignCluster)
+        }
+    }
+
+    @Test(arguments: [40, GossipPacket.rumorCountLimit + 1])
+    func `a packet with too many rumors has no datagram`(count: Int) throws {
+        var draw = Draw(seed: 4)
+        var packet = draw.packets()[0].1
+        packet.rumors = Array(repeating: draw.rumors()[0], count: count)
+        #expect(GossipDatagram.bytes(cluster: ours, packet) == nil)
+    }
+
+    @Test func `the public form of a sync is its message on the bus`() throws {
+        var draw = Draw(seed: 4)
+        for (name, sync) in draw.syncs() {
+            let bytes = GossipSyncMessage.bytes(sync)
+            #expect(bytes == BusMessage.gossipSync(sync).wireBytes, "\(name)")
+            #expect(try GossipSyncMessage.decode(bytes) == sync, "\(name)")
+            #expect(try GossipSyncMessage.decode(bytes + [0]) == sync, "\(name)")
+            #expect(throws: WireError.self, "\(name)") {
+                try GossipSyncMessage.decode(Array(bytes.dropLast()))
+            }
+        }
+        #expect(throws: WireError.self) {
+            try GossipSyncMessage.decode(BusMessage.removed(1).wireBytes)
         }
     }
 

@@ -95,6 +95,6 @@ enum StreamTarget: FuzzTarget {
     }
 
     private static func readDatagram(_ bytes: [UInt8], in cluster: ClusterID) {
-        _ = try? GossipDatagram.decode(bytes, in: cluster, as: GossipPacket.self)
+        _ = try? GossipDatagram.decode(bytes, in: cluster)
     }
 }

@@ -4,18 +4,7 @@ package import GossipProtocol
 // Boots, incarnations and sequences are fixed u64 here: a packet is filled up to a byte
 // budget by upper bounds (`byteCountMax`), and eight bytes are the bound they state.
 //
-// TopologyHint    u64 revision, u64 hash
-// MemberStanding  boot, u64 incarnation, u8 health (0 alive, 1 suspect, 2 dead, 3 left)
-// GossipRumor     u8 kind (as health), subject, boot, u64 incarnation, then
-//                   alive: address; suspect, dead: accuser; left: nothing
-// GossipPacket    u8 kind, sender, boot, hint, then
-//                   0 ping, 1 pingRequest: u64 sequence, target; 2 ack, 3 nack: u64 sequence;
-//                   4 gossip: nothing; then u8 count and the rumors. Kind 4 may end with u64
-//                   history, u64 offset: the witness fills in these last eight bytes.
-// GossipSync      u8 kind, sender, boot, hint, then
-//                   0 digest: 32 words of u64; 1 request: u32 buckets, list of records;
-//                   2 reply: list of records
-// record          id, address, standing
+// The layout is public, so it stands in `WireCodec.docc/WireCodec.md`.
 
 extension TopologyHint: WireCodable {
     package func encode(into writer: inout WireWriter) {

@@ -149,9 +149,9 @@ final class GossipHandler: ChannelInboundHandler {
             let cluster = receiver.cluster
             let packet = try envelope.data.withUnsafeReadableBytes { bytes in
                 if let opened = try `guard`.open(bytes) {
-                    return try GossipDatagram.decode(opened, in: cluster, as: GossipPacket.self)
+                    return try GossipDatagram.decode(opened, in: cluster)
                 }
-                return try GossipDatagram.decode(bytes, in: cluster, as: GossipPacket.self)
+                return try GossipDatagram.decode(bytes, in: cluster)
             }
             receiver.received(packet)
         } catch {

@@ -32,8 +32,7 @@ extension World {
         trace(.datagram, node, UInt64(bytes.count)) { "datagram of \(bytes.count) bytes" }
         let packet: GossipPacket
         do {
-            packet = try GossipDatagram.decode(
-                bytes, in: process.identity.cluster, as: GossipPacket.self)
+            packet = try GossipDatagram.decode(bytes, in: process.identity.cluster)
         } catch {
             counters.refusals += 1
             return
