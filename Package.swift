@@ -396,6 +396,9 @@ let tools: [Target] = [
         ]),
 ]
 
+/// The modules that other packages can use; see `deploy/docs/library.md`.
+let libraries = ["EmberCluster", "GossipProtocol", "WireCodec", "RaftConsensus", "SlotMigration"]
+
 /// These targets test or measure the whole, and belong to no layer.
 let checks: [Target] = [
     // Test targets share these helpers for files, sockets, waiting, Redis and certificates.
@@ -410,11 +413,7 @@ let checks: [Target] = [
         swiftSettings: strict),
     // The examples on the landing pages of the library products.
     .testTarget(
-        name: "LibraryTests",
-        dependencies: [
-            "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "WireCodec",
-            "TestKit",
-        ],
+        name: "LibraryTests", dependencies: (libraries + ["TestKit"]).map { .target(name: $0) },
         swiftSettings: strict),
     .testTarget(name: "TidyTests", dependencies: ["TestKit"], swiftSettings: strict),
     // Gives bad bytes to everything that reads some; deploy/fuzz runs it.
@@ -447,12 +446,7 @@ let checks: [Target] = [
 
 let package = Package(
     name: "ember-cluster",
-    products: [
-        .library(name: "EmberCluster", targets: ["EmberCluster"]),
-        .library(name: "GossipProtocol", targets: ["GossipProtocol"]),
-        .library(name: "WireCodec", targets: ["WireCodec"]),
-        .library(name: "RaftConsensus", targets: ["RaftConsensus"]),
-        .library(name: "SlotMigration", targets: ["SlotMigration"]),
+    products: libraries.map { .library(name: $0, targets: [$0]) } + [
         .executable(name: "ember-node", targets: ["ember-node"]),
         .executable(name: "emberctl", targets: ["emberctl"]),
         .executable(name: "ember-sim", targets: ["ember-sim"]),

@@ -4,6 +4,7 @@ That package depends on a tagged copy of the working tree, by its URL. SwiftPM i
 a dependency than with a path, and the compiler hides `package` declarations from its users.
 """
 
+import json
 import os
 import pathlib
 import re
@@ -15,6 +16,8 @@ from Tests.Harness.tools import REPOSITORY, prepared, require_swift, run
 
 HERE = pathlib.Path(__file__).parent
 PAGE = REPOSITORY / "deploy/docs/library.md"
+MANIFEST = REPOSITORY / "Package.swift"
+PRODUCTS = json.loads(re.search(r"^let libraries = (.*)", MANIFEST.read_text(), re.M)[1])
 LANDING_PAGES = {path.stem: path for path in REPOSITORY.glob("Sources/**/*.docc/*.md")
                  if path.stem == path.parent.stem}
 # The C libraries that the manual tells the users of each product to install.
@@ -36,7 +39,7 @@ def origin(tmp_path_factory):
     path = tmp_path_factory.mktemp("origin") / "ember-cluster"
     for name in "Sources", "Tests":
         shutil.copytree(REPOSITORY / name, path / name, symlinks=True)
-    shutil.copy(REPOSITORY / "Package.swift", path)
+    shutil.copy(MANIFEST, path)
     source = (path / "Sources/Server/APIDocuments/ReleaseVersion.swift").read_text()
     version = re.search(r'current = "(.+)"', source)[1]
     git = ["git", "-C", path, "-c", "user.name=test", "-c", "user.email=test@ember-cluster.example"]
@@ -96,8 +99,7 @@ def test_the_features_that_the_manual_names_are_public(run_example):
     assert run_example(source, imports(source)) == announced_output(source) != ""
 
 
-@pytest.mark.parametrize("product", re.findall(
-    r'\.library\(name: "(\w+)"', (REPOSITORY / "Package.swift").read_text()))
+@pytest.mark.parametrize("product", PRODUCTS)
 def test_the_example_of_a_product_needs_only_public_declarations(run_example, product):
     page = LANDING_PAGES[product]
     assert os.path.relpath(page, PAGE.parent) in PAGE.read_text()
