@@ -5,7 +5,6 @@ a dependency than with a path, and the compiler hides `package` declarations fro
 """
 
 import json
-import os
 import pathlib
 import re
 import shutil
@@ -102,6 +101,6 @@ def test_the_features_that_the_manual_names_are_public(run_example):
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_the_example_of_a_product_needs_only_public_declarations(run_example, product):
     page = LANDING_PAGES[product]
-    assert os.path.relpath(page, PAGE.parent) in PAGE.read_text()
+    assert f"| `{product}` |" in PAGE.read_text()
     source = blocks(page, "swift")[0]
     assert run_example(source, imports(source)) == blocks(page, "text")[0]
