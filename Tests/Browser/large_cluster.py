@@ -60,7 +60,7 @@ DOCUMENTS = {
     "/v1/cluster": lambda: {
         "id": name(7), "health": "degraded", "node_id": name(0), "leader_id": name(0), "term": 3,
         "checks": [{"name": "nodes_alive", "is_ok": False, "message": "1 node is dead"}],
-        "node_count": 500, "nodes": {"alive": 499}, "shard_count": SHARDS, "pauses": [],
+        "node_count": 500, "nodes_by_health": {"alive": 499}, "shard_count": SHARDS, "pauses": [],
         "serving_shard_count": SHARDS, "slots_served": 16384, "slots_unassigned": 0,
         "failure_tolerance": 2, "durability": "async"},
     "/v1/nodes": lambda: {"nodes": [node(number) for number in range(500)]},

@@ -61,10 +61,10 @@ class Console(Browser):
         emberctl, curl = self.run("$$('dialog pre').map((one) => one.textContent)")
         assert self.token not in emberctl + curl
         dry_run = self.shell(f"{curl} --fail-with-body --url-query dry_run=true")
-        steps = dry_run["plan"]
+        steps = dry_run["steps"]
         assert len(steps) == self.run("$$('dialog .steps li').length"), curl
         ending = "; test $? != 0" if dry_run["blockers"] else ""
-        assert self.shell(f"{emberctl} --dry-run -o json{ending}")["plan"] == steps, emberctl
+        assert self.shell(f"{emberctl} --dry-run -o json{ending}")["steps"] == steps, emberctl
         self.screenshot("dialog-" + label.lower().replace(" ", "-"))
         self.click(confirmation or label, "dialog")
         self.wait("!$('dialog')")

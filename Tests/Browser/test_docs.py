@@ -76,7 +76,7 @@ def test_changes(browser, node):
     end = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 3600))
     browser.open("setPause")
     browser.type("textarea", json.dumps({"reason": attack, "expires_at": end}, indent=2))
-    assert '"plan"' in browser.send() and node.get("/v1/cluster")["pauses"] == []
+    assert '"dry_run"' in browser.send() and node.get("/v1/cluster")["pauses"] == []
     browser.run("$('[name=dry_run]').click()")
     command = browser.run("$('.command').textContent")
     run("bash", "-c", command)

@@ -91,7 +91,7 @@ def test_planned_failovers_say_who_asked_and_why(fresh_page, cluster):
     process.stop()
     process.start()
     cluster.await_health()
-    window = cluster.post("/v1/maintenance_windows", {"nodes": [replica["id"]], "owner": "ops"})
+    window = cluster.post("/v1/maintenance_windows", {"node_ids": [replica["id"]], "owner": "ops"})
     until(lambda: cluster.node(primary["id"])["role"] == "primary")
     cluster.call("DELETE", f"/v1/maintenance_windows/{window['id']}")
     with fresh_page() as page:

@@ -125,7 +125,7 @@ def test_schemathesis_finds_no_difference(phases, role, tmp_path, pytestconfig):
         cluster.operate("/v1/backups", {})
         # An operation and a maintenance that go on, so that links lead to them.
         cluster.post("/v1/maintenance_windows?override=stops_serving",
-                     {"nodes": [cluster.nodes[2].address], "ttl_ms": 3_600_000})
+                     {"node_ids": [cluster.nodes[2].address], "ttl_ms": 3_600_000})
         cluster.begin_migration(range(10), cluster.nodes[1].shard_id, cutover="manual")
         assert run_visibly(
             "schemathesis", "--config-file", CONTRACT.with_name("schemathesis.toml"), "run",

@@ -140,7 +140,7 @@ class Script(Repeater):
         if kind < 0.15:
             return {"zone": zone_of(first)}, zone
         nodes = self.dice.sample(zone, min(2, len(zone))) if kind < 0.3 else [first]
-        return {"nodes": [node.address for node in nodes]}, nodes
+        return {"node_ids": [node.address for node in nodes]}, nodes
 
     def restart(self, scope, nodes):
         request = scope | {"owner": self.owner, "end_on_restart": not self.is_hasty}
@@ -149,7 +149,7 @@ class Script(Repeater):
             if self.is_stopping:
                 return
             granted = self.cluster.post("/v1/maintenance_windows?wait=5s", request)
-        assert (granted["state"], len(granted["nodes"])) == ("granted", len(nodes))
+        assert (granted["state"], len(granted["node_ids"])) == ("granted", len(nodes))
         path = f"/v1/maintenance_windows/{granted['id']}"
         with contextlib.ExitStack() as held:
             # A hasty script may have left a node down. That one starts it too.
@@ -241,7 +241,7 @@ def test_three_zones_restart_in_three_waves(served, pytestconfig, tmp_path):
         ended = time.monotonic()
         # The waves are planned again if the young cluster is still choosing its voters.
         waves = [wave for wave in cluster.maintenances() if wave["state"] != "cancelled"]
-        assert [(wave["state"], len(wave["nodes"])) for wave in waves] == [("ended", shards)] * 3
+        assert [(wave["state"], len(wave["node_ids"])) for wave in waves] == [("ended", shards)] * 3
         assert collections.Counter(supervisor.restarts) == collections.Counter(cluster.nodes)
         after_waves = primaries_by_zone(cluster)
         cluster.await_shape(60)
@@ -306,7 +306,7 @@ def test_a_rolling_restart_plans_again_when_the_voters_change(moment, tmp_path):
             else:
                 # Another client holds a node of the first wave.
                 held = min(first_wave - ids_with_raft_role(cluster, "voter"))
-                other = cluster.post("/v1/maintenance_windows?wait=60s", {"nodes": [held]})
+                other = cluster.post("/v1/maintenance_windows?wait=60s", {"node_ids": [held]})
                 confirm()
                 wait_until(lambda: len(cluster.maintenances()) == 4, "three waves wait", 30)
                 give_majority_of_votes(cluster, first_wave - {held})
@@ -365,6 +365,6 @@ def test_the_ansible_playbook(ansible_playbook, served, tmp_path):
         with served(cluster):
             result = play(*owner)
             assert result.returncode == 0, result.stdout + result.stderr
-        assert [(each["state"], set(each["nodes"])) for each in cluster.maintenances()[2:]] == [
+        assert [(each["state"], set(each["node_ids"])) for each in cluster.maintenances()[2:]] == [
             ("ended", {node.id for node in nodes}) for nodes in machines.values()]
         assert collections.Counter(supervisor.restarts) == collections.Counter(cluster.nodes)

@@ -54,13 +54,13 @@ def test_a_node_under_maintenance_causes_no_alert_until_that_expires():
     with Cluster(replicas=1) as cluster, Prometheus(cluster.nodes[:1], hurry=3) as prometheus:
         prometheus.await_result("count(ember_node_info) == 6")
         node = cluster.nodes[-1]
-        order = {"nodes": [node.address], "ttl_ms": 15_000}
+        order = {"node_ids": [node.address], "ttl_ms": 15_000}
         granted = cluster.post("/v1/maintenance_windows?wait=60s", order | {"owner": "first"})
         assert granted["state"] == "granted"
         with node.killed():
             renewal = f"/v1/maintenance_windows/{granted['id']}/renew"
             with Repeater(lambda: cluster.post(renewal), pause=1):
-                waiting = cluster.post("/v1/maintenance_windows", {"nodes": [node.address]})
+                waiting = cluster.post("/v1/maintenance_windows", {"node_ids": [node.address]})
                 prometheus.await_result(firing("MaintenanceWaitsLong"))
                 cluster.call("DELETE", f"/v1/maintenance_windows/{waiting['id']}")
                 dead = 'ember_maintenance_node_down{health="dead",state="granted"}'

@@ -228,7 +228,7 @@ def test_clients_leave_a_spare_that_a_maintenance_has_borrowed(commands, pytestc
         cluster.await_health()
         replica, = replicas()
         with running(commands, cluster, replica) as drivers:
-            request = {"nodes": [replica.address], "end_on_restart": True}
+            request = {"node_ids": [replica.address], "end_on_restart": True}
             assert cluster.post("/v1/maintenance_windows?wait=60s", request)["state"] == "granted"
             assert len(replicas()) == 2
             replica.stop()

@@ -121,7 +121,7 @@ class Cluster(Group):
         return [node.sentinel for node in self.nodes]
 
     def bootstrap(self):
-        manifest = {"nodes": [node.address for node in self.nodes],
+        manifest = {"addresses": [node.address for node in self.nodes],
                     "replicas_per_shard": self.replicas_per_shard}
         if self.keyspace != "slots":
             manifest["keyspace"] = self.keyspace

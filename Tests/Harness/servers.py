@@ -221,7 +221,7 @@ class Node(Server):
     def take_all_databases(self):
         """Forms a cluster of this node alone, with the keyspace `databases`."""
         self.call("POST", "/v1/cluster/bootstrap?wait=60s",
-                  {"nodes": [self.address], "keyspace": "databases",
+                  {"addresses": [self.address], "keyspace": "databases",
                    "write_spec": False})
         self.await_slots()
 

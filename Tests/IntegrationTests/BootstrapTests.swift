@@ -42,7 +42,7 @@ extension RealProcesses {
                 let manifest = Cluster.manifest(clients).dropLast() + #","replicas_per_shard":1}"#
                 let path = "/v1/cluster/bootstrap"
                 let plan = try await clients[0].send("POST", path + "?dry_run=true", "\(manifest)")
-                let zones = try plan.json["plan"].list.compactMap { $0["zone"].string }
+                let zones = try plan.json["steps"].list.compactMap { $0["zone"].string }
                 #expect(zones == ["b", "a", "a", "b"], "\(plan.text)")
                 let done = try await clients[0].send("POST", path + "?wait=30s", "\(manifest)")
                 #expect(try done.json["state"].string == "succeeded", "\(done.text)")
@@ -115,7 +115,7 @@ extension RealProcesses {
                 let plan = try await clients[0].send(
                     "POST", "/v1/cluster/bootstrap?dry_run=true", Cluster.manifest(clients))
                 #expect(plan.status == 200, "\(plan.text)")
-                #expect(try plan.json["plan"].list.isEmpty == false)
+                #expect(try plan.json["steps"].list.isEmpty == false)
                 let after = try await clients[0].get("/v1/cluster").json
                 #expect(after["revision"].int == before && after["node_count"].int == 1)
             }

@@ -56,7 +56,7 @@ extension RealProcesses {
                         + "| redis-cli -p \(client.port) --pipe")
                 #expect(try await client.redis("DBSIZE") == "99")
                 let path = "/v1/set_aside/\(id)"
-                #expect(try await client.send("DELETE", path).status == 204)
+                #expect(try await client.send("DELETE", path).status == 200)
                 #expect(try await client.send("DELETE", path).status == 404)
             }
         }

@@ -22,7 +22,7 @@ extension RealProcesses {
                 #expect(try await entry.redis("cluster", "delslotsrange", "10922", "16383") == "OK")
                 try await assign(10922...16383, to: last, through: entry)
                 let removed = try await clients[1].send("DELETE", "/v1/nodes/\(leaving)")
-                #expect(removed.status == 204, "\(removed.text)")
+                #expect(removed.status == 200, "\(removed.text)")
                 try await isAlone(clients[2])
 
                 let others = [clients[0], clients[1], clients[3]]

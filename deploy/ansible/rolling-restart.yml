@@ -46,7 +46,7 @@
             url: "{{ maintenances }}?wait=4s{{ override }}"
             body_format: json
             body:
-              nodes: "{{ [node_host] | product(node_ports) | map('join', ':') | list }}"
+              node_ids: "{{ [node_host] | product(node_ports) | map('join', ':') | list }}"
               owner: "{{ owner }}"
               ttl_ms: "{{ (ember_timeout | default(900) | int + 60) * 1000 }}"
             status_code: [201]

@@ -42,12 +42,12 @@ async function send(path, { method, headers, body, signal }) {
   throw new APIError(response.status, await response.json().catch(() => null));
 }
 
-/** Returns the document of the reply, or null without one. Throws only `APIError`. */
+/** Returns the document of the reply. Throws only `APIError`. */
 export async function request(path, { method = "GET", headers, body } = {}) {
   const signal = AbortSignal.timeout(method === "GET" ? READ_TIMEOUT : CHANGE_TIMEOUT);
   try {
     const response = await send(path, { method, headers, body: JSON.stringify(body), signal });
-    return response.status === 204 ? null : await response.json();
+    return await response.json();
   } catch (error) {
     throw error instanceof APIError ? error : new APIError(0);
   }

@@ -128,7 +128,7 @@ class ChangeDialog {
     const plan = this.attempt?.plan;
     if (this.isSending || !plan) return false;
     if (this.action.verdict) return !this.attempt.error?.problem?.blockers?.length;
-    return plan.blockers.length === 0 && plan.plan.length > 0;
+    return plan.blockers.length === 0 && plan.steps.length > 0;
   }
 
   get isDangerous() {
@@ -217,15 +217,15 @@ function planView({ values, plan, error, remark }, { title, describe, preview, v
     !plan && !error && muted("Running a dry run…"),
     plan && verdict?.(plan, isRefused),
     plan && preview?.(plan),
-    plan?.plan.length === 0 &&
+    plan?.steps.length === 0 &&
       blockers.length === 0 &&
       !verdict &&
       muted("There is nothing to do."),
-    plan?.plan.length > 0 &&
+    plan?.steps.length > 0 &&
       (describe?.(plan, values) ??
         el(
           "ol.steps",
-          plan.plan.map((one) => el("li", stepView(one, title))),
+          plan.steps.map((one) => el("li", stepView(one, title))),
         )),
     plan?.warnings.map((warning) => notice("warn", `${capitalized(withAddresses(warning))}.`)),
     blockers.map((one) =>

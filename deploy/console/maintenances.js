@@ -28,16 +28,16 @@ const BLOCKER_LIMIT = 3;
 
 const isOpen = ({ state }) => state === "waiting" || state === "granted";
 
-export function scopeName({ nodes, host, zone }) {
+export function scopeName({ node_ids: nodes, host, zone }) {
   if (!nodes) return zone ? `zone ${zone}` : `host ${host}`;
   return nodes.length > 2 ? plural(nodes.length, "node") : nodes.map(nodeName).join(", ");
 }
 
 /** Why it waits, or what its owner may do. */
-export function maintenanceState({ state, nodes, blockers, end_on_restart, overrides }) {
+export function maintenanceState({ state, node_ids, blockers, end_on_restart, overrides }) {
   if (state === "waiting") {
-    const reasons = blockers.map(({ address, message }) =>
-      [address, withAddresses(message)].filter(Boolean).join(": "),
+    const reasons = blockers.map(({ subject, message }) =>
+      [subject.replace(/^address:/, ""), withAddresses(message)].filter(Boolean).join(": "),
     );
     return [
       reasons.length === 0 && muted("The cluster is preparing the nodes."),
@@ -48,10 +48,10 @@ export function maintenanceState({ state, nodes, blockers, end_on_restart, overr
   return [
     state === "granted"
       ? [
-          `You can stop ${plural(nodes.length, "node")}.`,
+          `You can stop ${plural(node_ids.length, "node")}.`,
           end_on_restart && " The window ends after the restart.",
         ]
-      : muted(plural(nodes.length, "node")),
+      : muted(plural(node_ids.length, "node")),
     overrides.length > 0 && el("div.hint", `Accepted risks: ${overrides.map(words).join(", ")}`),
   ];
 }
@@ -125,14 +125,14 @@ function scopes() {
 const parsed = (scope) => scope.match(/^(\w+):(.*)/s).slice(1);
 
 /** The blockers of a dry run may pass. Only the request itself tells whether waiting can help. */
-function safety({ plan, blockers }, isRefused) {
+function safety({ steps, blockers }, isRefused) {
   if (isRefused)
     return notice("bad", el("strong", "The request was refused. "), "Waiting would not help.");
   if (blockers.length > 0) {
     const outlook = "Your request will be queued, or refused if waiting cannot help.";
     return notice("warn", el("strong", "Stopping is not safe now. "), outlook);
   }
-  const when = plan.length === 0 ? "now" : "after these steps";
+  const when = steps.length === 0 ? "now" : "after these steps";
   return notice(
     "good",
     el("strong", `Stopping is safe ${when}. `),
@@ -176,7 +176,7 @@ export const startMaintenance = (scope) => ({
   ],
   request({ scope, owner, minutes, end }) {
     const [kind, name] = parsed(scope);
-    const nodes = kind === "node" ? { nodes: [name] } : { [kind]: name };
+    const nodes = kind === "node" ? { node_ids: [name] } : { [kind]: name };
     const body = { ...nodes, owner, ttl_ms: minutes * 60_000, end_on_restart: end === "restart" };
     return { method: "POST", path: PATH, body };
   },

@@ -95,7 +95,7 @@ function headActions(health) {
 }
 
 function verdict(summary) {
-  const { health, nodes, node_count, leader_id } = summary;
+  const { health, nodes_by_health, node_count, leader_id } = summary;
   const shards = [...cluster.shards.values()].filter(hasSlots);
   // A shard that is only suspect is left out, as its slots are in `slots_served`.
   const serving = shards.filter((shard) => shard.health === "alive");
@@ -117,7 +117,7 @@ function verdict(summary) {
       el("div.tools", headActions(health).map(actionButton)),
     ),
     facts(
-      ["Nodes alive", count(nodes.alive), muted(` of ${count(node_count)}`)],
+      ["Nodes alive", count(nodes_by_health.alive), muted(` of ${count(node_count)}`)],
       [
         "Shards serving",
         count(serving.length),

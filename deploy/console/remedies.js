@@ -61,7 +61,7 @@ const ACTIONS = {
   "POST /v1/rebalances": ({ body }) => rebalance(body.strategy),
   "POST /v1/cluster/plan": applyPlan,
   "POST /v1/cluster/bootstrap": (request, about) => ({
-    ...verbatim("Form cluster", request, about, [...["cluster", "create"], ...request.body.nodes]),
+    ...verbatim("Form cluster", request, about, [...["cluster", "create"], ...request.body.addresses]),
     startsOperation: true,
     worksWithoutLeader: true,
   }),

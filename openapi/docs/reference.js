@@ -59,7 +59,8 @@ export function operationPage(contract, operation) {
       el("p.eyebrow", `${operation.tags[0]} · ${operation.operationId}`),
       el("h1", operation.summary),
       el("p.endpoint", methodBadge(operation.method), el("code", operation.path),
-        role && el("span.role", `required role: ${role}`)),
+        role && el("span.role", `required role: ${role}`),
+        el("span.role", operation["x-stability"] === "stable" ? "stable" : "beta: may change")),
       prose(operation.description),
       body && el("section",
         el("h2", body.required ? "Body" : "Body (optional)"), content(contract, body.content)),
@@ -152,6 +153,7 @@ function limits(schema) {
     return text + unit;
   };
   const values = schema.enum ?? schema["x-extensible-enum"];
+  const pattern = schema.pattern ?? schema["x-ember-pattern"];
   const facts = [
     values && ["one of ", values.map((value) => [el("code", String(value)), " "])],
     values && !schema.enum && "later releases may add values",
@@ -160,7 +162,7 @@ function limits(schema) {
     range(schema.minItems, schema.maxItems, " items"),
     schema.default !== undefined && ["default ", el("code", String(schema.default))],
     // A long pattern helps no reader. The description says the same in words.
-    schema.pattern?.length <= 40 && ["matches ", el("code", schema.pattern)],
+    pattern?.length <= 40 && ["matches ", el("code", pattern)],
   ].filter(Boolean);
   return facts.length > 0 && el("p.limits", facts.map((fact, index) => [index > 0 && " · ", fact]));
 }

@@ -155,7 +155,7 @@ extension MaintenanceRequest: JobRequest {
         switch scope {
         case .nodes(let ids) where !(1...ClusterState.nodeLimit).contains(ids.count):
             return .invalidArgument(
-                pointer: "/nodes", message: "must name 1 to \(ClusterState.nodeLimit) nodes")
+                pointer: "/node_ids", message: "must name 1 to \(ClusterState.nodeLimit) nodes")
         case .host(let name), .zone(let name):
             guard !(1...limit).contains(name.utf8.count) else { return nil }
             return .invalidArgument(pointer: scope.pointer, message: "must be 1 to \(limit) bytes")
@@ -167,7 +167,7 @@ extension MaintenanceRequest: JobRequest {
 extension MaintenanceRequest.Scope {
     fileprivate var pointer: String {
         switch self {
-        case .nodes: "/nodes"
+        case .nodes: "/node_ids"
         case .host: "/host"
         case .zone: "/zone"
         }

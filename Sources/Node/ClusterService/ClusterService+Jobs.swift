@@ -64,13 +64,13 @@ extension ClusterService {
     package static func check(manifestNodes nodes: [JoinTarget]) throws(ClusterError) {
         guard (1...BootstrapManifest.nodeLimit).contains(nodes.count) else {
             throw .invalidArgument(
-                pointer: "/nodes",
+                pointer: "/addresses",
                 message: "must list 1 to \(BootstrapManifest.nodeLimit) nodes")
         }
         guard Set(nodes.map(\.resp)).count == nodes.count,
             Set(nodes.map(\.bus)).count == nodes.count
         else {
-            throw .invalidArgument(pointer: "/nodes", message: "the same node is listed twice")
+            throw .invalidArgument(pointer: "/addresses", message: "the same node is listed twice")
         }
     }
 
@@ -96,7 +96,7 @@ extension ClusterService {
                 ? "each shard needs \(size) nodes, so the number of nodes must be a multiple of "
                     + "\(size)"
                 : "each shard needs \(size) nodes, so the number of nodes must be at least \(size)"
-            throw .invalidArgument(pointer: "/nodes", message: message)
+            throw .invalidArgument(pointer: "/addresses", message: message)
         }
         return BootstrapManifest(
             nodes: nodes, replicasPerShard: replicas, writesSpec: writesSpec, keyspace: keyspace)

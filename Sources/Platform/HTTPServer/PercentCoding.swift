@@ -1,7 +1,18 @@
 import EmberCluster
 
-/// Percent-decoding of URI parts (RFC 3986, section 2.1).
-enum PercentCoding {
+/// Percent-encoding of URI parts (RFC 3986, section 2.1).
+package enum PercentCoding {
+    /// Encodes every byte that is not an unreserved character.
+    package static func encode(_ text: some StringProtocol) -> String {
+        text.utf8.map { byte in
+            let character = Character(Unicode.Scalar(byte))
+            let isUnreserved =
+                character.isLetter || character.isNumber || "-._~".contains(character)
+            if character.isASCII, isUnreserved { return String(character) }
+            return (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
+        }.joined()
+    }
+
     /// The bytes that `text` stands for; nil if a `%` is not followed by two hexadecimal digits.
     static func decode(_ text: some Collection<UInt8>) -> [UInt8]? {
         var bytes: [UInt8] = []

@@ -61,7 +61,7 @@ extension OperationDetails {
     }
 }
 
-extension PlanStepDocument {
+extension DryRunStepDocument {
     /// The kinds of step that this version knows.
     public enum Action: String, Sendable, CaseIterable {
         case addNode = "add_node"

@@ -30,12 +30,6 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     /// Retry after `Retry-After`. The slot can be assigned once its previous owner is guaranteed to
     /// have stopped serving it.
     case slotQuarantined = "slot_quarantined"
-    /// Reserved. This version does not send it.
-    case paused
-    /// Reserved. This version does not send it.
-    case gone
-    /// Reserved. This version does not send it.
-    case revisionCompacted = "revision_compacted"
     /// Fetch the resource again, check that your change still applies, and retry with the new
     /// `ETag` or revision.
     case preconditionFailed = "precondition_failed"
@@ -43,8 +37,6 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     case payloadTooLarge = "payload_too_large"
     /// Use the `Content-Type` given in `detail`.
     case unsupportedMediaType = "unsupported_media_type"
-    /// Reserved. This version does not send it.
-    case notLeader = "not_leader"
     /// Upload the data to the node that runs the import, at `import.node_url`.
     case wrongNode = "wrong_node"
     /// Resolve the problems in `blockers`. Use `?dry_run=true` to see which remain.
@@ -70,8 +62,6 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     case operationFailed = "operation_failed"
     /// Start a new operation if needed. Completed steps were not rolled back.
     case operationCancelled = "operation_cancelled"
-    /// Reserved. This version does not send it.
-    case preconditionRequired = "precondition_required"
     /// Retry after `Retry-After`.
     case rateLimited = "rate_limited"
     /// Report a bug, and include `detail`, `instance` and the node's log.
@@ -112,13 +102,9 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
         case .slotBusy: (409, "The slot is already assigned")
         case .slotUnassigned: (409, "The slot has no owner")
         case .slotQuarantined: (409, "The slot may still be served by its former owner")
-        case .paused: (409, "This automation is paused")
-        case .gone: (410, "The resource no longer exists")
-        case .revisionCompacted: (410, "The revision is no longer available")
         case .preconditionFailed: (412, "A precondition failed")
         case .payloadTooLarge: (413, "The body is too large")
         case .unsupportedMediaType: (415, "The media type is not supported")
-        case .notLeader: (421, "This node is not the Raft leader")
         case .wrongNode: (421, "The request must be sent to another node")
         case .blocked: (422, "The request is blocked")
         case .unsupported: (422, "Not supported in the cluster's current state")
@@ -131,7 +117,6 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
         case .idempotencyKeyReused: (422, "The Idempotency-Key belongs to another request")
         case .operationFailed: (424, "The operation has failed")
         case .operationCancelled: (424, "The operation was cancelled")
-        case .preconditionRequired: (428, "The change requires a base revision")
         case .rateLimited: (429, "Too many requests")
         case .internalError: (500, "Internal server error")
         case .noQuorum: (503, "The cluster has no quorum")
@@ -147,16 +132,16 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     /// Whether the same request may succeed later without anybody changing it.
     public var isRetryable: Bool {
         switch self {
-        case .slotQuarantined, .paused, .notLeader, .rateLimited, .noQuorum, .notReady,
+        case .slotQuarantined, .rateLimited, .noQuorum, .notReady,
             .nodeJoining, .shuttingDown, .deadlineExceeded, .nodeUnreachable, .outcomeUnknown:
             true
         case .invalidArgument, .malformedJSON, .unauthenticated, .forbidden, .hostNotAllowed,
             .notFound,
             .methodNotAllowed, .notAcceptable, .conflictingOperation,
-            .slotBusy, .slotUnassigned, .gone, .revisionCompacted, .preconditionFailed,
+            .slotBusy, .slotUnassigned, .preconditionFailed,
             .payloadTooLarge, .unsupportedMediaType, .blocked, .slotsOverlap,
             .bothHaveSeveralNodes, .peerJoiningElsewhere, .duplicateNode, .clusterFull,
-            .protocolVersion, .idempotencyKeyReused, .preconditionRequired, .internalError,
+            .protocolVersion, .idempotencyKeyReused, .internalError,
             .operationEnded, .unsupported, .operationFailed, .operationCancelled, .wrongNode:
             false
         }

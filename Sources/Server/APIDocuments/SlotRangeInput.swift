@@ -2,7 +2,7 @@ public import EmberCluster
 
 /// A slot range as requests may write it: `{"start":0,"end":100}`, `"0-100"`, `"7"` or `7`.
 public struct SlotRangeInput: Codable, Hashable, Sendable {
-    /// Always written as text, such as `"0-100"`.
+    /// Always written as an object, like every other slot range in a reply.
     public var range: SlotRange
 
     private enum CodingKeys: String, CodingKey {
@@ -39,7 +39,6 @@ public struct SlotRangeInput: Codable, Hashable, Sendable {
     }
 
     public func encode(to encoder: any Encoder) throws {
-        var container = encoder.singleValueContainer()
-        try container.encode(range.description)
+        try SlotRangeDocument(range).encode(to: encoder)
     }
 }

@@ -3,11 +3,12 @@ package import EmberCluster
 extension TopologyNodeDocument {
     package init(_ node: ClusterNode, in state: ClusterState, health: String) {
         self.init(
-            id: node.id.description, host: node.address.host, resp_port: node.address.respPort,
+            id: node.id.description, address: node.address.respAuthority, host: node.address.host,
+            resp_port: node.address.respPort,
             http_port: node.address.httpPort, resp_tls_port: node.tls?.resp,
             http_tls_port: node.tls?.http, bus_port: node.address.busPort,
             shard_id: node.shard.description, role: MemberRole(of: node.id, in: state).rawValue,
-            health: health, revision: node.revision)
+            health: health, zone: node.zone, revision: node.revision)
     }
 }
 

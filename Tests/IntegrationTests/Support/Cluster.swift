@@ -9,7 +9,7 @@ enum Cluster {
         let nodes = clients.map { "\"\($0.address)\"" }
         var option = hasSpec ? "" : #","write_spec":false"#
         if let keyspace { option += #","keyspace":"\#(keyspace)""# }
-        return #"{"nodes":[\#(nodes.joined(separator: ","))]\#(option)}"#
+        return #"{"addresses":[\#(nodes.joined(separator: ","))]\#(option)}"#
     }
 
     /// Joins the nodes to the first and spreads the slots.

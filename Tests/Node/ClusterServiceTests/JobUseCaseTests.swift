@@ -66,7 +66,7 @@ import Testing
     @Test func `must list each node once, and not too many`() async throws {
         func expectRefusal(_ nodes: [JoinTarget], _ message: String) async {
             await #expect(
-                throws: ClusterError.invalidArgument(pointer: "/nodes", message: message)
+                throws: ClusterError.invalidArgument(pointer: "/addresses", message: message)
             ) {
                 try await service.startBootstrap(
                     BootstrapManifest(nodes: nodes), createdBy: "test", idempotencyKey: nil)

@@ -184,7 +184,7 @@ extension RunningAPI {
     {
         try await withArchive { api in
             #expect(try await api.send(.delete(first)).blockers == ["loses_keys"])
-            #expect(try await api.send(.delete(first + "?override=loses_keys")).status == 204)
+            #expect(try await api.send(.delete(first + "?override=loses_keys")).status == 200)
             #expect(try await api.send(.get(first)).status == 404)
             let start = try await api.json("/v1/archive")["windows"]?[0]?["start_at"]
             #expect(start == time(StubArchive.flushTime + 1))
@@ -213,7 +213,8 @@ extension RunningAPI {
 
     @Test func `a backup says why it waits, and only an admin cancels it`() async throws {
         try await withArchive(after: { $0.addUsers() }) { api in
-            let path = try #require(try await api.send(.post("/v1/backups", "")).fields["location"])
+            let id = try #require(try await api.send(.post("/v1/backups", "")).json()["id"]?.string)
+            let path = "/v1/operations/\(id)"
             #expect(try await api.send(.get(path)).blockers == [])
             api.cluster.publish { $0.losing(StubCluster.nodeIDs[1]) }
             api.cluster.archive.follow { $0.isStuck = true }
@@ -226,6 +227,24 @@ extension RunningAPI {
                     path + "/cancel", "", ["Authorization": "Bearer \(token)"])
                 #expect(try await api.send(cancel).status == status)
             }
+        }
+    }
+
+    @Test func `a backup can be read from its request on, and says when it did not succeed`()
+        async throws
+    {
+        try await withArchive { api in
+            let made = try await api.send(.post("/v1/backups", ""))
+            let location = try #require(made.fields["location"])
+            let running = try await api.send(.get(location)).json()
+            #expect(running["state"]?.string == "running" && running["ended_at"] == nil)
+            #expect(running["operation"]?["id"] == (try made.json()["id"]))
+            _ = try await api.send(
+                .post("/v1/operations/\(running["id"]?.string ?? "")/cancel", ""))
+            #expect(try await api.send(.get(location)).json()["state"]?.string == "cancelled")
+            #expect(try await api.send(.get(location + "?wait=1s")).status == 424)
+            let stored = try await api.send(.get("/v1/backups/\(StubArchive.backups[0])")).json()
+            #expect(stored["state"]?.string == "succeeded" && stored["operation"] == nil)
         }
     }
 

@@ -238,8 +238,8 @@ extension RunningAPI {
             let second = try await api.send(request)
             let secret = try #require(try first.json()["secret"]?.string, "\(first.text)")
             #expect([first.status, second.status] == [201, 200])
-            #expect(try second.json()["secret"] == .null)
-            #expect(try second.json()["token"] == first.json()["token"])
+            #expect(try second.json()["secret"] == nil)
+            #expect(try second.json()["revision"] == first.json()["revision"])
             #expect(try first.json()["pending_node_ids"]?.strings == [Exchanges.emptyNode])
             let identity = try await api.send(.get("/v1/whoami").with(token: secret)).json()
             let shown = ["user", "role", "token_name"].map { identity[$0]?.string }

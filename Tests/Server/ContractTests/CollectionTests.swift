@@ -80,7 +80,7 @@ import Testing
             // Shards are in the reverse order of their nodes.
             let first = try await api.send(.get("/v1/shards?include_spares&page_size=1")).json()
             #expect(first["shards"]?[0]?["primary_id"]?.string == Exchanges.emptyNode)
-            #expect(try await api.send(.delete("/v1/nodes/\(Exchanges.emptyNode)")).status == 204)
+            #expect(try await api.send(.delete("/v1/nodes/\(Exchanges.emptyNode)")).status == 200)
             let token = try #require(first["next_page_token"]?.string)
             let rest = try await api.send(.get("/v1/shards?include_spares&page_token=\(token)"))
                 .json()

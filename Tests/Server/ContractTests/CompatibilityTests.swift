@@ -2,7 +2,7 @@ import Foundation
 import TestKit
 import Testing
 
-/// Refuses changes of the contract that break clients of `/v1`.
+/// Refuses changes of the contract that break clients of the stable operations.
 struct CompatibilityTests {
     private static let fixtures = "Tests/Compatibility"
 
@@ -22,7 +22,8 @@ struct CompatibilityTests {
     @Test func `the baseline of the real contract has its fields and roles`() throws {
         let baseline = Baseline(try Contract.load())
         #expect(baseline.locations["out Node > zone"]?["type"] == .string("string"))
-        #expect(baseline.locations["GET /v1/cluster/findings"]?["role"] == .string("viewer"))
+        #expect(baseline.locations["GET /v1/topology"]?["role"] == .string("viewer"))
+        #expect(baseline.locations["GET /v1/raft"] == nil, "it is beta")
     }
 
     // MARK: The checker itself
@@ -34,19 +35,22 @@ struct CompatibilityTests {
             {"schema": {"$ref": "#/components/schemas/Order"}}}},
           "responses": {"404": {}, "200": {"headers": {"ETag": {}}, "content": {"application/json":
             {"schema": {"oneOf": [{"type": "string"}, {"$ref": "#/components/schemas/Thing"}]}}}}}
-        }}},
+        }}, "/v1/drafts": {"get": {"operationId": "peek", "x-stability": "beta"}}},
         "components": {
           "parameters": {"Size": {"name": "size", "in": "query", "required": false,
             "schema": {"type": "integer", "minimum": 1, "maximum": 10, "default": 5}}},
           "schemas": {
             "Order": {"type": "object", "required": ["name"], "properties": {
               "name": {"type": "string", "maxLength": 8, "pattern": "^a"},
+              "hint": {"x-stability": "beta", "type": "boolean"},
               "note": {"nullable": true, "type": "string"},
               "mode": {"type": "string", "enum": ["fast", "safe"]}}},
             "Thing": {"type": "object", "required": ["id"], "properties": {
               "id": {"type": "integer", "format": "int64"},
               "parts": {"type": "array", "items": {"allOf": [
                 {"$ref": "#/components/schemas/Thing"}]}},
+              "inner": {"x-stability": "beta", "properties": {"depth": {"type": "number"},
+                "kind": {"x-extensible-enum": ["p"]}}, "required": ["depth"]},
               "state": {"type": "string", "x-extensible-enum": ["new", "old"]}}}}}}
         """
 
@@ -94,6 +98,11 @@ struct CompatibilityTests {
         (#""type": "array""#, #""type": "object""#, "out Thing > parts: type"),
         (#"{"allOf""#, #"{"nullable": true, "allOf""#, "out Thing > parts > []: nullable"),
         (#"{"type": "string"}, "#, "", "|string: was removed"),
+        (#""make","#, #""make", "x-stability": "beta","#, "POST /v1/things: was removed"),
+        (#""note": {"#, #""note": {"x-stability": "beta", "#, "in Order > note: was removed"),
+        (#""state": {"#, #""state": {"x-stability": "beta", "#, "state: beta was absent"),
+        (#""number""#, #""string""#, "out Thing > inner > depth: type"),
+        (#""depth": {"#, #""height": {"#, "out Thing > inner > depth: was removed"),
     ])
     func `a break is refused`(old: String, new: String, message: String) throws {
         let found = try breaks(replacing: old, with: new)
@@ -115,6 +124,15 @@ struct CompatibilityTests {
         (#""int64""#, #""int64", "description": "Its number.""#),
     ])
     func `an addition passes`(old: String, new: String) throws {
+        #expect(try breaks(replacing: old, with: new) == [])
+    }
+
+    @Test(arguments: [
+        ("/v1/drafts", "/v1/sketches"), (#""boolean""#, #""string""#), (#""hint""#, #""clue""#),
+        (#""inner""#, #""nested""#), (#""kind""#, #""sort""#), (#"["p"]"#, #"["q"]"#),
+        (#""x-stability": "beta""#, #""x-stability": "stable""#),
+    ])
+    func `a change of what is beta passes`(old: String, new: String) throws {
         #expect(try breaks(replacing: old, with: new) == [])
     }
 }

@@ -21,7 +21,7 @@ import Testing
     @Test func `one operation adds a node and makes it a replica`() async throws {
         try await RunningAPI.run { [replica] api in
             Exchanges.allowSpec(api.cluster)
-            let plan = try await api.send(.post("/v1/nodes?dry_run", replica)).json()["plan"]
+            let plan = try await api.send(.post("/v1/nodes?dry_run", replica)).json()["steps"]
             #expect(plan?.array?.map { $0["action"]?.string } == ["add_node", "replicate"])
             #expect(plan?[1]?["primary_address"]?.string == "127.0.0.1:7001")
             let made = try await api.send(.post("/v1/nodes?wait=10s", replica)).json()
@@ -68,7 +68,7 @@ import Testing
         try await RunningAPI.run { api in
             Exchanges.allowSpec(api.cluster)
             func actions() async throws -> [String] {
-                let plan = try await api.send(.patch(path + "?dry_run", body)).json()["plan"]
+                let plan = try await api.send(.patch(path + "?dry_run", body)).json()["steps"]
                 return plan?.array?.compactMap { $0["action"]?.string } ?? []
             }
             let alone = try await actions()

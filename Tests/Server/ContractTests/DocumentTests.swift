@@ -16,7 +16,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "AssignedSlots": AssignedSlotsDocument.self, "Raft": RaftDocument.self,
     "Leader": LeaderDocument.self, "Snapshot": SnapshotDocument.self,
     "GossipMemberList": GossipMemberListDocument.self, "OperationList": OperationListDocument.self,
-    "Operation": OperationDocument.self, "Plan": PlanDocument.self,
+    "Operation": OperationDocument.self, "DryRun": DryRunDocument.self,
     "HealthReport": HealthReportDocument.self, "Version": VersionDocument.self,
     "Event": EventDocument.self, "Problem": ProblemDocument.self,
     "FindingList": FindingListDocument.self, "Index": IndexDocument.self,
@@ -43,12 +43,11 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "UserRestoreRequest": UserRestoreRequestDocument.self,
     "Function": FunctionDocument.self, "Library": LibraryDocument.self,
     "LibraryList": LibraryListDocument.self, "LibraryRequest": LibraryRequestDocument.self,
-    "LibraryResult": LibraryResultDocument.self,
     "FunctionRestoreRequest": FunctionRestoreRequestDocument.self,
     "User": UserDocument.self, "UserList": UserListDocument.self,
-    "UserRequest": UserRequestDocument.self, "UserResult": UserResultDocument.self,
+    "UserRequest": UserRequestDocument.self,
     "Token": TokenDocument.self, "TokenList": TokenListDocument.self,
-    "TokenRequest": TokenRequestDocument.self, "TokenResult": TokenResultDocument.self,
+    "TokenRequest": TokenRequestDocument.self,
     "ChangeResult": ChangeResultDocument.self, "Identity": IdentityDocument.self,
     "SetAsideList": SetAsideListDocument.self,
     "NodeStatisticsList": NodeStatisticsListDocument.self, "SlotWeights": SlotWeightsDocument.self,
@@ -77,7 +76,8 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
 @Suite(.serialized) struct DocumentTests {
     /// The documents that may stand where the contract has `schema`.
     private func types(of schema: JSONValue) throws -> [any (Codable & Hashable & Sendable).Type] {
-        if let choices = schema["oneOf"]?.array { return try choices.flatMap(types) }
+        let choices = try Contract.load().resolved(schema)["oneOf"]?.array
+        if let choices { return try choices.flatMap(types) }
         guard let name = schema["$ref"]?.string?.split(separator: "/").last else { return [] }
         return [try #require(documents[String(name)], "\(name) has no type")]
     }

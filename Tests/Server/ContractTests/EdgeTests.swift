@@ -96,13 +96,14 @@ import Testing
     @Test func `a manifest is refused where it is wrong`() async throws {
         let path = "/v1/cluster/bootstrap"
         try expectProblem(
-            try await reply(.post(path, #"{"nodes":[]}"#)), 400, "invalid_argument", at: "/nodes")
-        let twice = #"{"nodes":["h:1","h:1@10001"]}"#
+            try await reply(.post(path, #"{"addresses":[]}"#)), 400, "invalid_argument",
+            at: "/addresses")
+        let twice = #"{"addresses":["h:1","h:1@10001"]}"#
         try expectProblem(
-            try await reply(.post(path, twice)), 400, "invalid_argument", at: "/nodes")
-        let bad = #"{"nodes":["h:1","h"]}"#
+            try await reply(.post(path, twice)), 400, "invalid_argument", at: "/addresses")
+        let bad = #"{"addresses":["h:1","h"]}"#
         try expectProblem(
-            try await reply(.post(path, bad)), 400, "invalid_argument", at: "/nodes/1")
+            try await reply(.post(path, bad)), 400, "invalid_argument", at: "/addresses/1")
     }
 
     @Test(arguments: [
@@ -293,9 +294,9 @@ import Testing
         try await RunningAPI.run { api in
             let path = "/v1/nodes/\(Exchanges.emptyNode)"
             let tag = try #require(try await api.send(.get(path)).fields["etag"])
-            #expect(try await api.send(.delete(path, ["If-Match": tag])).status == 204)
+            #expect(try await api.send(.delete(path, ["If-Match": tag])).status == 200)
             #expect(try await api.send(.get(path)).status == 404)
-            #expect(try await api.send(.delete(path)).status == 204, "removing again is no error")
+            #expect(try await api.send(.delete(path)).status == 200, "removing again is no error")
         }
     }
 
@@ -317,7 +318,7 @@ import Testing
             #expect(try await api.send(.get(pause)).fields["etag"] == begun.fields["etag"])
             #expect(try await api.send(.delete(pause, ["If-Match": next])).status == 412)
             let last = try #require(begun.fields["etag"])
-            #expect(try await api.send(.delete(pause, ["If-Match": last])).status == 204)
+            #expect(try await api.send(.delete(pause, ["If-Match": last])).status == 200)
             #expect(try await api.send(.get(pause)).status == 404)
         }
     }
@@ -343,7 +344,7 @@ import Testing
             let member = try await api.send(
                 .post("/v1/nodes?dry_run=true", #"{"address":"127.0.0.1:7002"}"#)
             ).json()
-            #expect(member["plan"]?.array == [])
+            #expect(member["steps"]?.array == [])
             #expect(api.cluster.published.view.state == before)
         }
     }

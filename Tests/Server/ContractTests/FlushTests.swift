@@ -16,7 +16,7 @@ import Testing
             let metric = "ember_unresolved_flush_timestamp_seconds"
             #expect(try await api.send(.get("/metrics")).text.contains(metric))
             let dismissal = Request.delete("/v1/cluster/findings/keys_flushed:\(subject)")
-            #expect(try await api.send(dismissal).status == 204)
+            #expect(try await api.send(dismissal).status == 200)
             #expect(try await api.send(dismissal).status == 404)
             #expect(try await api.send(.get("/metrics")).text.contains(metric) == false)
         }
@@ -45,7 +45,7 @@ import Testing
 }
 
 extension Exchanges {
-    static let dismissals = [(204, 1), (404, 2)].map { status, number in
+    static let dismissals = [(200, 1), (404, 2)].map { status, number in
         Exchange(
             "dismissFinding", status, .delete("/v1/cluster/findings/keys_flushed:flush:\(number)")
         ) {

@@ -39,7 +39,7 @@ import Testing
             let operation = try await api.send(.get("/v1/operations/\(Exchanges.job)")).json()
             #expect(operation["kind"]?.string == "maintenance")
             #expect(operation["maintenance"] == granted)
-            #expect(operation["request"]?["maintenance"]?["nodes"] == granted["nodes"])
+            #expect(operation["request"]?["maintenance"]?["node_ids"] == granted["node_ids"])
         }
     }
 
@@ -52,7 +52,8 @@ import Testing
             let renewed = try await api.send(.post(own + "/renew", "")).json()
             #expect(renewed["expires_at"]?.string == "2026-10-02T09:29:05.120Z")
             for _ in 0..<2 {
-                let ended = try await api.send(.delete(own)).json()
+                #expect(try await api.send(.delete(own)).status == 200)
+                let ended = try await api.send(.get(own)).json()
                 #expect(ended["state"]?.string == "ended" && ended["expires_at"] == nil)
             }
             for request in [keyed, .post(own + "/renew", "")] {
@@ -69,7 +70,7 @@ import Testing
     @Test func `risk that no waiting avoids is refused until the request names it`() async throws {
         try await RunningAPI.run { [path] api in
             _ = Provocation(api.cluster)
-            let body = #"{"nodes":["127.0.0.1:7002"]}"#
+            let body = #"{"node_ids":["127.0.0.1:7002"]}"#
             for (query, status) in [("?dry_run", 200), ("", 422), ("?override=stops_writes", 422)] {
                 let reply = try await api.send(.post(path + query, body))
                 #expect(reply.status == status, "\(query)")
@@ -88,18 +89,20 @@ import Testing
         try await RunningAPI.run { [path] api in
             _ = Provocation(api.cluster)
             api.cluster.publish { $0.with { $0.isJoint = true } }
-            let plan = try await api.send(.post(path + "?dry_run", #"{"nodes":["self"]}"#)).json()
+            let plan = try await api.send(.post(path + "?dry_run", #"{"node_ids":["self"]}"#))
+                .json()
             let codes = plan["blockers"]?.array?.compactMap { $0["code"]?.string } ?? []
             #expect(codes.contains("not_ready"), "\(plan)")
         }
     }
 
     @Test(arguments: [
-        ("{}", "/nodes"), (#"{"zone":"a","host":"h"}"#, "/nodes"), (#"{"nodes":[]}"#, "/nodes"),
-        (#"{"nodes":["self","me"]}"#, "/nodes/1"), (#"{"zone":"nowhere"}"#, "/zone"),
-        (#"{"host":""}"#, "/host"), (#"{"nodes":["self"],"owner":""}"#, "/owner"),
-        (#"{"nodes":["self"],"ttl_ms":999}"#, "/ttl_ms"),
-        (#"{"nodes":["self"],"ttl_ms":9223372036854775807}"#, "/ttl_ms"),
+        ("{}", "/node_ids"), (#"{"zone":"a","host":"h"}"#, "/node_ids"),
+        (#"{"node_ids":[]}"#, "/node_ids"),
+        (#"{"node_ids":["self","me"]}"#, "/node_ids/1"), (#"{"zone":"nowhere"}"#, "/zone"),
+        (#"{"host":""}"#, "/host"), (#"{"node_ids":["self"],"owner":""}"#, "/owner"),
+        (#"{"node_ids":["self"],"ttl_ms":999}"#, "/ttl_ms"),
+        (#"{"node_ids":["self"],"ttl_ms":9223372036854775807}"#, "/ttl_ms"),
     ])
     func `a wrong field is named`(body: String, pointer: String) async throws {
         try await RunningAPI.run { [path] api in

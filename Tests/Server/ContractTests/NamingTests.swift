@@ -11,19 +11,9 @@ struct NamingTests {
 
     /// The fields of the objects in the value, and in all that it refers to.
     private func fields(in values: [JSONValue]) -> [Field] {
-        var found: [Field] = []
-        var seen = Set<String>()
-        var open = values
-        while let value = open.popLast() {
-            if let name = value["$ref"]?.string {
-                if seen.insert(name).inserted { open.append(contract.resolved(value)) }
-                continue
-            }
-            found += (value["properties"]?.object ?? [:]).map { ($0.key, $0.value) }
-            open += value.array ?? []
-            open += (value.object ?? [:]).filter { !$0.key.hasPrefix("example") }.values
+        contract.parts(of: values).flatMap {
+            ($0["properties"]?.object ?? [:]).map { ($0.key, $0.value) }
         }
-        return found
     }
 
     private var requestFields: [Field] {
@@ -63,7 +53,7 @@ struct NamingTests {
         }
         names.formUnion(queryParameters.map { $0.name })
         names.formUnion(["ProblemCode", "BlockerCode"].flatMap(contract.enumeration))
-        for (schema, field) in [("SpecBlocker", "code"), ("PlanStep", "action")] {
+        for (schema, field) in [("SpecBlocker", "code"), ("DryRunStep", "action")] {
             let property = contract.resolved(contract.schema(schema))["properties"]?[field]
             let values = try #require(property?["x-extensible-enum"]?.array)
             names.formUnion(values.compactMap { $0.string })
@@ -121,6 +111,18 @@ struct NamingTests {
                 #expect(schema["type"] == .string("integer"), "\(name)")
             }
         }
+    }
+
+    @Test func `a word has one shape in the stable core`() {
+        let stable = contract.parts(of: contract.operations.map(\.definition), skipsBeta: true)
+        func shapes(of name: String) -> Set<String> {
+            let fields = stable.compactMap { $0["properties"]?[name] }.filter { !$0.isBeta }
+            let targets = fields.map { $0["items"]?["$ref"]?.string?.split(separator: "/").last }
+            return Set(targets.map { String($0 ?? "no list of objects") })
+        }
+        #expect(shapes(of: "nodes") == ["Node", "TopologyNode"])
+        #expect(shapes(of: "slots") == ["SlotRange", "SlotRangeInput"])
+        #expect(shapes(of: "plan") == [], "only the spec has a plan; a dry run has steps")
     }
 
     /// Generated clients send a default along, even where it does not go with the other fields.

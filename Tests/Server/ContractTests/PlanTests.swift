@@ -69,11 +69,11 @@ struct PlanTests {
             let nodes = ports.map { "\"127.0.0.1:\($0)\"" }.joined(separator: ",")
             return .post(
                 "/v1/cluster/bootstrap?dry_run=true",
-                #"{"nodes":[\#(nodes)],"replicas_per_shard":1}"#)
+                #"{"addresses":[\#(nodes)],"replicas_per_shard":1}"#)
         }
         try await RunningAPI.run { [state] api in
             api.cluster.publish { _ in StubCluster.view(state, applied: 2) }
-            let steps = try await api.send(request([7_011, 7_012, 7_013, 7_014])).json()["plan"]
+            let steps = try await api.send(request([7_011, 7_012, 7_013, 7_014])).json()["steps"]
             let lines = (steps?.array ?? []).dropFirst(4).map { step in
                 ["action", "subject", "zone", "primary_address"].compactMap { step[$0]?.string }
                     .joined(separator: " ").replacing(/(address:)?127.0.0.1:/, with: "")

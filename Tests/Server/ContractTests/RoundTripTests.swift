@@ -44,7 +44,7 @@ import Testing
             let read = try await api.send(.get(path))
             #expect(try read.json().object?.keys.filter { fields[$0] == nil } == [])
             let plan = try await api.send(.put(path + "?dry_run", read.text))
-            #expect(try plan.json()["plan"]?.array == [], "\(plan.text)")
+            #expect(try plan.json()["steps"]?.array == [], "\(plan.text)")
             let tag = try #require(read.fields["etag"])
             let again = try await api.send(.put(path, read.text, ["If-Match": tag]))
             #expect(again.status == 200, "\(again.text)")
@@ -57,7 +57,7 @@ import Testing
     {
         try await withAPI { api in
             func count(after body: String) async throws -> Int64? {
-                try await api.send(.put(user, body)).json()["user"]?["password_count"]?.integer
+                try await api.send(.put(user, body)).json()["password_count"]?.integer
             }
             _ = try await count(after: #"{"passwords":["a","b"]}"#)
             #expect(try await count(after: #"{"role":"viewer","password_count":2}"#) == 2)

@@ -80,7 +80,7 @@ import Testing
             let dryRun = try await send(request, [:], isDryRun: true, to: api, as: operation)
             let plan = try dryRun.json()
             let revision = try #require(plan["based_on_revision"]?.integer, "\(dryRun.text)")
-            let isEmpty = plan["plan"] == .array([]) && plan["blockers"] == .array([])
+            let isEmpty = plan["steps"] == .array([]) && plan["blockers"] == .array([])
             #expect(isEmpty == (id == Self.comparison), "\(dryRun.text)")
             for isDryRun in [false, true] {
                 let stale = try await send(

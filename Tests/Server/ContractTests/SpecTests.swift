@@ -78,7 +78,10 @@ import Testing
             let spares = try await read("/v1/nodes?role=spare")["nodes"]?.array ?? []
             #expect(spares.map { $0["role"]?.string } == ["spare"])
             #expect(try await read("/v1/nodes?role=primary")["nodes"]?.array?.count == 3)
-            #expect(try await read("/v1/topology")["nodes"]?[3]?["role"]?.string == "spare")
+            let topology = try await read("/v1/topology")
+            #expect(topology["nodes"]?[3]?["role"]?.string == "spare")
+            #expect(topology["nodes"]?[3]?["address"]?.string == "127.0.0.1:7004")
+            #expect(topology["shards"]?.array?.count == 3, "a spare is no shard")
             let labels = try await read("/v1/discovery/prometheus")[3]?["labels"]
             #expect(labels?["__meta_ember_role"]?.string == "spare")
             #expect(try await api.send(.get("/metrics")).text.contains(#"role="spare""#))
@@ -112,7 +115,7 @@ import Testing
             let step = try #require(found["steps"]?[0])
             #expect(step["action"]?.string == "add_replica")
             #expect(step["node_id"]?.string == Exchanges.emptyNode)
-            let shown = try await api.send(.post(plan + "?dry_run", "")).json()["plan"]?[0]
+            let shown = try await api.send(.post(plan + "?dry_run", "")).json()["steps"]?[0]
             #expect(shown?["subject"]?.string == "node:\(Exchanges.emptyNode)")
             for field in ["action", "shard_id", "goal", "reason"] {
                 #expect(shown?[field] == step[field], "\(field)")

@@ -89,20 +89,60 @@ import Testing
                     switch field {
                     case "password": #expect(kept == nil)
                     // The record names the bus port of each.
-                    case "nodes": #expect(kept?.array?.count == value.array?.count)
+                    case "addresses": #expect(kept?.array?.count == value.array?.count)
+                    case "slots":
+                        #expect(kept == (try JSONValue(parsing: #"[{"start":0,"end":9}]"#.utf8)))
                     default: #expect(kept == value, "\(name) \(field)")
                     }
                 }
-                let own = "/v1/operations/\(made["id"]?.string ?? "")"
+                #expect(
+                    made.object?.filter { $0.value == .null }.keys.sorted() == [
+                        "ended_at", "error",
+                    ])
+                let hasCollection = exchange.request.target == "/v1/\(kind)s"
+                let collection = hasCollection ? exchange.request.target : "/v1/operations"
+                let own = "\(collection)/\(made["id"]?.string ?? "")"
                 #expect(reply.fields["location"] == own)
-                // `/v1/backups` lists the results of operations.
-                guard exchange.request.target == "/v1/\(kind)s", kind != "backup" else { return }
+                // `/v1/backups` has the results of operations; see `ArchiveTests`.
+                guard hasCollection, kind != "backup" else { return }
                 let read = try await api.send(.get(own)).json()
                 for field in ["id", "kind", "phase", "subject", "request"] {
                     #expect(read[field] == made[field], "\(own) \(field)")
                 }
                 for list in [exchange.request.target, "/v1/operations?kind=\(kind)"] {
                     #expect(try await api.send(.get(list)).json()["operations"] == .array([made]))
+                }
+            }
+        }
+    }
+
+    @Test func `an operation is not found in another kind's collection, but the error says where`()
+        async throws
+    {
+        try await RunningAPI.run { api in
+            Exchanges.failOver(api.cluster)
+            let own = "/v1/failovers/\(Exchanges.failover)"
+            #expect(try await api.send(.get(own)).status == 200)
+            let reply = try await api.send(.get("/v1/migrations/\(Exchanges.failover)"))
+            #expect(reply.status == 404 && reply.text.contains(own), "\(reply.text)")
+        }
+    }
+
+    @Test func `the location of whatever is created can be read`() async throws {
+        let odd = Exchange("setUser", 201, .put("/v1/users/a%3Fb%25c", "{}"))
+        for exchange in Exchanges.all.filter({ $0.status == 201 }) + [odd] {
+            try await RunningAPI.run { api in
+                exchange.setUp(api.cluster)
+                let made = try await api.send(exchange.request)
+                let location = try #require(made.fields["location"], "\(made.text)")
+                #expect(location.hasPrefix(exchange.request.target.prefix { $0 != "?" }))
+                var read = exchange.request
+                read.method = "GET"
+                read.target = location
+                read.body = nil
+                let found = try await api.send(read).json()
+                for field in ["object", "id", "name"] {
+                    #expect(found[field] == (try made.json()[field]), "\(location)")
                 }
             }
         }

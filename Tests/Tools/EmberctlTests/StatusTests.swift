@@ -41,7 +41,7 @@ struct StatusTests {
             {"cluster": {"id": "\(ids[0])", "health": "degraded", "checks": [], "node_id": "",
               "leader_id": "\(ids[0])", "term": 1, "revision": 1, "is_stale": false,
               "feature_level": 7, "durability": "async", "node_count": 1000,
-              "nodes": {"alive": 999, "suspect": 0, "dead": 1, "left": 0}, "shard_count": 2,
+              "nodes_by_health": {"alive": 999, "suspect": 0, "dead": 1, "left": 0}, "shard_count": 2,
               "serving_shard_count": 1, "slots_assigned": 16384, "slots_unassigned": 0,
               "slots_served": 16000, "slots_suspect": 0, "slots_dead": 0, "failure_tolerance": 1,
               "active_operations": [], "pauses": []},

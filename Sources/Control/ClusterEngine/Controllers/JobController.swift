@@ -245,7 +245,7 @@ extension ClusterState {
     package func refusal(ofPrimaries members: [ClusterNode]) -> ClusterError? {
         members.first { role(of: $0.id) == .replica }.map {
             .invalidArgument(
-                pointer: "/nodes",
+                pointer: "/addresses",
                 message: """
                     \($0.address.respAuthority) cannot be assigned slots because it is already a \
                     replica; reset it with CLUSTER RESET

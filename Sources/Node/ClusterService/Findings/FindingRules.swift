@@ -348,7 +348,7 @@ package struct FindingRules: Sendable {
             let nodes = state.nodes.map { "\"\($0.address.respAuthority)\"" }
             let bootstrap = Finding.Command.request(
                 method: "POST", path: "/v1/cluster/bootstrap?wait=60s",
-                body: #"{"nodes": [\#(nodes.joined(separator: ", "))]}"#)
+                body: #"{"addresses": [\#(nodes.joined(separator: ", "))]}"#)
             let remedy = "bootstrap the cluster with a list of all its nodes"
             return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [bootstrap])]
         }

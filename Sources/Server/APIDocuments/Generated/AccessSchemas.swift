@@ -1,18 +1,5 @@
 // Generated from openapi/openapi.json by openapi/generate-documents. Do not edit.
 
-/// The result of deleting or restoring users, tokens or function libraries.
-public struct ChangeResultDocument: Codable, Hashable, Sendable {
-    /// The type of this document. Always `change_result`.
-    public private(set) var object: String? = "change_result"
-    /// The nodes that did not confirm the change within two seconds. They keep using the previous
-    /// state until the change reaches them.
-    public var pending_node_ids: [String]
-
-    package init(pending_node_ids: [String]) {
-        self.pending_node_ids = pending_node_ids
-    }
-}
-
 /// The authenticated identity of the client.
 public struct IdentityDocument: Codable, Hashable, Sendable {
     /// The name of the user.
@@ -46,6 +33,8 @@ public struct IdentityDocument: Codable, Hashable, Sendable {
 
 /// A bearer token. The cluster stores only a hash of the secret, and never returns the hash.
 public struct TokenDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `token`.
+    public private(set) var object: String? = "token"
     /// The name, which is unique in the cluster.
     public var name: String
     /// The name of the user.
@@ -62,6 +51,12 @@ public struct TokenDocument: Codable, Hashable, Sendable {
     public var is_expired: Bool
     /// The revision at which the token was created.
     public var revision: UInt64
+    /// The value to send in `Authorization: Bearer`. It appears only once, in the reply that
+    /// creates the token. A retry with the same `Idempotency-Key` does not show it again.
+    public var secret: String?
+    /// Only in the reply to a change: the nodes that did not confirm it within two seconds. They
+    /// keep using the previous state until the change reaches them.
+    public var pending_node_ids: [String]?
 
     package init(
         name: String,
@@ -71,7 +66,9 @@ public struct TokenDocument: Codable, Hashable, Sendable {
         created_at: String,
         expires_at: String? = nil,
         is_expired: Bool,
-        revision: UInt64
+        revision: UInt64,
+        secret: String? = nil,
+        pending_node_ids: [String]? = nil
     ) {
         self.name = name
         self.user = user
@@ -81,6 +78,8 @@ public struct TokenDocument: Codable, Hashable, Sendable {
         self.expires_at = expires_at
         self.is_expired = is_expired
         self.revision = revision
+        self.secret = secret
+        self.pending_node_ids = pending_node_ids
     }
 }
 
@@ -117,29 +116,11 @@ public struct TokenRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The result of creating a token.
-public struct TokenResultDocument: Codable, Hashable, Sendable {
-    /// The type of this document. Always `token_result`.
-    public private(set) var object: String? = "token_result"
-    /// The token's details.
-    public var token: TokenDocument
-    /// The value to send in `Authorization: Bearer`. It is shown only once, so it is null if an
-    /// earlier request created the token.
-    @Nullable public var secret: String?
-    /// The nodes that did not confirm the change within two seconds. They keep using the previous
-    /// state until the change reaches them.
-    public var pending_node_ids: [String]
-
-    package init(token: TokenDocument, secret: String? = nil, pending_node_ids: [String]) {
-        self.token = token
-        self.secret = secret
-        self.pending_node_ids = pending_node_ids
-    }
-}
-
 /// A user account for both the Redis port and the HTTP API. Replies never include passwords or
 /// their hashes.
 public struct UserDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `user`.
+    public private(set) var object: String? = "user"
     /// The name, which is unique in the cluster.
     public var name: String
     /// The user's permissions for managing the cluster. `none` is for applications that only work
@@ -160,6 +141,9 @@ public struct UserDocument: Codable, Hashable, Sendable {
     /// The revision of the last change to the user. It is 0 for a `default` user that was never
     /// changed.
     public var revision: UInt64
+    /// Only in the reply to a change: the nodes that did not confirm it within two seconds. They
+    /// keep using the previous state until the change reaches them.
+    public var pending_node_ids: [String]?
 
     package init(
         name: String,
@@ -168,7 +152,8 @@ public struct UserDocument: Codable, Hashable, Sendable {
         needs_password: Bool,
         password_count: Int,
         rules: [String],
-        revision: UInt64
+        revision: UInt64,
+        pending_node_ids: [String]? = nil
     ) {
         self.name = name
         self.role = role
@@ -177,6 +162,7 @@ public struct UserDocument: Codable, Hashable, Sendable {
         self.password_count = password_count
         self.rules = rules
         self.revision = revision
+        self.pending_node_ids = pending_node_ids
     }
 }
 
@@ -221,6 +207,8 @@ public struct UserRequestDocument: Codable, Hashable, Sendable {
     /// Ignored. It is accepted so that you can send back the reply of a `GET`. For a conditional
     /// update, use `If-Match`.
     public var revision: UInt64?
+    /// Ignored. It is accepted so that you can send back the reply of a `GET`.
+    public var object: String?
 
     /// Creates the document. The server validates the values.
     public init(
@@ -232,7 +220,8 @@ public struct UserRequestDocument: Codable, Hashable, Sendable {
         rules: [String]? = nil,
         name: String? = nil,
         password_count: Int? = nil,
-        revision: UInt64? = nil
+        revision: UInt64? = nil,
+        object: String? = nil
     ) {
         self.role = role
         self.is_enabled = is_enabled
@@ -243,6 +232,7 @@ public struct UserRequestDocument: Codable, Hashable, Sendable {
         self.name = name
         self.password_count = password_count
         self.revision = revision
+        self.object = object
     }
 }
 
@@ -259,21 +249,5 @@ public struct UserRestoreRequestDocument: Codable, Hashable, Sendable {
     public init(snapshot: SnapshotDocument, was_closed: Bool? = nil) {
         self.snapshot = snapshot
         self.was_closed = was_closed
-    }
-}
-
-/// The result of creating or updating a user.
-public struct UserResultDocument: Codable, Hashable, Sendable {
-    /// The type of this document. Always `user_result`.
-    public private(set) var object: String? = "user_result"
-    /// The user after the change.
-    public var user: UserDocument
-    /// The nodes that did not confirm the change within two seconds. They keep using the previous
-    /// state until the change reaches them.
-    public var pending_node_ids: [String]
-
-    package init(user: UserDocument, pending_node_ids: [String]) {
-        self.user = user
-        self.pending_node_ids = pending_node_ids
     }
 }

@@ -65,10 +65,15 @@ public struct ArchiveDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A complete backup in the archive.
+/// A backup in the archive, or one that was requested and is not complete. Only a backup in the
+/// state `succeeded` can be restored.
 public struct BackupDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `backup`.
+    public private(set) var object: String? = "backup"
     /// The backup's ID, which is also the ID of the operation that created it.
     public var id: String
+    /// The state of an operation. Every state except `running` is final.
+    public var state: String
     /// The cluster that wrote this data.
     public var cluster_id: String
     /// `databases` if the source cluster uses that keyspace. Omitted for `slots`.
@@ -81,8 +86,9 @@ public struct BackupDocument: Codable, Hashable, Sendable {
     public var schedule: String?
     /// When the backup started. It contains all writes acknowledged before this time.
     public var started_at: String
-    /// When the finished backup was recorded in the archive.
-    public var ended_at: String
+    /// When the backup was recorded in the archive, or when it failed or was cancelled. Omitted
+    /// while it is running.
+    public var ended_at: String?
     /// The time since `started_at`.
     public var age_ms: Int64
     /// The number of keys. A key that was on both shards of a `CLUSTER SETSLOT` migration counts
@@ -93,24 +99,29 @@ public struct BackupDocument: Codable, Hashable, Sendable {
     /// When the backup's own cluster last verified it successfully. Omitted if it was never
     /// verified.
     public var verified_at: String?
-    /// Whether the backup can be a starting point for point-in-time recovery.
+    /// Beta. Whether the backup can be a starting point for point-in-time recovery.
     public var is_base: Bool
     /// Whether the backup skipped unassigned slots.
     public var is_partial: Bool
     /// True if a verification or restore could not read the backup, and no verification has
     /// succeeded since. Point-in-time recovery then starts from an earlier backup, if there is one.
     public var is_damaged: Bool
-    /// The backup's directory, relative to the archive location.
-    public var path: String
+    /// Beta. The backup's directory, relative to the archive location. Omitted unless the backup
+    /// has succeeded.
+    public var path: String?
+    /// The operation that makes the backup, with its `blockers` or its `error`. Omitted once the
+    /// backup has succeeded.
+    public var operation: OperationDocument?
 
     package init(
         id: String,
+        state: String,
         cluster_id: String,
         keyspace: String? = nil,
         origin: String,
         schedule: String? = nil,
         started_at: String,
-        ended_at: String,
+        ended_at: String? = nil,
         age_ms: Int64,
         key_count: Int,
         byte_count: Int,
@@ -118,9 +129,11 @@ public struct BackupDocument: Codable, Hashable, Sendable {
         is_base: Bool,
         is_partial: Bool = false,
         is_damaged: Bool = false,
-        path: String
+        path: String? = nil,
+        operation: OperationDocument? = nil
     ) {
         self.id = id
+        self.state = state
         self.cluster_id = cluster_id
         self.keyspace = keyspace
         self.origin = origin
@@ -135,6 +148,7 @@ public struct BackupDocument: Codable, Hashable, Sendable {
         self.is_partial = is_partial
         self.is_damaged = is_damaged
         self.path = path
+        self.operation = operation
     }
 }
 
@@ -259,6 +273,8 @@ public struct FlushDocument: Codable, Hashable, Sendable {
 
 /// A named point in time that is consistent across all shards.
 public struct RestorePointDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `restore_point`.
+    public private(set) var object: String? = "restore_point"
     /// The name, which is unique within the cluster's archive.
     public var name: String
     /// The time of the restore point, by the primary whose clock was furthest behind.

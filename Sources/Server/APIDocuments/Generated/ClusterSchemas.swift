@@ -7,7 +7,7 @@ public struct ActiveOperationDocument: Codable, Hashable, Sendable {
     /// One of `bootstrap`, `join`, `failover`, `migration`, `rebalance`, `drain`, `import`,
     /// `key_operation`, `membership`, `plan`, `maintenance`, `backup`, `verification`, `restore`.
     public var kind: String
-    /// The current step.
+    /// Beta. The current step.
     public var phase: String
 
     package init(id: String, kind: String, phase: String) {
@@ -214,7 +214,7 @@ public struct BlockerDocument: Codable, Hashable, Sendable {
 public struct BootstrapRequestDocument: Codable, Hashable, Sendable {
     /// The addresses of the nodes, without duplicates. The slots are divided evenly among the
     /// resulting shards.
-    public var nodes: [String]
+    public var addresses: [String]
     /// The number of replicas for each primary. Defaults to 0. The number of nodes must be
     /// divisible by `replicas_per_shard + 1`. In the keyspace `databases`, which has one shard, all
     /// other nodes become replicas by default; if you give a number, the remaining nodes become
@@ -230,20 +230,36 @@ public struct BootstrapRequestDocument: Codable, Hashable, Sendable {
 
     /// Creates the document. The server validates the values.
     public init(
-        nodes: [String],
+        addresses: [String],
         replicas_per_shard: Int? = nil,
         write_spec: Bool? = nil,
         keyspace: String? = nil
     ) {
-        self.nodes = nodes
+        self.addresses = addresses
         self.replicas_per_shard = replicas_per_shard
         self.write_spec = write_spec
         self.keyspace = keyspace
     }
 }
 
+/// The result of a deletion, or of another change that has no resource to show.
+public struct ChangeResultDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `change_result`.
+    public private(set) var object: String? = "change_result"
+    /// For users, tokens and function libraries: the nodes that did not confirm the change within
+    /// two seconds. They keep using the previous state until the change reaches them. Other changes
+    /// do not wait for all nodes, and the list is empty.
+    public var pending_node_ids: [String]
+
+    package init(pending_node_ids: [String]) {
+        self.pending_node_ids = pending_node_ids
+    }
+}
+
 /// The state of the cluster, as the responding node sees it.
 public struct ClusterDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `cluster`.
+    public private(set) var object: String? = "cluster"
     /// The cluster ID: 40 hexadecimal digits, chosen at random when the cluster was created.
     public var id: String
     /// The overall health. It is `failing` if the responding node sees no leader or two leaders
@@ -254,20 +270,20 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
     /// Otherwise it is `healthy`. The checks `tolerates_failure` and `automation_enabled` do not
     /// affect it.
     public var health: String
-    /// All health checks, including those that pass.
+    /// Beta. All health checks, including those that pass.
     public var checks: [ClusterCheckDocument]
     /// The ID of the responding node.
     public var node_id: String
     /// The ID of the Raft leader, or null if the responding node knows no leader.
     @Nullable public var leader_id: String?
-    /// The Raft term. It rises with each election.
+    /// Beta. The Raft term. It rises with each election.
     public var term: UInt64
     /// The Raft log index of the last change to nodes, shards or slots.
     public var revision: UInt64
     /// True if the node has restarted and is still waiting for a leader, so the reply shows the
     /// last state saved on its disk.
     public var is_stale: Bool
-    /// The feature level of the cluster; see `/v1/cluster/feature_level`.
+    /// Beta. The feature level of the cluster; see `/v1/cluster/feature_level`.
     public var feature_level: Int
     /// Whether keys are sharded by hash slot or kept in numbered databases. See
     /// `/v1/cluster/config`.
@@ -277,7 +293,7 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
     /// The number of nodes, including unhealthy nodes.
     public var node_count: Int
     /// The number of nodes in each health state, as the responding node sees them.
-    public var nodes: NodeCountsDocument
+    public var nodes_by_health: NodeCountsDocument
     /// The number of shards, including shards without slots but excluding spare nodes.
     public var shard_count: Int
     /// The number of shards that own at least one slot and have an available primary.
@@ -294,15 +310,15 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
     public var slots_dead: Int
     /// How many voters can fail while the others still have a quorum.
     public var failure_tolerance: Int
-    /// The length of the leases that are granted now. A failover waits this long for an
+    /// Beta. The length of the leases that are granted now. A failover waits this long for an
     /// unresponsive primary. It is `lease_ms`, or up to `max_lease_ms` while several nodes stall.
     /// Omitted while the node is starting.
     public var effective_lease_ms: Int?
     /// The running operations.
     public var active_operations: [ActiveOperationDocument]
-    /// The active pauses of automatic failover and the autopilot.
+    /// Beta. The active pauses of automatic failover and the autopilot.
     public var pauses: [PauseDocument]
-    /// The state of the backup archive. Omitted if the cluster has no archive.
+    /// Beta. The state of the backup archive. Omitted if the cluster has no archive.
     public var archive: ArchiveSummaryDocument?
 
     package init(
@@ -318,7 +334,7 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
         keyspace: String? = nil,
         durability: String,
         node_count: Int,
-        nodes: NodeCountsDocument,
+        nodes_by_health: NodeCountsDocument,
         shard_count: Int,
         serving_shard_count: Int,
         slots_assigned: Int,
@@ -344,7 +360,7 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
         self.keyspace = keyspace
         self.durability = durability
         self.node_count = node_count
-        self.nodes = nodes
+        self.nodes_by_health = nodes_by_health
         self.shard_count = shard_count
         self.serving_shard_count = serving_shard_count
         self.slots_assigned = slots_assigned
@@ -376,6 +392,46 @@ public struct ClusterCheckDocument: Codable, Hashable, Sendable {
     }
 }
 
+/// The result of a dry run, which shows what the request would do. The request would be accepted if
+/// there are no blockers.
+public struct DryRunDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `dry_run`.
+    public private(set) var object: String? = "dry_run"
+    /// The steps that the request would take. Empty if nothing would change.
+    public var steps: [DryRunStepDocument]
+    /// The reasons why the request would be rejected or would fail.
+    public var blockers: [BlockerDocument]
+    /// Readable warnings, which do not prevent the change.
+    public var warnings: [String]
+    /// Revision of the state that the dry run is based on. Send it in `If-Match` to make the change
+    /// only if that state is still current.
+    public var based_on_revision: UInt64
+    /// Beta. For a key operation: the keys that match now.
+    public var matches: KeyOperationResultDocument?
+    /// Beta. For a restore: the keys that would be written.
+    public var restore: RestorePreviewDocument?
+    /// For a change to the spec: the fields whose values would change.
+    public var changed_fields: [FieldChangeDocument]?
+
+    package init(
+        steps: [DryRunStepDocument],
+        blockers: [BlockerDocument],
+        warnings: [String],
+        based_on_revision: UInt64,
+        matches: KeyOperationResultDocument? = nil,
+        restore: RestorePreviewDocument? = nil,
+        changed_fields: [FieldChangeDocument]? = nil
+    ) {
+        self.steps = steps
+        self.blockers = blockers
+        self.warnings = warnings
+        self.based_on_revision = based_on_revision
+        self.matches = matches
+        self.restore = restore
+        self.changed_fields = changed_fields
+    }
+}
+
 /// The details of a failover that was completed, or that was needed but skipped.
 public struct FailoverDocument: Codable, Hashable, Sendable {
     /// A shard ID: 40 hexadecimal digits.
@@ -392,24 +448,24 @@ public struct FailoverDocument: Codable, Hashable, Sendable {
     /// but may still be running. `process_ended`: the primary shut down, or its process was
     /// reported to have exited. `restarted`: the primary restarted.
     public var cause: String
-    /// How the leader knew that the former primary had stopped serving; null if the failover was
-    /// skipped.
+    /// Beta. How the leader knew that the former primary had stopped serving; null if the failover
+    /// was skipped.
     @Nullable public var fence: String?
-    /// The replicas, best first. If the failover succeeded, the first was promoted. An unresponsive
-    /// former primary is listed last, with the last offset that it reported.
+    /// Beta. The replicas, best first. If the failover succeeded, the first was promoted. An
+    /// unresponsive former primary is listed last, with the last offset that it reported.
     public var candidates: [FailoverCandidateDocument]
     /// When the leader first attempted the failover. The durations in this object cover all
     /// attempts since the former primary last held its lease.
     public var started_at: String
-    /// The time taken to detect the failure, up to `started_at`. It counts from when the leader
-    /// learned that the former primary had exited, or otherwise from that primary's last report.
-    /// Null after a graceful handover, or if the leader had no report, for example because the
-    /// previous leader failed at the same time.
+    /// Beta. The time taken to detect the failure, up to `started_at`. It counts from when the
+    /// leader learned that the former primary had exited, or otherwise from that primary's last
+    /// report. Null after a graceful handover, or if the leader had no report, for example because
+    /// the previous leader failed at the same time.
     @Nullable public var detection_ms: UInt64?
-    /// The time spent making sure that the former primary had stopped serving.
+    /// Beta. The time spent making sure that the former primary had stopped serving.
     public var fencing_ms: UInt64
-    /// The time from the end of fencing until the new primary was chosen, including waiting for
-    /// candidates.
+    /// Beta. The time from the end of fencing until the new primary was chosen, including waiting
+    /// for candidates.
     public var collecting_ms: UInt64
     /// The size of the writes that the new primary is missing. See `lost_bytes_accuracy`.
     public var lost_bytes: UInt64
@@ -417,7 +473,7 @@ public struct FailoverDocument: Codable, Hashable, Sendable {
     /// leader's clock). Only later writes may be lost. Null if nothing was lost or the time is
     /// unknown.
     @Nullable public var writes_kept_until: String?
-    /// Whether an operator has acknowledged the failover with `acknowledgeFailover`.
+    /// Beta. Whether an operator has acknowledged the failover with `acknowledgeFailover`.
     public var is_acknowledged: Bool
     /// How accurate `lost_bytes` is. `exact`: the former primary, or the witness process that
     /// watches it, reported its final offset. `estimate`: assumes that clients kept writing at
@@ -859,7 +915,8 @@ public struct MigrationDocument: Codable, Hashable, Sendable {
     public var is_paused: Bool
     /// The current options.
     public var options: MigrationOptionsDocument
-    /// The number of migrations ahead in the queue. Null if the operation is paused or finished.
+    /// Beta. The number of migrations ahead in the queue. Null if the operation is paused or
+    /// finished.
     @Nullable public var queue_position: Int?
     /// The total number of slots to move.
     public var slots_total: Int
@@ -1006,7 +1063,7 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     public var kind: String
     /// The state of an operation. Every state except `running` is final.
     public var state: String
-    /// The current phase, or the last phase if the operation has finished.
+    /// Beta. The current phase, or the last phase if the operation has finished.
     public var phase: String
     /// The affected object: `cluster:`, `shard:`, `node:`, `address:`, `sentinel:` or `file:`,
     /// followed by its name.
@@ -1038,18 +1095,20 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     public var blockers: [BlockerDocument]
     /// Whether you can cancel the operation. True until it finishes.
     public var is_cancellable: Bool
-    /// The migration's progress. Null unless the operation moves slots.
-    @Nullable public var migration: MigrationDocument?
-    /// The import's progress. Null for other kinds of operation.
-    @Nullable public var `import`: ImportDocument?
-    /// The key operation's progress. Omitted for other kinds of operation.
+    /// The migration's progress. Omitted unless the operation moves slots.
+    public var migration: MigrationDocument?
+    /// Beta. The import's progress. Omitted for other kinds of operation.
+    public var `import`: ImportDocument?
+    /// Beta. The key operation's progress. Omitted for other kinds of operation.
     public var key_operation: KeyOperationDocument?
     /// The maintenance window. Omitted for other kinds of operation.
     public var maintenance: MaintenanceWindowDocument?
-    /// The progress of a backup, verification or restore. Omitted for other kinds of operation.
+    /// Beta. The progress of a backup, verification or restore. Omitted for other kinds of
+    /// operation.
     public var archive: ArchiveOperationDocument?
-    /// The failover's details. Null until a failover has been decided or skipped.
-    @Nullable public var failover: FailoverDocument?
+    /// The failover's details. Omitted for other kinds of operation, and until the failover has
+    /// been decided or skipped.
+    public var failover: FailoverDocument?
 
     package init(
         id: String,
@@ -1155,23 +1214,24 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
     public var failover: FailoverRequestDocument?
     /// The body of `POST /v1/migrations`.
     public var migration: MigrationRequestDocument?
-    /// The body of `POST /v1/imports`, without credentials.
+    /// Beta. The body of `POST /v1/imports`, without credentials.
     public var `import`: ImportRequestDocument?
-    /// The body of `POST /v1/rebalances`.
+    /// Beta. The body of `POST /v1/rebalances`.
     public var rebalance: RebalanceRequestDocument?
     /// The body of `POST /v1/drains`.
     public var drain: DrainRequestDocument?
-    /// The body of `POST /v1/key_operations`.
+    /// Beta. The body of `POST /v1/key_operations`.
     public var key_operation: KeyOperationRequestDocument?
-    /// The membership change that the autopilot requested.
+    /// Beta. The membership change that the autopilot requested.
     public var membership: MembershipDocument?
-    /// The revision of the spec that `POST /v1/cluster/plan` applies.
+    /// Beta. The revision of the spec that `POST /v1/cluster/plan` applies.
     public var plan: PlanRequestDocument?
     /// The body of `POST /v1/maintenance_windows`.
     public var maintenance: MaintenanceWindowRequestDocument?
     /// The body of `POST /v1/backups`.
     public var backup: BackupRequestDocument?
-    /// The body of `POST /v1/restores`. A restore point or `latest` is replaced by its timestamp.
+    /// Beta. The body of `POST /v1/restores`. A restore point or `latest` is replaced by its
+    /// timestamp.
     public var restore: RestoreRequestDocument?
 
     package init(
@@ -1262,46 +1322,6 @@ public struct PauseRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// The result of a dry run, which shows what the request would do. The request would be accepted if
-/// there are no blockers.
-public struct PlanDocument: Codable, Hashable, Sendable {
-    /// The type of this document. Always `plan`.
-    public private(set) var object: String? = "plan"
-    /// The steps that the request would take. Empty if nothing would change.
-    public var plan: [PlanStepDocument]
-    /// The reasons why the request would be rejected or would fail.
-    public var blockers: [BlockerDocument]
-    /// Readable warnings, which do not prevent the change.
-    public var warnings: [String]
-    /// Revision of the state that the plan is based on. Send it in `If-Match` to make the change
-    /// only if that state is still current.
-    public var based_on_revision: UInt64
-    /// For a key operation: the keys that match now.
-    public var matches: KeyOperationResultDocument?
-    /// For a restore: the keys that would be written.
-    public var restore: RestorePreviewDocument?
-    /// For a change to the spec: the fields whose values would change.
-    public var changed_fields: [FieldChangeDocument]?
-
-    package init(
-        plan: [PlanStepDocument],
-        blockers: [BlockerDocument],
-        warnings: [String],
-        based_on_revision: UInt64,
-        matches: KeyOperationResultDocument? = nil,
-        restore: RestorePreviewDocument? = nil,
-        changed_fields: [FieldChangeDocument]? = nil
-    ) {
-        self.plan = plan
-        self.blockers = blockers
-        self.warnings = warnings
-        self.based_on_revision = based_on_revision
-        self.matches = matches
-        self.restore = restore
-        self.changed_fields = changed_fields
-    }
-}
-
 /// The spec whose plan an operation applies.
 public struct PlanRequestDocument: Codable, Hashable, Sendable {
     /// The revision in the `ETag` of the spec. The operation fails if the spec changes.
@@ -1309,56 +1329,6 @@ public struct PlanRequestDocument: Codable, Hashable, Sendable {
 
     package init(spec_revision: UInt64) {
         self.spec_revision = spec_revision
-    }
-}
-
-/// One step of a plan.
-public struct PlanStepDocument: Codable, Hashable, Sendable {
-    /// One of `add_node`, `remove_node`, `assign_slots`, `unassign_slots`, `set_voting`,
-    /// `set_feature_level`, `replicate`, `fail_over`, `configure`, `update_node`, `automate`,
-    /// `move_slots`, `import_keys`, `visit_keys`, `update_operation`, `cancel_operation`,
-    /// `cut_over`, `close_slot`, `acknowledge_failover`, `dismiss_finding`, `transfer_leadership`,
-    /// `cancel_join`, `delete_set_aside`, `set_library`, `delete_library`, `set_spec`,
-    /// `delete_spec`, `add_replica`, `release_replica`, `hand_over`, `end_maintenance_window`,
-    /// `set_user`, `delete_user`, `create_token`, `delete_token`, `restore_users`, `back_up`,
-    /// `verify_backup`, `delete_backup`, `set_backup_schedule`, `delete_backup_schedule`,
-    /// `create_restore_point`, `delete_restore_point`, `reset_archive`.
-    public var action: String
-    /// The object that the step changes, as `KIND:ID`, for example `node:` followed by a node ID.
-    public var subject: String
-    /// The slots that the step affects, if any.
-    public var slots: [SlotRangeDocument]
-    /// In a bootstrap: the primary of a new replica, as `host:port`.
-    public var primary_address: String?
-    /// In a bootstrap with replicas: the zone of the subject, if it is known. Empty if it has none.
-    public var zone: String?
-    /// For an autopilot step that changes a node: the affected shard.
-    public var shard_id: String?
-    /// A goal of the autopilot. The values are listed by priority, and work on a goal never undoes
-    /// a more important goal.
-    public var goal: String?
-    /// For an autopilot step: why the step is needed.
-    public var reason: String?
-
-    /// Creates the document. The server validates the values.
-    public init(
-        action: String,
-        subject: String,
-        slots: [SlotRangeDocument],
-        primary_address: String? = nil,
-        zone: String? = nil,
-        shard_id: String? = nil,
-        goal: String? = nil,
-        reason: String? = nil
-    ) {
-        self.action = action
-        self.subject = subject
-        self.slots = slots
-        self.primary_address = primary_address
-        self.zone = zone
-        self.shard_id = shard_id
-        self.goal = goal
-        self.reason = reason
     }
 }
 
@@ -1383,7 +1353,7 @@ public struct ProblemDocument: Codable, Hashable, Sendable {
     public var retry_after_ms: Int64?
     /// The topology revision at which the request was rejected.
     public var revision: UInt64?
-    /// Base URL of the leader's API.
+    /// Beta. Base URL of the leader's API.
     public var leader_url: String?
     /// The errors in the fields and parameters of the request.
     public var errors: [FieldErrorDocument]?
@@ -1526,8 +1496,8 @@ public struct SlotMoveDocument: Codable, Hashable, Sendable {
     /// The slots that the source still owns. After the operation has ended, the slots that it did
     /// not move.
     public var remaining_slots: [SlotRangeDocument]
-    /// Live progress from the source shard, returned only by `GET /v1/operations/{id}`. Null if the
-    /// move has finished or the source does not respond.
+    /// Beta. Live progress from the source shard, returned only by `GET /v1/operations/{id}`. Null
+    /// if the move has finished or the source does not respond.
     @Nullable public var progress: MoveProgressDocument?
 
     package init(
@@ -1706,6 +1676,8 @@ public struct SpecModesDocument: Codable, Hashable, Sendable {
 
 /// The differences between the cluster and its spec, the steps to resolve them, and any blockers.
 public struct SpecPlanDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `spec_plan`.
+    public private(set) var object: String? = "spec_plan"
     /// Whether the cluster matches its spec. Hot slots and mere advice about primaries or load do
     /// not prevent convergence.
     public var is_converged: Bool
@@ -1715,8 +1687,8 @@ public struct SpecPlanDocument: Codable, Hashable, Sendable {
     public var steps: [SpecStepDocument]
     /// Explains why a difference cannot be resolved, or why steps are not starting.
     public var blockers: [SpecBlockerDocument]
-    /// The primaries and slots that the autopilot leaves in place because an operator moved them.
-    /// They do not count as differences.
+    /// Beta. The primaries and slots that the autopilot leaves in place because an operator moved
+    /// them. They do not count as differences.
     public var operator_holds: [SpecHoldDocument]
 
     package init(
@@ -1792,6 +1764,8 @@ public struct TargetGroupDocument: Codable, Hashable, Sendable {
 
 /// Nodes, shards and slots at one revision.
 public struct TopologyDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `topology`.
+    public private(set) var object: String? = "topology"
     /// The cluster ID: 40 hexadecimal digits, chosen at random when the cluster was created.
     public var cluster_id: String
     /// The Raft log index of the last change to nodes, shards or slots.
@@ -1800,14 +1774,14 @@ public struct TopologyDocument: Codable, Hashable, Sendable {
     @Nullable public var leader_id: String?
     /// The nodes, including unhealthy nodes.
     public var nodes: [TopologyNodeDocument]
-    /// The shards, including shards without slots.
+    /// The shards, including shards that have replicas but no slots. Spares appear only in `nodes`.
     public var shards: [ShardDocument]
     /// The number of assigned slots, out of 16,384.
     public var slots_assigned: Int
     /// The slot ranges without an owner, in ascending order.
     public var unassigned_slots: [SlotRangeDocument]
-    /// The slots that are being migrated key by key with `CLUSTER SETSLOT`. Omitted if there are
-    /// none.
+    /// Beta. The slots that are being migrated key by key with `CLUSTER SETSLOT`. Omitted if there
+    /// are none.
     public var open_slots: [OpenSlotDocument]?
 
     package init(
@@ -1835,6 +1809,8 @@ public struct TopologyDocument: Codable, Hashable, Sendable {
 public struct TopologyNodeDocument: Codable, Hashable, Sendable {
     /// The node ID: 40 hexadecimal digits, as in `CLUSTER MYID`.
     public var id: String
+    /// `host:port` for Redis clients.
+    public var address: String
     /// The name or IP address that the node announces.
     public var host: String
     /// The port for Redis clients.
@@ -1849,18 +1825,22 @@ public struct TopologyNodeDocument: Codable, Hashable, Sendable {
     public var http_tls_port: UInt16?
     /// The cluster bus port, which nodes use for gossip and Raft.
     public var bus_port: UInt16
-    /// A shard ID: 40 hexadecimal digits.
+    /// The ID of the node's shard. A spare has an empty shard of its own, which lists of shards
+    /// omit.
     public var shard_id: String
     /// The node's role. A spare is an unused node: it has no slots or replicas, and is not the
     /// target of a migration. A spare's `shard_id` refers to its own empty shard.
     public var role: String
     /// The node's health, according to the responding node's failure detector.
     public var health: String
+    /// The zone of the node; empty if it has none.
+    public var zone: String
     /// The Raft log index of the last change to this record.
     public var revision: UInt64
 
     package init(
         id: String,
+        address: String,
         host: String,
         resp_port: UInt16,
         http_port: UInt16,
@@ -1870,9 +1850,11 @@ public struct TopologyNodeDocument: Codable, Hashable, Sendable {
         shard_id: String,
         role: String,
         health: String,
+        zone: String,
         revision: UInt64
     ) {
         self.id = id
+        self.address = address
         self.host = host
         self.resp_port = resp_port
         self.http_port = http_port
@@ -1882,6 +1864,7 @@ public struct TopologyNodeDocument: Codable, Hashable, Sendable {
         self.shard_id = shard_id
         self.role = role
         self.health = health
+        self.zone = zone
         self.revision = revision
     }
 }

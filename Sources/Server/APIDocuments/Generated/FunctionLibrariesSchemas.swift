@@ -30,6 +30,8 @@ public struct FunctionRestoreRequestDocument: Codable, Hashable, Sendable {
 
 /// A function library, which is replicated to every node.
 public struct LibraryDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `library`.
+    public private(set) var object: String? = "library"
     /// The library's name, taken from the first line of its code.
     public var name: String
     /// The functions, in the order in which the code registers them.
@@ -41,19 +43,24 @@ public struct LibraryDocument: Codable, Hashable, Sendable {
     /// The source code, returned only by `GET /v1/function_libraries/{name}`. Invalid UTF-8 bytes
     /// are replaced.
     public var code: String?
+    /// Only in the reply to a change: the nodes that did not confirm it within two seconds. They
+    /// keep using the previous state until the change reaches them.
+    public var pending_node_ids: [String]?
 
     package init(
         name: String,
         functions: [FunctionDocument],
         byte_count: Int,
         revision: UInt64,
-        code: String? = nil
+        code: String? = nil,
+        pending_node_ids: [String]? = nil
     ) {
         self.name = name
         self.functions = functions
         self.byte_count = byte_count
         self.revision = revision
         self.code = code
+        self.pending_node_ids = pending_node_ids
     }
 }
 
@@ -84,6 +91,8 @@ public struct LibraryRequestDocument: Codable, Hashable, Sendable {
     /// Ignored. It is accepted so that you can send back the reply of a `GET`. For a conditional
     /// update, use `If-Match`.
     public var revision: UInt64?
+    /// Ignored. It is accepted so that you can send back the reply of a `GET`.
+    public var object: String?
 
     /// Creates the document. The server validates the values.
     public init(
@@ -91,28 +100,14 @@ public struct LibraryRequestDocument: Codable, Hashable, Sendable {
         name: String? = nil,
         functions: [FunctionDocument]? = nil,
         byte_count: Int? = nil,
-        revision: UInt64? = nil
+        revision: UInt64? = nil,
+        object: String? = nil
     ) {
         self.code = code
         self.name = name
         self.functions = functions
         self.byte_count = byte_count
         self.revision = revision
-    }
-}
-
-/// A function library that has been loaded.
-public struct LibraryResultDocument: Codable, Hashable, Sendable {
-    /// The type of this document. Always `library_result`.
-    public private(set) var object: String? = "library_result"
-    /// The library, without its code.
-    public var library: LibraryDocument
-    /// The nodes that did not confirm the change within two seconds. They keep using the previous
-    /// state until the change reaches them.
-    public var pending_node_ids: [String]
-
-    package init(library: LibraryDocument, pending_node_ids: [String]) {
-        self.library = library
-        self.pending_node_ids = pending_node_ids
+        self.object = object
     }
 }

@@ -1,29 +1,16 @@
 // Generated from openapi/openapi.json by openapi/generate-documents. Do not edit.
 
-/// A reason why a maintenance window has not been granted yet.
-public struct MaintenanceBlockerDocument: Codable, Hashable, Sendable {
-    /// The node that is still needed, as `host:port`.
-    public var address: String
-    /// A readable explanation.
-    public var message: String
-
-    package init(address: String, message: String) {
-        self.address = address
-        self.message = message
-    }
-}
-
 /// The nodes that the request selected. Exactly one field is present.
 public struct MaintenanceScopeDocument: Codable, Hashable, Sendable {
     /// Node IDs.
-    public var nodes: [String]?
+    public var node_ids: [String]?
     /// A `host_label`.
     public var host: String?
     /// The name of a zone.
     public var zone: String?
 
-    package init(nodes: [String]? = nil, host: String? = nil, zone: String? = nil) {
-        self.nodes = nodes
+    package init(node_ids: [String]? = nil, host: String? = nil, zone: String? = nil) {
+        self.node_ids = node_ids
         self.host = host
         self.zone = zone
     }
@@ -45,7 +32,7 @@ public struct MaintenanceWindowDocument: Codable, Hashable, Sendable {
     public var scope: MaintenanceScopeDocument
     /// The nodes that the window covers. For a host or zone, the list is fixed when the window is
     /// granted.
-    public var nodes: [String]
+    public var node_ids: [String]
     /// How long until the window expires, counted from when it was requested, granted or last
     /// renewed.
     public var ttl_ms: Int64
@@ -65,14 +52,14 @@ public struct MaintenanceWindowDocument: Codable, Hashable, Sendable {
     public var ended_at: String?
     /// The reasons why the window is still waiting. Empty in other states, and when it is only
     /// waiting for handovers to finish.
-    public var blockers: [MaintenanceBlockerDocument]
+    public var blockers: [BlockerDocument]
 
     package init(
         id: String,
         state: String,
         owner: String,
         scope: MaintenanceScopeDocument,
-        nodes: [String],
+        node_ids: [String],
         ttl_ms: Int64,
         end_on_restart: Bool,
         overrides: [String],
@@ -80,13 +67,13 @@ public struct MaintenanceWindowDocument: Codable, Hashable, Sendable {
         granted_at: String? = nil,
         expires_at: String? = nil,
         ended_at: String? = nil,
-        blockers: [MaintenanceBlockerDocument] = []
+        blockers: [BlockerDocument] = []
     ) {
         self.id = id
         self.state = state
         self.owner = owner
         self.scope = scope
-        self.nodes = nodes
+        self.node_ids = node_ids
         self.ttl_ms = ttl_ms
         self.end_on_restart = end_on_restart
         self.overrides = overrides
@@ -111,10 +98,10 @@ public struct MaintenanceWindowListDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A request for permission to stop nodes. Set exactly one of `nodes`, `host` and `zone`.
+/// A request for permission to stop nodes. Set exactly one of `node_ids`, `host` and `zone`.
 public struct MaintenanceWindowRequestDocument: Codable, Hashable, Sendable {
     /// The nodes that you want to stop, by ID or address.
-    public var nodes: [String]?
+    public var node_ids: [String]?
     /// Selects all nodes with this `host_label`.
     public var host: String?
     /// Selects all nodes in this zone.
@@ -131,14 +118,14 @@ public struct MaintenanceWindowRequestDocument: Codable, Hashable, Sendable {
 
     /// Creates the document. The server validates the values.
     public init(
-        nodes: [String]? = nil,
+        node_ids: [String]? = nil,
         host: String? = nil,
         zone: String? = nil,
         owner: String? = nil,
         ttl_ms: Int64? = nil,
         end_on_restart: Bool? = nil
     ) {
-        self.nodes = nodes
+        self.node_ids = node_ids
         self.host = host
         self.zone = zone
         self.owner = owner

@@ -35,7 +35,7 @@ public struct HealthCheckDocument: Codable, Hashable, Sendable {
 public struct HealthReportDocument: Codable, Hashable, Sendable {
     /// One of `ok`, `failing`.
     public var status: String
-    /// The failed checks, or all checks if you pass `verbose`.
+    /// Beta. The failed checks, or all checks if you pass `verbose`.
     public var checks: [HealthCheckDocument]
 
     package init(status: String, checks: [HealthCheckDocument]) {
@@ -126,7 +126,8 @@ public struct NodeDocument: Codable, Hashable, Sendable {
     public var http_tls_port: UInt16?
     /// The cluster bus port, which nodes use for gossip and Raft.
     public var bus_port: UInt16
-    /// A shard ID: 40 hexadecimal digits.
+    /// The ID of the node's shard. A spare has an empty shard of its own, which lists of shards
+    /// omit.
     public var shard_id: String
     /// The node's role. A spare is an unused node: it has no slots or replicas, and is not the
     /// target of a migration. A spare's `shard_id` refers to its own empty shard.
@@ -135,8 +136,8 @@ public struct NodeDocument: Codable, Hashable, Sendable {
     public var health: String
     /// The number of slots that the node serves as a primary.
     public var slot_count: Int
-    /// The node's role in Raft. With `none`, it is outside the Raft group and learns the topology
-    /// from other nodes.
+    /// Beta. The node's role in Raft. With `none`, it is outside the Raft group and learns the
+    /// topology from other nodes.
     public var raft_role: String
     /// Whether the node leads the Raft group.
     public var is_leader: Bool
@@ -148,11 +149,12 @@ public struct NodeDocument: Codable, Hashable, Sendable {
     /// wins, so the rule only breaks ties. The exception is `must_not`, which allows promotion only
     /// in an `unsafe` failover.
     public var promotion_rule: String
-    /// How many times the node has started. Null if the responding node has not heard from it yet.
+    /// Beta. How many times the node has started. Null if the responding node has not heard from it
+    /// yet.
     @Nullable public var boot_epoch: UInt64?
     /// The revision of the last change to this node, for use with `If-Match`.
     public var revision: UInt64
-    /// One of `auto`, `prefer`, `never`.
+    /// Beta. Whether the node may, must or must not be a Raft voter.
     public var voting: String
     /// The machine that the node runs on. This is its `--host-label` if set, and `host` otherwise.
     public var host_label: String?
@@ -161,7 +163,8 @@ public struct NodeDocument: Codable, Hashable, Sendable {
     public var is_leaving: Bool?
     /// The granted maintenance window that covers the node. Omitted if there is none.
     public var maintenance_window_id: String?
-    /// Why the node is alive but not working properly. Omitted if the node is healthy or down.
+    /// Beta. Why the node is alive but not working properly. Omitted if the node is healthy or
+    /// down.
     public var impairment: ImpairmentDocument?
 
     package init(

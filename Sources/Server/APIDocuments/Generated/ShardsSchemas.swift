@@ -139,12 +139,14 @@ public struct PreviewedCandidateDocument: Codable, Hashable, Sendable {
 
 /// A primary, its replicas, and the slots they serve.
 public struct ShardDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `shard`.
+    public private(set) var object: String? = "shard"
     /// The shard ID: 40 hexadecimal digits. A failover does not change it.
     public var id: String
-    /// A counter that increases when the shard's primary or membership changes, but not when its
-    /// slots change.
+    /// Beta. A counter that increases when the shard's primary or membership changes, but not when
+    /// its slots change.
     public var epoch: UInt64
-    /// The revision at which the current primary took over.
+    /// Beta. The revision at which the current primary took over.
     public var config_epoch: UInt64
     /// The ID of the shard's primary.
     public var primary_id: String

@@ -46,8 +46,60 @@ public struct AssignedSlotsDocument: Codable, Hashable, Sendable {
     }
 }
 
+/// One step that a change would take.
+public struct DryRunStepDocument: Codable, Hashable, Sendable {
+    /// One of `add_node`, `remove_node`, `assign_slots`, `unassign_slots`, `set_voting`,
+    /// `set_feature_level`, `replicate`, `fail_over`, `configure`, `update_node`, `automate`,
+    /// `move_slots`, `import_keys`, `visit_keys`, `update_operation`, `cancel_operation`,
+    /// `cut_over`, `close_slot`, `acknowledge_failover`, `dismiss_finding`, `transfer_leadership`,
+    /// `cancel_join`, `delete_set_aside`, `set_library`, `delete_library`, `set_spec`,
+    /// `delete_spec`, `add_replica`, `release_replica`, `hand_over`, `end_maintenance_window`,
+    /// `set_user`, `delete_user`, `create_token`, `delete_token`, `restore_users`, `back_up`,
+    /// `verify_backup`, `delete_backup`, `set_backup_schedule`, `delete_backup_schedule`,
+    /// `create_restore_point`, `delete_restore_point`, `reset_archive`.
+    public var action: String
+    /// The object that the step changes, as `KIND:ID`, for example `node:` followed by a node ID.
+    public var subject: String
+    /// The slots that the step affects, if any.
+    public var slots: [SlotRangeDocument]
+    /// In a bootstrap: the primary of a new replica, as `host:port`.
+    public var primary_address: String?
+    /// In a bootstrap with replicas: the zone of the subject, if it is known. Empty if it has none.
+    public var zone: String?
+    /// For an autopilot step that changes a node: the affected shard.
+    public var shard_id: String?
+    /// A goal of the autopilot. The values are listed by priority, and work on a goal never undoes
+    /// a more important goal.
+    public var goal: String?
+    /// For an autopilot step: why the step is needed.
+    public var reason: String?
+
+    /// Creates the document. The server validates the values.
+    public init(
+        action: String,
+        subject: String,
+        slots: [SlotRangeDocument],
+        primary_address: String? = nil,
+        zone: String? = nil,
+        shard_id: String? = nil,
+        goal: String? = nil,
+        reason: String? = nil
+    ) {
+        self.action = action
+        self.subject = subject
+        self.slots = slots
+        self.primary_address = primary_address
+        self.zone = zone
+        self.shard_id = shard_id
+        self.goal = goal
+        self.reason = reason
+    }
+}
+
 /// The slot and the owner of a key.
 public struct KeySlotDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `key_slot`.
+    public private(set) var object: String? = "key_slot"
     /// The key, or null if it is not valid UTF-8.
     @Nullable public var key: String?
     /// The CRC16 of the key or its hash tag, modulo 16,384. In the keyspace `databases`, this is
@@ -109,12 +161,12 @@ public struct MigrationOptionsDocument: Codable, Hashable, Sendable {
     /// The most bytes per second that each source shard copies, or 0 for no limit. A new migration
     /// defaults to 100,000,000.
     public var bytes_per_second: UInt64?
-    /// Each shard runs its highest-priority migration first. A new migration defaults to 5.
+    /// Beta. Each shard runs its highest-priority migration first. A new migration defaults to 5.
     public var priority: Int?
-    /// When slots change owner after their keys are copied: immediately (`automatic`), after `POST
-    /// /v1/operations/{id}/cutover` (`manual`), or at `cutover_at` (`scheduled`).
+    /// Beta. When slots change owner after their keys are copied: immediately (`automatic`), after
+    /// `POST /v1/operations/{id}/cutover` (`manual`), or at `cutover_at` (`scheduled`).
     public var cutover: String?
-    /// The time of the cutover. It implies the mode `scheduled`, and cannot be combined with
+    /// Beta. The time of the cutover. It implies the mode `scheduled`, and cannot be combined with
     /// another mode.
     public var cutover_at: String?
 
@@ -174,8 +226,8 @@ public struct RebalanceRequestDocument: Codable, Hashable, Sendable {
     public var threshold_percent: Int?
     /// The exact moves to run, as returned by a dry run. It can be combined only with
     /// `based_on_revision` and `options`.
-    public var plan: [PlanStepDocument]?
-    /// The `based_on_revision` of the dry run that produced `plan`.
+    public var steps: [DryRunStepDocument]?
+    /// The `based_on_revision` of the dry run that produced `steps`.
     public var based_on_revision: UInt64?
     /// The rate limit, priority and cutover mode. Omit this field to use the defaults.
     public var options: MigrationOptionsDocument?
@@ -186,7 +238,7 @@ public struct RebalanceRequestDocument: Codable, Hashable, Sendable {
         excluded_shard_ids: [String]? = nil,
         weights: [ShardWeightDocument]? = nil,
         threshold_percent: Int? = nil,
-        plan: [PlanStepDocument]? = nil,
+        steps: [DryRunStepDocument]? = nil,
         based_on_revision: UInt64? = nil,
         options: MigrationOptionsDocument? = nil
     ) {
@@ -194,7 +246,7 @@ public struct RebalanceRequestDocument: Codable, Hashable, Sendable {
         self.excluded_shard_ids = excluded_shard_ids
         self.weights = weights
         self.threshold_percent = threshold_percent
-        self.plan = plan
+        self.steps = steps
         self.based_on_revision = based_on_revision
         self.options = options
     }
@@ -216,6 +268,8 @@ public struct ShardWeightDocument: Codable, Hashable, Sendable {
 
 /// One slot.
 public struct SlotDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `slot`.
+    public private(set) var object: String? = "slot"
     /// The slot number, from 0 to 16383.
     public var slot: Int
     /// One of `assigned`, `unassigned`.
@@ -226,7 +280,8 @@ public struct SlotDocument: Codable, Hashable, Sendable {
     @Nullable public var primary_id: String?
     /// `host:port` for Redis clients.
     @Nullable public var primary_address: String?
-    /// The previous owner of an unassigned slot, for as long as it might still be serving the slot.
+    /// Beta. The previous owner of an unassigned slot, for as long as it might still be serving the
+    /// slot.
     @Nullable public var quarantine_shard_id: String?
     /// Whether the responding node is the slot's primary.
     public var is_owned_here: Bool
@@ -377,7 +432,7 @@ public struct SlotOwnerRangeDocument: Codable, Hashable, Sendable {
     @Nullable public var shard_id: String?
     /// The primary that serves the slots, or null if they are unassigned.
     @Nullable public var primary_id: String?
-    /// The previous owner of unassigned slots, for as long as it might still be serving them.
+    /// Beta. The previous owner of unassigned slots, for as long as it might still be serving them.
     @Nullable public var quarantine_shard_id: String?
 
     package init(

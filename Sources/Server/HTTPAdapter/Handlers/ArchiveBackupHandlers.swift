@@ -30,8 +30,18 @@ extension ControlHandlers {
     }
 
     func getBackup(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let cluster = try request.query("cluster_id").cluster
+        let query = try request.query("cluster_id", "wait")
+        let cluster = try query.cluster
+        let wait = try wait(query)
         let id = try jobID(in: request)
+        let state = service.view.state
+        if let known = state.jobs[id], known.kindName == .backup, cluster.admits(state.id) {
+            let job = try await result(of: await service.follow(known, for: wait))
+            if job.status != .succeeded {
+                let status = wait > .zero ? try outcome(of: job, for: request) : 200
+                return try reply(document(ofUnfinished: job), status: status, from: localReading)
+            }
+        }
         let catalog = try await catalog(of: cluster)
         guard let backup = catalog.backup(id) else { throw missingBackup(id) }
         return try reply(document(of: backup, in: catalog), from: localReading)
@@ -41,7 +51,7 @@ extension ControlHandlers {
         _ = try request.query()
         let id = try jobID(in: request)
         return try await service.deleteBackup(id).replying {
-            if $0 { return noContent() }
+            if $0 { return try changeResult() }
             throw missingBackup(id)
         }
     }
@@ -70,7 +80,8 @@ extension ControlHandlers {
     private func document(of backup: ListedBackup, in catalog: Catalog) -> BackupDocument {
         let age = service.wallMilliseconds().subtractingReportingOverflow(backup.startedAt)
         var document = BackupDocument(
-            id: "\(backup.id)", cluster_id: "\(catalog.cluster)", origin: backup.origin.name,
+            id: "\(backup.id)", state: OperationState.succeeded.rawValue,
+            cluster_id: "\(catalog.cluster)", origin: backup.origin.name,
             started_at: RFC3339.string(milliseconds: backup.startedAt),
             ended_at: RFC3339.string(milliseconds: backup.finishedAt),
             age_ms: max(0, age.partialValue), key_count: backup.keyCount,
@@ -82,6 +93,19 @@ extension ControlHandlers {
         if catalog.keyspace != .slots { document.keyspace = "\(catalog.keyspace)" }
         document.verified_at = backup.verifiedAt.map(RFC3339.string)
         return document
+    }
+
+    /// A backup that is not in the archive, because it is still running or did not succeed.
+    private func document(ofUnfinished job: Job) -> BackupDocument {
+        let view = service.view
+        let operation = document(of: job, in: view)
+        return BackupDocument(
+            id: operation.id, state: operation.state, cluster_id: "\(view.state.id)",
+            origin: operation.archive?.origin ?? BackupOrigin.request.name,
+            started_at: operation.created_at, ended_at: operation.ended_at,
+            age_ms: max(0, service.wallMilliseconds() - job.createdAt),
+            key_count: operation.archive?.key_count ?? 0,
+            byte_count: operation.archive?.byte_count ?? 0, is_base: false, operation: operation)
     }
 
     // MARK: Schedules
@@ -113,26 +137,29 @@ extension ControlHandlers {
         schedule.keepCount = body.keep_count ?? schedule.keepCount
         schedule.keepTime = body.keep_ms.map { .milliseconds($0) } ?? schedule.keepTime
         return try await service.setSchedule(schedule).replying { [name = schedule.id] isNew in
-            try self.schedule(named: name, in: localReading, status: isNew ? 201 : 200)
+            try self.schedule(
+                named: name, in: localReading, status: isNew ? 201 : 200,
+                headers: [("Location", "/v1/backup_schedules/\(name)")])
         }
     }
 
     func deleteBackupSchedule(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         return try await service.deleteSchedule(named: request.parameter("name")).replying {
-            if $0 { return noContent() }
+            if $0 { return try changeResult() }
             throw missingSchedule
         }
     }
 
     private func schedule(
-        named name: String, in reading: Reading, status: Int = 200
+        named name: String, in reading: Reading, status: Int = 200,
+        headers: [(name: String, value: String)] = []
     ) throws(Problem) -> HTTPResponse {
         let state = reading.view.state
         guard let schedule = state.archive.schedules[name] else { throw missingSchedule }
         return try reply(
             BackupScheduleDocument(schedule), status: status, from: reading,
-            taggedBy: state.revision)
+            taggedBy: state.revision, headers: headers)
     }
 
     private var missingSchedule: Problem {

@@ -97,20 +97,36 @@ extension ControlHandlers {
         return try reply(document, from: localReading)
     }
 
+    func getRestorePoint(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        let catalog = try await catalog(of: request.query("cluster_id").cluster)
+        let name = request.parameter("name")
+        guard let point = catalog.points.first(where: { $0.id == name }), catalog.has(point) else {
+            throw missingRestorePoint
+        }
+        return try reply(RestorePointDocument(point), from: localReading)
+    }
+
     func createRestorePoint(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         let name = try request.json(RestorePointRequestDocument.self).name
         return try await service.createRestorePoint(named: name, createdBy: origin(of: request))
-            .replying { try reply(RestorePointDocument($0), status: 201, from: localReading) }
+            .replying { point in
+                try reply(
+                    RestorePointDocument(point), status: 201, from: localReading,
+                    headers: [("Location", "/v1/restore_points/\(point.id)")])
+            }
     }
 
     func deleteRestorePoint(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         return try await service.deleteRestorePoint(named: request.parameter("name")).replying {
-            if $0 { return noContent() }
-            throw missing(
-                "Restore point not found; GET /v1/restore_points lists the restore points.")
+            if $0 { return try changeResult() }
+            throw missingRestorePoint
         }
+    }
+
+    private var missingRestorePoint: Problem {
+        missing("Restore point not found; GET /v1/restore_points lists the restore points.")
     }
 }
 

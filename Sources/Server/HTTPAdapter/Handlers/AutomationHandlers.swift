@@ -40,7 +40,9 @@ extension ControlHandlers {
 
     func deletePause(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
-        return try service.change(.automate(.resume(scope(request)))).replying { noContent() }
+        return try service.change(.automate(.resume(scope(request)))).replying {
+            try changeResult()
+        }
     }
 
     private func pause(

@@ -43,7 +43,7 @@ extension ControlHandlers {
             }
             switch outcome {
             case .planned(let plan, let reading):
-                return try reply(PlanDocument(plan), from: reading)
+                return try reply(DryRunDocument(plan), from: reading)
             case .done(let response): return response
             }
         } catch let error as ClusterError {

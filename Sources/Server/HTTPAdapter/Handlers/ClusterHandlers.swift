@@ -53,7 +53,7 @@ extension FeatureLevelDocument {
 
 extension BootstrapRequestDocument {
     fileprivate func manifest(_ service: ClusterService) throws(Problem) -> BootstrapManifest {
-        let targets = try nodes.targets(service)
+        let targets = try addresses.targets(service)
         guard let kind = KeyspaceKind.allCases.first(where: { "\($0)" == keyspace ?? "slots" })
         else { throw Problem(fault: "must be 'slots' or 'databases'", at: "/keyspace") }
         return try validated(
@@ -68,7 +68,7 @@ extension [String] {
     fileprivate func targets(_ service: ClusterService) throws(Problem) -> [JoinTarget] {
         var targets: [JoinTarget] = []
         for (position, node) in enumerated() {
-            targets.append(try service.joinTarget(node, at: "/nodes/\(position)"))
+            targets.append(try service.joinTarget(node, at: "/addresses/\(position)"))
         }
         try validated(ClusterService.check(manifestNodes: targets))
         return targets
@@ -86,7 +86,7 @@ extension ClusterDocument {
             term: view.raft.term.rawValue, revision: view.state.revision, is_stale: view.isStale,
             feature_level: view.state.featureLevel.number,
             durability: "\(view.state.settings.durability)",
-            node_count: view.state.nodes.count, nodes: NodeCountsDocument(summary),
+            node_count: view.state.nodes.count, nodes_by_health: NodeCountsDocument(summary),
             shard_count: view.state.shardsWithoutSpares.count,
             serving_shard_count: summary.servingShards,
             slots_assigned: summary.slotsAssigned,
@@ -120,7 +120,7 @@ extension BootstrapManifest: DocumentedJob {
 
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
         document.request?.bootstrap = BootstrapRequestDocument(
-            nodes: nodes.map(\.joinAddress),
+            addresses: nodes.map(\.joinAddress),
             replicas_per_shard: replicasPerShard > 0 || keyspace == .databases
                 ? replicasPerShard : nil,
             write_spec: writesSpec ? nil : false, keyspace: keyspace == .slots ? nil : "\(keyspace)"

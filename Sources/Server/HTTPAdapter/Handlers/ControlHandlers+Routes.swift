@@ -31,6 +31,10 @@ extension ControlHandlers {
             handler = reading { request, reading throws(Problem) in
                 try list(kind, request, reading)
             }
+        case .operation(let kind):
+            handler = reading { request, reading throws(Problem) -> Route.Answer in
+                try read(kind, request, reading)
+            }
         case .prepared(let read):
             let cache = PreparedRead(row.path, of: service, read)
             prepared = cache.plainResponse

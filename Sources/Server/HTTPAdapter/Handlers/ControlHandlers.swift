@@ -42,7 +42,12 @@ extension ControlHandlers {
         do { return try call() } catch { throw problem(error) }
     }
 
-    func noContent() -> HTTPResponse { HTTPResponse(status: 204, headers: localReading.headers) }
+    /// The reply to a deletion, and to any other change that has no resource to show.
+    ///
+    /// - Parameter pending: The nodes that have not confirmed a change that waits for all nodes.
+    func changeResult(pending: [String] = []) throws(Problem) -> HTTPResponse {
+        try reply(ChangeResultDocument(pending_node_ids: pending), from: localReading)
+    }
 
     /// Starts an operation, and waits for it as long as `wait` asks.
     ///

@@ -32,11 +32,12 @@ extension ControlHandlers {
         return try await service.setLibrary(named: name, to: code).replying { outcome in
             let reading = localReading
             let library = try library(named: name, in: reading)
-            let document = LibraryResultDocument(
-                library: LibraryDocument(library), pending_node_ids: outcome.pendingIDs)
+            var document = LibraryDocument(library)
+            document.pending_node_ids = outcome.pendingIDs
             return try reply(
                 document, status: outcome.count > 0 ? 201 : 200, from: reading,
-                taggedBy: library.revision)
+                taggedBy: library.revision,
+                headers: [("Location", "/v1/function_libraries/\(name)")])
         }
     }
 

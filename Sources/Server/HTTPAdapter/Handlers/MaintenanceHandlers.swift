@@ -66,7 +66,7 @@ extension ControlHandlers {
     func endMaintenanceWindow(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         return try await service.endMaintenance(jobID(in: request).description)
-            .replying { try reply($0, from: localReading) }
+            .replying { _ in try changeResult() }
     }
 
     private func reply(
@@ -82,11 +82,11 @@ extension ControlHandlers {
     private func maintenanceRequest(in request: HTTPRequest) throws(Problem) -> MaintenanceRequest {
         let body = try request.json(MaintenanceWindowRequestDocument.self)
         var wanted: MaintenanceRequest
-        switch (body.nodes, body.host, body.zone) {
+        switch (body.node_ids, body.host, body.zone) {
         case (let names?, nil, nil):
             var ids: [NodeID] = []
             for (position, name) in names.enumerated() {
-                ids.append(try nodeID(name, at: "/nodes/\(position)"))
+                ids.append(try nodeID(name, at: "/node_ids/\(position)"))
             }
             wanted = MaintenanceRequest(.nodes(ids))
         case (nil, let host?, nil): wanted = MaintenanceRequest(.host(host))
@@ -94,8 +94,8 @@ extension ControlHandlers {
         default:
             throw Problem(
                 fault:
-                    "must contain exactly one of the fields 'nodes', 'host' and 'zone'",
-                at: "/nodes")
+                    "must contain exactly one of the fields 'node_ids', 'host' and 'zone'",
+                at: "/node_ids")
         }
         guard body.owner != "" else {
             throw Problem(fault: "must not be empty; omit it to use the default", at: "/owner")
@@ -115,23 +115,21 @@ extension MaintenanceWindowDocument {
         self.init(
             id: job.id.description, state: maintenance.state.rawValue, owner: maintenance.owner,
             scope: MaintenanceScopeDocument(request.scope),
-            nodes: maintenance.nodes.filter { state.nodes[$0] != nil }.map(\.description),
+            node_ids: maintenance.nodes.filter { state.nodes[$0] != nil }.map(\.description),
             ttl_ms: request.timeToLive.wholeMilliseconds, end_on_restart: request.endsOnRestart,
             overrides: accepted.compactMap { $0.override?.rawValue },
             created_at: RFC3339.string(milliseconds: job.createdAt))
         granted_at = maintenance.record.grant.map { RFC3339.string(milliseconds: $0.time) }
         expires_at = maintenance.isOpen ? RFC3339.string(milliseconds: maintenance.expiresAt) : nil
         ended_at = job.endedAt.map(RFC3339.string(milliseconds:))
-        blockers = maintenance.blockers.map {
-            MaintenanceBlockerDocument(address: $0.address, message: $0.message)
-        }
+        blockers = maintenance.blockers
     }
 }
 
 extension MaintenanceScopeDocument {
     fileprivate init(_ scope: MaintenanceRequest.Scope) {
         switch scope {
-        case .nodes(let ids): self.init(nodes: ids.map(\.description))
+        case .nodes(let ids): self.init(node_ids: ids.map(\.description))
         case .host(let name): self.init(host: name)
         case .zone(let name): self.init(zone: name)
         }
@@ -139,12 +137,15 @@ extension MaintenanceScopeDocument {
 }
 
 extension Maintenance {
-    fileprivate var blockers: [(address: String, message: String)] {
+    fileprivate var blockers: [BlockerDocument] {
         guard state == .waiting else { return [] }
         return job.blockers.map { blocker in
+            var message = blocker.reason.description
             // The record keeps a clause as `notReady`, whose own text would blame the node.
-            if case .notReady(let clause) = blocker.reason { return (blocker.address, clause) }
-            return (blocker.address, blocker.reason.description)
+            if case .notReady(let clause) = blocker.reason { message = clause }
+            return BlockerDocument(
+                code: BlockerCode.notReady.rawValue, subject: "address:\(blocker.address)",
+                message: message)
         }
     }
 }
@@ -154,17 +155,13 @@ extension MaintenanceRequest: DocumentedJob {
 
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
         let named = MaintenanceScopeDocument(scope)
-        if let nodes = named.nodes, nodes.count == 1 { document.subject = "node:\(nodes[0])" }
+        if let nodes = named.node_ids, nodes.count == 1 { document.subject = "node:\(nodes[0])" }
         document.request?.maintenance = MaintenanceWindowRequestDocument(
-            nodes: named.nodes, host: named.host, zone: named.zone,
+            node_ids: named.node_ids, host: named.host, zone: named.zone,
             owner: owner.isEmpty ? nil : owner, ttl_ms: timeToLive.wholeMilliseconds,
             end_on_restart: endsOnRestart)
         guard let maintenance = reader.view.state.maintenance(job.id) else { return }
         document.maintenance = MaintenanceWindowDocument(maintenance, in: reader.view.state)
-        document.blockers = maintenance.blockers.map {
-            BlockerDocument(
-                code: BlockerCode.notReady.rawValue, subject: "address:\($0.address)",
-                message: $0.message)
-        }
+        document.blockers = maintenance.blockers
     }
 }

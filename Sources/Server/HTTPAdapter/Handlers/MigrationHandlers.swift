@@ -202,12 +202,13 @@ extension MigrationPlan: DocumentedJob {
                 }, threshold_percent: tolerance, options: options)
         case .reviewed(let slots, let revision):
             let steps = slots.sorted { $0.key < $1.key }.map {
-                PlanStepDocument(
-                    action: PlanStepDocument.Action.moveSlots.rawValue, subject: "shard:\($0.key)",
+                DryRunStepDocument(
+                    action: DryRunStepDocument.Action.moveSlots.rawValue,
+                    subject: "shard:\($0.key)",
                     slots: $0.value.ranges.map(SlotRangeDocument.init))
             }
             document.request?.rebalance = RebalanceRequestDocument(
-                plan: steps, based_on_revision: revision, options: options)
+                steps: steps, based_on_revision: revision, options: options)
         case nil: document.request = nil
         }
     }

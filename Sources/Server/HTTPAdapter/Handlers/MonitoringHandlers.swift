@@ -28,7 +28,7 @@ extension ControlHandlers {
     func dismissFinding(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         return try await service.dismissFinding(request.parameter("id")).replying {
-            if $0 { return noContent() }
+            if $0 { return try changeResult() }
             throw missing(
                 """
                 This finding does not exist or cannot be dismissed. Most findings clear only when \

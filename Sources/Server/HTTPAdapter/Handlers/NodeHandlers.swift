@@ -48,7 +48,7 @@ extension ControlHandlers {
 
     func removeNode(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
-        return try service.change(.removeNode(nodeID(in: request))).replying { noContent() }
+        return try service.change(.removeNode(nodeID(in: request))).replying { try changeResult() }
     }
 
     func setReplication(_ request: HTTPRequest) throws -> Change {
@@ -82,7 +82,7 @@ extension ControlHandlers {
 
     func cancelJoin(_ request: HTTPRequest) throws -> Change {
         _ = try request.query()
-        return try service.withdrawJoin().replying { noContent() }
+        return try service.withdrawJoin().replying { try changeResult() }
     }
 }
 

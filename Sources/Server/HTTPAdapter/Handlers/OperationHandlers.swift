@@ -41,10 +41,18 @@ extension ControlHandlers {
                 next_page_token: page.nextToken), from: reading)
     }
 
-    /// Waits for the end of the job if asked to, and for the nodes that know its progress.
     func getOperation(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
+        try read(nil, request, reading)
+    }
+
+    /// Waits for the end of the job if asked to, and for the nodes that know its progress.
+    ///
+    /// - Parameter kind: That of the collection in the path; nil for `/v1/operations`.
+    func read(
+        _ kind: OperationKind?, _ request: HTTPRequest, _ reading: Reading
+    ) throws(Problem) -> Route.Answer {
         let wait = try wait(request.query("consistency", "wait"))
-        let job = try job(nil, in: request, reading)
+        let job = try job(kind, in: request, reading)
         @Sendable func answer(
             _ job: Job, _ document: OperationDocument, _ reading: Reading
         ) throws(Problem) -> HTTPResponse {
@@ -54,7 +62,7 @@ extension ControlHandlers {
             }
             return try reply(
                 document, status: status, from: reading, taggedBy: job.revision,
-                headers: [("Location", job.location)])
+                headers: [("Location", job.resultLocation(in: reading.view.state))])
         }
         let isRemote = job.kind.documented.hasRemoteProgress(job, in: reading.view)
         guard isRemote || !job.status.isEnded && wait > .zero else {
@@ -136,6 +144,7 @@ extension ControlHandlers {
         let reading = localReading
         return try reply(
             document(of: job, in: reading.view), status: status, from: reading,
-            taggedBy: job.revision, headers: [("Location", job.location)])
+            taggedBy: job.revision,
+            headers: [("Location", job.resultLocation(in: reading.view.state))])
     }
 }

@@ -104,9 +104,31 @@ extension Job {
         if case .drain = purpose { .drain } else { kind.documented.kindName(of: self) }
     }
 
-    /// Where a client reads it. A maintenance window has a document of its own.
+    /// Where a client reads it: in the collection to which the request was sent, if there is one.
     var location: String {
-        kindName == .maintenance ? "/v1/maintenance_windows/\(id)" : "/v1/operations/\(id)"
+        let collection =
+            switch kindName {
+            case .failover: "failovers"
+            case .migration: "migrations"
+            case .rebalance: "rebalances"
+            case .drain: "drains"
+            case .keyImport: "imports"
+            case .keyOperation: "key_operations"
+            case .maintenance: "maintenance_windows"
+            case .backup: "backups"
+            case .restore: "restores"
+            case .bootstrap, .join, .membership, .plan, .verification: "operations"
+            }
+        return "/v1/\(collection)/\(id)"
+    }
+
+    /// Where a client reads what it has created. The ID of a new node is known only once the node
+    /// has joined.
+    func resultLocation(in state: ClusterState) -> String {
+        guard case .join(let target) = kind, status == .succeeded,
+            let node = state.member(at: target)
+        else { return location }
+        return "/v1/nodes/\(node.id)"
     }
 
     /// A phase of the log as the API writes it: `cutting over` is `cutting_over`.

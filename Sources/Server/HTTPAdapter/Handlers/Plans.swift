@@ -5,10 +5,10 @@ import ClusterService
 import EmberCluster
 import RDBFormat
 
-extension PlanDocument {
+extension DryRunDocument {
     init(_ change: ChangePlan) {
         self.init(
-            plan: change.steps.flatMap { PlanStepDocument.items(of: $0, zones: change.zones) },
+            steps: change.steps.flatMap { DryRunStepDocument.items(of: $0, zones: change.zones) },
             blockers: change.blockers.flatMap(BlockerDocument.items)
                 + change.importBlockers.map(BlockerDocument.init),
             warnings: change.warnings.map(\.message), based_on_revision: change.revision)
@@ -33,11 +33,11 @@ extension BlockerDocument {
     }
 }
 
-extension PlanStepDocument {
+extension DryRunStepDocument {
     fileprivate static func items(
         of step: ChangePlan.Step, zones: [JoinTarget: String]
-    ) -> [PlanStepDocument] {
-        var item: PlanStepDocument
+    ) -> [DryRunStepDocument] {
+        var item: DryRunStepDocument
         switch step {
         case .planned(let step): return items(of: step)
         case .addReplica(let target, let primary):

@@ -25,10 +25,10 @@ extension RebalanceRequestDocument {
     fileprivate typealias Lookup = (String, String) throws(Problem) -> ShardID
 
     fileprivate func goal(shard: Lookup) throws(Problem) -> MigrationGoal {
-        if let plan { return try reviewed(plan) }
+        if let steps { return try reviewed(steps) }
         guard based_on_revision == nil else {
             throw Problem(
-                fault: "is only valid together with the field 'plan'", at: "/based_on_revision")
+                fault: "is only valid together with the field 'steps'", at: "/based_on_revision")
         }
         let weights = try checkedWeights(shard)
         var excluded: Set<ShardID> = []
@@ -43,13 +43,13 @@ extension RebalanceRequestDocument {
             tolerance: tolerance ?? (strategy == .slots ? 0 : 5))
     }
 
-    private func reviewed(_ steps: [PlanStepDocument]) throws(Problem) -> MigrationGoal {
+    private func reviewed(_ steps: [DryRunStepDocument]) throws(Problem) -> MigrationGoal {
         guard strategy == nil, weights == nil, excluded_shard_ids == nil, threshold_percent == nil
         else {
             throw Problem(
                 fault:
                     "can only be combined with the fields 'based_on_revision' and 'options'",
-                at: "/plan")
+                at: "/steps")
         }
         guard let revision = based_on_revision else {
             throw Problem(
@@ -74,17 +74,17 @@ extension RebalanceRequestDocument {
     }
 }
 
-extension [PlanStepDocument] {
+extension [DryRunStepDocument] {
     fileprivate var slotsByTarget: [ShardID: SlotSet] {
         get throws(Problem) {
             var result: [ShardID: SlotSet] = [:]
             var all = SlotSet()
             for (position, step) in enumerated() {
-                let (target, slots) = try step.move(at: "/plan/\(position)")
+                let (target, slots) = try step.move(at: "/steps/\(position)")
                 if let slot = all.intersection(slots).ranges.first?.start {
                     throw Problem(
                         fault:
-                            "moves slot \(slot) more than once", at: "/plan/\(position)/slots")
+                            "moves slot \(slot) more than once", at: "/steps/\(position)/slots")
                 }
                 all = all.union(slots)
                 result[target] = slots.union(result[target] ?? SlotSet())
@@ -94,7 +94,7 @@ extension [PlanStepDocument] {
     }
 }
 
-extension PlanStepDocument {
+extension DryRunStepDocument {
     /// - Parameter pointer: Where the step is in the request.
     fileprivate func move(at pointer: String) throws(Problem) -> (target: ShardID, slots: SlotSet) {
         guard action == Action.moveSlots.rawValue else {

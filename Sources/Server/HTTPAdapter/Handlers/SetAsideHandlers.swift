@@ -29,7 +29,7 @@ extension ControlHandlers {
     func deleteSetAside(_ request: HTTPRequest) async throws -> Change {
         _ = try request.query()
         return try await service.removeSetAside(request.parameter("id")).replying { isRemoved in
-            if isRemoved { return noContent() }
+            if isRemoved { return try changeResult() }
             throw Problem(
                 .notFound,
                 "This node has no set-aside files with this ID; GET /v1/set_aside lists the IDs.")

@@ -30,7 +30,7 @@ extension ControlHandlers {
         _ = try request.query()
         return try await service.deleteSpec().replying { hadSpec in
             guard hadSpec else { throw noSpec }
-            return noContent()
+            return try changeResult()
         }
     }
 
@@ -166,12 +166,12 @@ extension SpecStepDocument {
     }
 }
 
-extension PlanStepDocument {
+extension DryRunStepDocument {
     /// A step of the planner in a dry run. A migration has one item for each of its moves.
-    static func items(of step: ClusterPlan.Step) -> [PlanStepDocument] {
+    static func items(of step: ClusterPlan.Step) -> [DryRunStepDocument] {
         let whole = SpecStepDocument(step)
-        func item(_ subject: String, _ slots: [SlotRange] = []) -> PlanStepDocument {
-            var item = PlanStepDocument(
+        func item(_ subject: String, _ slots: [SlotRange] = []) -> DryRunStepDocument {
+            var item = DryRunStepDocument(
                 action: whole.action, subject: subject, slots: slots.map(SlotRangeDocument.init))
             item.goal = whole.goal
             item.reason = whole.reason

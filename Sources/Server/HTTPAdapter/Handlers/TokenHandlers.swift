@@ -36,9 +36,9 @@ extension ControlHandlers {
             let reading = localReading
             let token = try token(named: body.name, in: reading)
             let isNew = token.hash == tokenRequest.hash
-            let created = TokenResultDocument(
-                token: document(of: token), secret: isNew ? secret : nil,
-                pending_node_ids: outcome.pendingIDs)
+            var created = document(of: token)
+            created.secret = isNew ? secret : nil
+            created.pending_node_ids = outcome.pendingIDs
             return try reply(
                 created, status: isNew ? 201 : 200, from: reading,
                 headers: [("Location", "/v1/tokens/\(token.name)"), ("Cache-Control", "no-store")])

@@ -25,7 +25,7 @@ extension TopologyDocument {
             nodes: view.state.nodes.map {
                 TopologyNodeDocument($0, in: view.state, health: view.health(of: $0.id).name)
             },
-            shards: view.state.shards.map { ShardDocument($0, view, ownership) },
+            shards: view.state.shardsWithoutSpares.map { ShardDocument($0, view, ownership) },
             slots_assigned: view.state.slots.assignedCount,
             unassigned_slots: view.state.slots.unassigned.ranges.map(SlotRangeDocument.init))
         guard !view.state.openSlots.isEmpty else { return }

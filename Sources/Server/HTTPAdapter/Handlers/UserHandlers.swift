@@ -69,7 +69,7 @@ extension ControlHandlers {
 
     /// The reply to a deletion or a restore. It names the nodes that have not applied it yet.
     func revocation(_ outcome: AccessOutcome) throws(Problem) -> HTTPResponse {
-        try reply(ChangeResultDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
+        try changeResult(pending: outcome.pendingIDs)
     }
 
     private func changeUser(_ request: HTTPRequest, isReplacing: Bool) async throws -> Change {
@@ -81,9 +81,13 @@ extension ControlHandlers {
         return change.replying { outcome in
             let reading = localReading
             let user = try user(named: name, in: reading)
+            var document = UserDocument(user)
+            document.pending_node_ids = outcome.pendingIDs
             return try reply(
-                UserResultDocument(user: UserDocument(user), pending_node_ids: outcome.pendingIDs),
-                status: outcome.count > 0 ? 201 : 200, from: reading, taggedBy: user.revision)
+                document, status: outcome.count > 0 ? 201 : 200, from: reading,
+                taggedBy: user.revision,
+                headers: isReplacing
+                    ? [("Location", "/v1/users/\(PercentCoding.encode(name))")] : [])
         }
     }
 

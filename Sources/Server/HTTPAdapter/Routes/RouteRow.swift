@@ -64,6 +64,8 @@ struct RouteRow: Sendable {
         case prepared(ControlHandlers.Read)
         /// Lists the operations of one kind.
         case operations(OperationKind)
+        /// Reads or waits for one operation of this kind.
+        case operation(OperationKind)
         /// Runs under the client's terms; see `Changes.swift`.
         case change(ControlHandlers.ChangeHandler, of: Subject, body: HTTPEndpoint.Body = .none)
     }

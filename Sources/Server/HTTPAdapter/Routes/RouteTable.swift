@@ -200,13 +200,14 @@ extension ControlHandlers {
         ]
     }
 
-    /// An operation is started and listed in the collection of its kind.
+    /// An operation is started, listed and read in the collection of its kind.
     private var operationKindRoutes: [Row] {
         [
             Row(
                 .post, "/v1/imports", "startImport", .admin,
                 .change(Self.startImport, of: .topology, body: .slotRanges), .waits),
             Row(.get, "/v1/imports", "listImports", .viewer, .operations(.keyImport), .polls),
+            Row(.get, "/v1/imports/{id}", "getImport", .viewer, .operation(.keyImport), .waits),
             Row(
                 .put, "/v1/imports/{id}/data", "uploadImportData", .admin,
                 .change(Self.uploadImportData, of: .job, body: .uploadPiece)),
@@ -214,10 +215,12 @@ extension ControlHandlers {
                 .post, "/v1/drains", "startDrain", .operator,
                 .change(Self.startDrain, of: .inBody(nodeToDrain), body: .small), .waits),
             Row(.get, "/v1/drains", "listDrains", .viewer, .operations(.drain), .polls),
+            Row(.get, "/v1/drains/{id}", "getDrain", .viewer, .operation(.drain), .waits),
             Row(
                 .post, "/v1/failovers", "startFailover", .operator,
                 .change(Self.startFailover, of: .inBody(shardToFailOver), body: .small), .waits),
             Row(.get, "/v1/failovers", "listFailovers", .viewer, .operations(.failover), .polls),
+            Row(.get, "/v1/failovers/{id}", "getFailover", .viewer, .operation(.failover), .waits),
             Row(
                 .post, "/v1/failovers/{id}/acknowledge", "acknowledgeFailover", .operator,
                 .change(Self.acknowledgeFailover, of: .job)),
@@ -226,11 +229,17 @@ extension ControlHandlers {
                 .change(Self.startMigration, of: .topology, body: .slotRanges), .waits),
             Row(.get, "/v1/migrations", "listMigrations", .viewer, .operations(.migration), .polls),
             Row(
+                .get, "/v1/migrations/{id}", "getMigration", .viewer, .operation(.migration), .waits
+            ),
+            Row(
                 .post, "/v1/key_operations", "startKeyOperation", .admin,
                 .change(Self.startKeyOperation, of: .topology, body: .keyPattern), .waits),
             Row(
                 .get, "/v1/key_operations", "listKeyOperations", .viewer,
                 .operations(.keyOperation), .polls),
+            Row(
+                .get, "/v1/key_operations/{id}", "getKeyOperation", .viewer,
+                .operation(.keyOperation), .waits),
             Row(
                 .get, "/v1/key_operations/{id}/result", "getKeyOperationResult", .admin,
                 .read(getKeyOperationResult)),
@@ -238,6 +247,9 @@ extension ControlHandlers {
                 .post, "/v1/rebalances", "startRebalance", .operator,
                 .change(Self.startRebalance, of: .topology, body: .slotRanges), .waits),
             Row(.get, "/v1/rebalances", "listRebalances", .viewer, .operations(.rebalance), .polls),
+            Row(
+                .get, "/v1/rebalances/{id}", "getRebalance", .viewer, .operation(.rebalance), .waits
+            ),
         ]
     }
 
@@ -301,12 +313,16 @@ extension ControlHandlers {
                 .get, "/v1/restore_points", "listRestorePoints", .admin, .later(listRestorePoints),
                 .polls),
             Row(
+                .get, "/v1/restore_points/{name}", "getRestorePoint", .admin,
+                .later(getRestorePoint), .waits),
+            Row(
                 .delete, "/v1/restore_points/{name}", "deleteRestorePoint", .admin,
                 .change(Self.deleteRestorePoint, of: .topology), .waits),
             Row(
                 .post, "/v1/restores", "startRestore", .admin,
-                .change(Self.startRestore, of: .topology, body: .keyPattern), .waits),
+                .change(Self.startRestore, of: .topology, body: .slotRanges), .waits),
             Row(.get, "/v1/restores", "listRestores", .admin, .operations(.restore), .polls),
+            Row(.get, "/v1/restores/{id}", "getRestore", .admin, .operation(.restore), .waits),
         ]
     }
 

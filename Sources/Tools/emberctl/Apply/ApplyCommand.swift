@@ -45,7 +45,7 @@ struct ApplyCommand: ParsableCommand {
     private struct Progress {
         /// The lines of each change that the operator has accepted.
         var confirmed: Set<[StyledText]> = []
-        var document: PlanDocument?
+        var document: DryRunDocument?
         /// The titles of the changes that were made.
         var made: [String] = []
         var pendingNodeIDs: Set<String> = []

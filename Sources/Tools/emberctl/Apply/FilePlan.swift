@@ -7,13 +7,13 @@ struct FilePlan {
         /// Holds only for the resource as it was compared.
         var request: APIRequest
         /// The steps that the autopilot would take afterwards.
-        var consequences: [PlanStepDocument]
+        var consequences: [DryRunStepDocument]
     }
 
     private(set) var steps: [Step] = []
     /// All dry runs as one.
-    private(set) var document = PlanDocument(
-        plan: [], blockers: [], warnings: [], based_on_revision: 0)
+    private(set) var document = DryRunDocument(
+        steps: [], blockers: [], warnings: [], based_on_revision: 0)
     private let client: APIClient
     private let overrides: [String]
     private let topology: TopologyDocument
@@ -64,9 +64,9 @@ struct FilePlan {
         guard plan.changesResource else { return }
         // A resource that does not exist has the revision 0. A schedule has none of its own.
         if change.path[0] != "backup_schedules" { request.headers["If-Match"] = tag ?? "\"0\"" }
-        let consequences = plan.plan.filter { $0.goal != nil }
+        let consequences = plan.steps.filter { $0.goal != nil }
         steps.append(Step(change: change, request: request, consequences: consequences))
-        document.plan += plan.plan
+        document.steps += plan.steps
         document.blockers += plan.blockers.filter { !diff.lifts($0) }
         if let lockout = diff.lockout(by: change) { document.blockers.append(lockout) }
         let subject = change.path.joined(separator: ".")
@@ -80,7 +80,7 @@ struct FilePlan {
     }
 }
 
-extension PlanDocument {
+extension DryRunDocument {
     /// The dry run of a spec also has the steps of the autopilot, even if the spec stays.
-    fileprivate var changesResource: Bool { !blockers.isEmpty || plan.contains { $0.goal == nil } }
+    fileprivate var changesResource: Bool { !blockers.isEmpty || steps.contains { $0.goal == nil } }
 }

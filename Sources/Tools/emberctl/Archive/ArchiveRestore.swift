@@ -103,11 +103,11 @@ struct ArchiveRestore: ParsableArguments {
     }
 }
 
-extension PlanDocument {
+extension DryRunDocument {
     /// Names the option that avoids a blocker, if restored users or settings are its cause.
     fileprivate mutating func suggestSkipping() {
-        let changesSettings = plan.contains {
-            $0.action == PlanStepDocument.Action.configure.rawValue
+        let changesSettings = steps.contains {
+            $0.action == DryRunStepDocument.Action.configure.rawValue
         }
         for index in blockers.indices {
             let code = BlockerCode(rawValue: blockers[index].code)

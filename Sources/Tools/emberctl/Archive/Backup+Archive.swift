@@ -42,13 +42,15 @@ extension Backup {
         func run() throws {
             let backup = try source.backup(named: id, with: options.client())
             let age = Format.duration(.milliseconds(backup.age_ms))
-            let time = Format.duration(from: backup.started_at, to: backup.ended_at)
+            let end = backup.ended_at.map {
+                "\($0) after \(Format.duration(from: backup.started_at, to: $0))"
+            }
             try options.output.print(backup) {
                 Table.fields([
                     ("Id", "\(backup.id)"), ("Cluster", "\(backup.cluster_id)"),
                     ("Origin", "\(backup.shownOrigin)"),
                     ("Started", "\(backup.started_at), \(age) ago"),
-                    ("Ended", "\(backup.ended_at) after \(time)"),
+                    ("Ended", "\(end ?? "-")"),
                     ("Keys", "\(Format.count(backup.key_count))"),
                     ("Size", "\(Format.bytes(backup.byte_count))"),
                     (
@@ -56,7 +58,7 @@ extension Backup {
                         "\(backup.is_damaged ? "no, it is damaged" : backup.verified_at ?? "never")"
                     ),
                     ("Base", backup.is_base ? "yes, used for point-in-time restores" : "no"),
-                    ("Folder", "\(backup.path)"),
+                    ("Folder", "\(backup.path ?? "-")"),
                 ])
             }
         }

@@ -42,13 +42,13 @@ struct Change {
     var request: APIRequest
     /// The request's own steps for people, by default one line each. The autopilot's steps are
     /// not passed to it, and are always shown after these lines.
-    var describe: (PlanDocument, TopologyDocument) throws -> [StyledText] = { plan, topology in
-        plan.plan.map { $0.line(in: topology) }
+    var describe: (DryRunDocument, TopologyDocument) throws -> [StyledText] = { plan, topology in
+        plan.steps.map { $0.line(in: topology) }
     }
     /// Adds to the result of each dry run what only the command knows.
-    var amend: (inout PlanDocument) -> Void = { _ in }
+    var amend: (inout DryRunDocument) -> Void = { _ in }
     /// Ties the request to the plan that was confirmed.
-    var bind: (inout APIRequest, PlanDocument) throws -> Void = { request, plan in
+    var bind: (inout APIRequest, DryRunDocument) throws -> Void = { request, plan in
         request.headers["If-Match"] = "\"\(plan.based_on_revision)\""
     }
     /// What is said when the plan is empty.
@@ -84,7 +84,7 @@ struct Change {
                         """)
             }
             clusterID = topology.cluster_id
-            var plan: PlanDocument
+            var plan: DryRunDocument
             do {
                 plan = try client.dryRun(request)
                 amend(&plan)
@@ -93,7 +93,7 @@ struct Change {
                 throw error
             }
             let lines = try self.lines(of: plan, in: topology)
-            let slots = plan.plan.map(\.slots)
+            let slots = plan.steps.map(\.slots)
             if lines != confirmed || slots != confirmedSlots {
                 if confirmed != nil {
                     output.say(
@@ -136,33 +136,33 @@ struct Change {
         warnOfPendingNodes(result.pending_node_ids, pendingNote)
     }
 
-    func lines(of plan: PlanDocument, in topology: TopologyDocument) throws -> [StyledText] {
+    func lines(of plan: DryRunDocument, in topology: TopologyDocument) throws -> [StyledText] {
         var lines: [StyledText] = []
         if !isEmpty(plan) {
             lines.append(StyledText("Plan:", .bold))
-            let steps = plan.plan.isEmpty ? unplannedSteps : try steps(of: plan, in: topology)
+            let steps = plan.steps.isEmpty ? unplannedSteps : try steps(of: plan, in: topology)
             for step in steps { lines.append("  \(step)") }
         }
         return lines + plan.warningLines
     }
 
     private func steps(
-        of plan: PlanDocument, in topology: TopologyDocument
+        of plan: DryRunDocument, in topology: TopologyDocument
     ) throws -> [StyledText] {
         var own = plan
-        own.plan.removeAll { $0.goal != nil }
-        let consequences = plan.plan.filter { $0.goal != nil }.map { $0.line(in: topology) }
-        guard !own.plan.isEmpty else { return consequences }
+        own.steps.removeAll { $0.goal != nil }
+        let consequences = plan.steps.filter { $0.goal != nil }.map { $0.line(in: topology) }
+        guard !own.steps.isEmpty else { return consequences }
         return try describe(own, topology) + consequences.map { "then \($0)" }
     }
 
-    private func isEmpty(_ plan: PlanDocument) -> Bool {
-        plan.plan.isEmpty && unplannedSteps.isEmpty
+    private func isEmpty(_ plan: DryRunDocument) -> Bool {
+        plan.steps.isEmpty && unplannedSteps.isEmpty
     }
 
     /// Shows the plan and asks. Returns whether it is to be applied.
     func review(
-        _ plan: PlanDocument, as lines: [StyledText], _ options: ChangeOptions,
+        _ plan: DryRunDocument, as lines: [StyledText], _ options: ChangeOptions,
         _ output: OutputFormat
     ) throws -> Bool {
         let isApplied = !options.dryRun && !isEmpty(plan) && plan.blockers.isEmpty
@@ -179,11 +179,11 @@ struct Change {
     }
 }
 
-extension PlanDocument {
+extension DryRunDocument {
     var warningLines: [StyledText] { warnings.map { "\("warning:", .yellow) \($0)" } }
 }
 
-extension PlanStepDocument {
+extension DryRunStepDocument {
     /// The step for people. An action of a later version is shown by its name.
     func line(in topology: TopologyDocument) -> StyledText {
         let name = topology.name(ofSubject: subject)

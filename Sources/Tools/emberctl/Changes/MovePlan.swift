@@ -12,7 +12,7 @@ final class MovePlan {
         self.client = client
     }
 
-    func lines(of plan: PlanDocument, in topology: TopologyDocument) -> [StyledText] {
+    func lines(of plan: DryRunDocument, in topology: TopologyDocument) -> [StyledText] {
         var table = Table(
             ["FROM", "TO", "SLOTS", "RANGES", "KEYS", "SIZE"],
             rightAligned: ["SLOTS", "KEYS", "SIZE"])
@@ -20,9 +20,9 @@ final class MovePlan {
             (primary: $0.primary_id, slots: SlotSet(documents: $0.slots))
         }
         var moves: [(source: String, target: String, slots: SlotSet)] = []
-        for step in plan.plan {
-            let target = topology.shard(withID: String(step.subject.dropFirst("shard:".count)))
-            let name = target.map { topology.name(ofNode: $0.primary_id) } ?? step.subject
+        for step in plan.steps {
+            let target = topology.primary(ofShard: String(step.subject.dropFirst("shard:".count)))
+            let name = target.map(topology.name(ofNode:)) ?? step.subject
             let wanted = SlotSet(documents: step.slots)
             for owner in owners {
                 let slots = wanted.intersection(owner.slots)
@@ -39,7 +39,7 @@ final class MovePlan {
                 Self.sum(bytes, of: move.slots).map { Format.bytes($0) } ?? "-",
             ])
         }
-        return moves.isEmpty ? plan.plan.map { $0.line(in: topology) } : table.lines
+        return moves.isEmpty ? plan.steps.map { $0.line(in: topology) } : table.lines
     }
 
     private func weights(_ measure: String) -> SlotWeightsDocument? {
@@ -104,7 +104,7 @@ extension MigrationDocument: OperationText {
             ["FROM", "TO", "REMAINING", "STATE", "COPIED", "LEFT"],
             rightAligned: ["COPIED", "LEFT"])
         func name(_ shard: String) -> String {
-            topology.name(ofNode: topology.shard(withID: shard)?.primary_id ?? shard)
+            topology.name(ofNode: topology.primary(ofShard: shard) ?? shard)
         }
         for move in moves {
             let state = move.remaining_slots.isEmpty ? "done" : move.progress?.state ?? "-"

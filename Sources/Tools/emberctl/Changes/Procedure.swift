@@ -88,7 +88,7 @@ struct Procedure {
     // MARK: For the actions
 
     /// The plan of a request that could be sent now. Throws if it is blocked.
-    func check(_ request: APIRequest) throws -> PlanDocument {
+    func check(_ request: APIRequest) throws -> DryRunDocument {
         let plan = try client.dryRun(withOptions(request))
         guard plan.blockers.isEmpty else { throw CommandError(blockers: plan.blockers) }
         return plan

@@ -25,7 +25,7 @@ extension SpecDocument {
     }
 }
 
-extension PlanDocument {
+extension DryRunDocument {
     /// One line for each field of the spec that changes.
     var specChanges: [StyledText] { (changed_fields ?? []).map(\.line) }
 }

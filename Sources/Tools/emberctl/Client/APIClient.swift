@@ -82,7 +82,7 @@ final class APIClient: Sendable {
     }
 
     /// The plan of a change. Nothing is changed.
-    func dryRun(_ change: APIRequest) throws -> PlanDocument {
+    func dryRun(_ change: APIRequest) throws -> DryRunDocument {
         var request = change
         request.query["dry_run"] = "true"
         return try send(request).decode()

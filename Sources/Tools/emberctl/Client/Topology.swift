@@ -2,11 +2,6 @@
 
 import APIDocuments
 
-extension TopologyNodeDocument {
-    /// Where Redis clients connect, as `host:port`.
-    var address: String { Endpoint.authority(host, resp_port) }
-}
-
 extension ShardDocument {
     /// Whether it is one node that serves nothing.
     var isSpare: Bool { slot_count == 0 && replica_ids.isEmpty }
@@ -15,7 +10,13 @@ extension ShardDocument {
 extension TopologyDocument {
     func node(withID id: String) -> TopologyNodeDocument? { nodes.first { $0.id == id } }
 
+    /// Nil also for the empty shard of a spare, which the topology does not list.
     func shard(withID id: String) -> ShardDocument? { shards.first { $0.id == id } }
+
+    /// The ID of the shard's primary, or of the spare whose empty shard this is.
+    func primary(ofShard id: String) -> String? {
+        shard(withID: id)?.primary_id ?? nodes.first { $0.shard_id == id }?.id
+    }
 
     /// The node's address, or its short id if it has none.
     func name(ofNode id: String) -> String {
@@ -25,8 +26,7 @@ extension TopologyDocument {
 
     /// The shard's short id, and the address of its primary.
     func name(ofShard id: String) -> String {
-        "shard \(Format.id(id))"
-            + (shard(withID: id).map { " (\(name(ofNode: $0.primary_id)))" } ?? "")
+        "shard \(Format.id(id))" + (primary(ofShard: id).map { " (\(name(ofNode: $0)))" } ?? "")
     }
 
     /// Names a subject of the API, such as `node:ID`.

@@ -42,7 +42,7 @@ struct FormationCommand: ParsableCommand {
         func run() throws {
             let client = try options.client(fallback: addresses[0].api)
             let manifest = BootstrapRequestDocument(
-                nodes: addresses.map(\.joinAddress),
+                addresses: addresses.map(\.joinAddress),
                 replicas_per_shard: replicasPerShard,
                 write_spec: noSpec ? false : nil, keyspace: keyspace.member)
             var creation = Change(try APIRequest("POST", "/v1/cluster/bootstrap", json: manifest))
@@ -62,14 +62,14 @@ struct FormationCommand: ParsableCommand {
         }
 
         /// The members of the only shard, and then the spares that are added.
-        private static func roles(of plan: PlanDocument, in topology: TopologyDocument) -> Table {
+        private static func roles(of plan: DryRunDocument, in topology: TopologyDocument) -> Table {
             var table = Table(["NODE", "ROLE"])
             var named: Set<String> = []
             let roles =
                 ["assign_slots": "primary", "replicate": "replica", "add_node": "spare"]
                 as KeyValuePairs
             for (action, role) in roles {
-                for step in plan.plan where step.action == action {
+                for step in plan.steps where step.action == action {
                     let name = topology.name(ofSubject: step.subject)
                     if named.insert(name).inserted { table.add(plain: [name, role]) }
                 }
@@ -77,15 +77,16 @@ struct FormationCommand: ParsableCommand {
             return table
         }
 
-        private static func shards(of plan: PlanDocument, in topology: TopologyDocument) -> Table {
-            func label(_ step: PlanStepDocument) -> String {
+        private static func shards(of plan: DryRunDocument, in topology: TopologyDocument) -> Table
+        {
+            func label(_ step: DryRunStepDocument) -> String {
                 let zone = step.zone ?? ""
                 return topology.name(ofSubject: step.subject) + (zone.isEmpty ? "" : " (\(zone))")
             }
             var table = Table(["SLOTS", "PRIMARY", "REPLICAS"])
-            for step in plan.plan where step.action == "assign_slots" {
+            for step in plan.steps where step.action == "assign_slots" {
                 let primary = topology.name(ofSubject: step.subject)
-                let replicas = plan.plan.filter { $0.primary_address == primary }.map(label)
+                let replicas = plan.steps.filter { $0.primary_address == primary }.map(label)
                 table.add(plain: [
                     Format.slots(step.slots), label(step),
                     replicas.isEmpty ? "-" : replicas.joined(separator: ", "),

@@ -81,10 +81,10 @@ struct FunctionCommand: ParsableCommand {
             }
             load.whenEmpty = "The library \(name) is unchanged."
             let reply = try load.apply(with: options.client(), change, output: options.output)
-            guard let result = try reply?.decode(LibraryResultDocument.self) else { return }
-            let count = Format.count(result.library.functions.count, "function")
+            guard let result = try reply?.decode(LibraryDocument.self) else { return }
+            let count = Format.count(result.functions.count, "function")
             try options.output.print(result) { ["Loaded the library \(name), with \(count)."] }
-            warnOfPendingNodes(result.pending_node_ids, FunctionCommand.pendingNote)
+            warnOfPendingNodes(result.pending_node_ids ?? [], FunctionCommand.pendingNote)
         }
 
         /// The node checks the rest of the first line.

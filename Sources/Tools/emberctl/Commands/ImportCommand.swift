@@ -119,7 +119,7 @@ struct ImportCommand: ParsableCommand {
         // The dry run scans each source for some seconds.
         keyImport.request.timeout = .seconds(60)
         keyImport.describe = { plan, topology in
-            let steps = plan.plan.map { $0.line(in: topology) }
+            let steps = plan.steps.map { $0.line(in: topology) }
             return cutover ? steps + [OperationDocument.importCutOverStep] : steps
         }
         return keyImport

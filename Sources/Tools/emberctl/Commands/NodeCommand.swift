@@ -115,7 +115,7 @@ struct NodeCommand: ParsableCommand {
                     "make the node a replica of \(primary)")
             }
             join.describe = { plan, topology in
-                plan.plan.map { $0.line(in: topology) }
+                plan.steps.map { $0.line(in: topology) }
                     + ["make \(address.text) a replica of \(primary)"]
             }
             guard let response = try join.apply(with: client, change, output: options.output)
@@ -250,7 +250,7 @@ struct NodeCommand: ParsableCommand {
             var drain = Change(try APIRequest("POST", "/v1/drains", json: body))
             let moves = MovePlan(client: client)
             drain.describe = { plan, topology in
-                guard plan.plan.first?.action == "fail_over" else {
+                guard plan.steps.first?.action == "fail_over" else {
                     return moves.lines(of: plan, in: topology)
                 }
                 return ["hand \(topology.name(ofShard: member.shard_id)) over to a replica"]

@@ -150,7 +150,8 @@ struct ShardCommand: ParsableCommand {
         private func addMove(
             of shard: ShardDocument, in topology: TopologyDocument, to procedure: inout Procedure
         ) throws {
-            let empty = topology.shards.filter { $0.slot_count == 0 }.map(\.id)
+            let owners = Set(topology.shards.filter { $0.slot_count > 0 }.map(\.id))
+            let empty = Set(topology.nodes.map(\.shard_id)).subtracting(owners).sorted()
             let body = RebalanceRequestDocument(excluded_shard_ids: [shard.id] + empty)
             let request = try APIRequest("POST", "/v1/rebalances", json: body)
             let plan = try procedure.check(request)

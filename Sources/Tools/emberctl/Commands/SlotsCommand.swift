@@ -92,7 +92,7 @@ struct RebalanceCommand: ParsableCommand {
         rebalance.bind = { request, plan in
             try request.setBody(
                 RebalanceRequestDocument(
-                    plan: plan.plan, based_on_revision: plan.based_on_revision,
+                    steps: plan.steps, based_on_revision: plan.based_on_revision,
                     options: move.document))
         }
         try rebalance.start(with: client, change, follow, output: options.output)

@@ -71,12 +71,12 @@ struct TokenCommand: ParsableCommand {
             }
             creation.describe = { [lines] _, _ in lines }
             let reply = try creation.apply(with: options.client(), change, output: options.output)
-            guard let result = try reply?.decode(TokenResultDocument.self) else { return }
-            defer { warnOfPendingNodes(result.pending_node_ids) }
+            guard let result = try reply?.decode(TokenDocument.self) else { return }
+            defer { warnOfPendingNodes(result.pending_node_ids ?? []) }
             try deliver(result)
         }
 
-        private func deliver(_ result: TokenResultDocument) throws {
+        private func deliver(_ result: TokenDocument) throws {
             guard let secret = result.secret else {
                 throw CommandError(
                     "the token was created, but the response with its secret was lost",

@@ -127,9 +127,9 @@ struct UserCommand: ParsableCommand {
     private static func report(_ reply: APIResponse?, _ done: StyledText, _ output: OutputFormat)
         throws
     {
-        guard let result = try reply?.decode(UserResultDocument.self) else { return }
+        guard let result = try reply?.decode(UserDocument.self) else { return }
         try output.print(result) { [done] }
-        warnOfPendingNodes(result.pending_node_ids)
+        warnOfPendingNodes(result.pending_node_ids ?? [])
     }
 }
 

@@ -69,7 +69,7 @@ struct DevLauncher {
     private func bootstrap(at node: DevNode) throws {
         Terminal.note("Forming the cluster.")
         let manifest = BootstrapRequestDocument(
-            nodes: cluster.nodes.map(\.address),
+            addresses: cluster.nodes.map(\.address),
             replicas_per_shard: cluster.shape.replicas, keyspace: cluster.shape.keyspace.member)
         let request = try APIRequest(
             "POST", "/v1/cluster/bootstrap", query: ["wait": "5s"], json: manifest)
@@ -97,7 +97,7 @@ struct DevLauncher {
         let nodes = cluster.nodes
         let shardCount = cluster.shape.shardCount
         for (index, node) in nodes.enumerated() {
-            guard let own = shard(of: node) else {
+            guard let member = topology.nodes.first(where: { $0.address == node.address }) else {
                 if let spec, spec.replicas_per_shard < cluster.shape.replicas {
                     let change = SpecChangeDocument(replicas_per_shard: cluster.shape.replicas)
                     try client.send(APIRequest("PATCH", SpecCommand.path, json: change))
@@ -108,12 +108,12 @@ struct DevLauncher {
                 return "node \(node.number) is joining"
             }
             let shards = [shard(of: nodes[index % shardCount])].compactMap { $0 } + topology.shards
-            guard spec?.modes?.shape != "auto", own.slot_count == 0, own.replica_ids.isEmpty,
+            guard spec?.modes?.shape != "auto", member.role == "spare",
                 let wanted = shards.first(where: lacksReplica)
             else { continue }
             let request = ReplicationRequestDocument(primary_id: wanted.primary_id)
             try client.send(
-                APIRequest("PUT", "/v1/nodes/\(own.primary_id)/replication", json: request))
+                APIRequest("PUT", "/v1/nodes/\(member.id)/replication", json: request))
             return "node \(node.number) is becoming a replica"
         }
         return nil

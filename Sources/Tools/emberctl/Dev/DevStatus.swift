@@ -48,7 +48,7 @@ extension DevStatus {
             return Node(
                 number: node.number, address: node.address, api: cluster.url(of: node),
                 pid: processes[node.dataDirectory], id: member?.id, role: member?.role,
-                slots: member.flatMap { topology?.shard(withID: $0.shard_id)?.slots })
+                slots: member.map { topology?.shard(withID: $0.shard_id)?.slots ?? [] })
         }
     }
 

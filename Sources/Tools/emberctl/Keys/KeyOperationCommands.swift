@@ -51,7 +51,7 @@ struct KeyChangeOptions: ParsableArguments {
             var request = body
             request.database = plan.matches?.database
             let shards =
-                request.database == nil ? ", in \(Format.count(plan.plan.count, "shard"))" : ""
+                request.database == nil ? ", in \(Format.count(plan.steps.count, "shard"))" : ""
             let step: StyledText = "\(request.summary)\(shards)"
             guard let matches = plan.matches else { return [step] }
             let hint: StyledText = "more keys may match; 'emberctl keys count' gives the full count"

@@ -32,7 +32,7 @@ struct MaintenanceCommand: ParsableCommand {
         func document(_ client: APIClient) throws -> MaintenanceWindowRequestDocument {
             let ids = try nodes.map(Context.split)?.map { try client.node(named: $0).id }
             return MaintenanceWindowRequestDocument(
-                nodes: ids, host: host, zone: zone)
+                node_ids: ids, host: host, zone: zone)
         }
     }
 
@@ -77,18 +77,18 @@ struct MaintenanceCommand: ParsableCommand {
             let client = try options.client()
             let body = try scope.document(client)
             let plan = try client.dryRun(APIRequest("POST", WindowRequest.path, json: body))
-            let isSafe = plan.plan.isEmpty && plan.blockers.isEmpty
+            let isSafe = plan.steps.isEmpty && plan.blockers.isEmpty
             try options.output.print(plan) {
                 let topology = try client.topology()
                 let name = MaintenanceScopeDocument(body).text(in: topology)
                 let verdict = isSafe ? StyledText("safe", .green) : StyledText("not safe", .red)
                 var lines: [StyledText] = ["It is \(verdict) to stop \(name) now."]
                 for blocker in plan.blockers { lines.append("  \(blocker.message.inOurTerms)") }
-                if !plan.plan.isEmpty {
+                if !plan.steps.isEmpty {
                     lines.append(
                         "Before granting a maintenance window, the cluster would:")
                 }
-                for step in plan.plan { lines.append("  \(step.line(in: topology))") }
+                for step in plan.steps { lines.append("  \(step.line(in: topology))") }
                 return lines + plan.warningLines
             }
             guard isSafe else { throw CommandError(.failure) }
@@ -288,7 +288,7 @@ struct MaintenanceCommand: ParsableCommand {
             end.bind = { _, _ in }
             guard let reply = try end.apply(with: client, change, output: options.output)
             else { return }
-            try options.output.print(reply.decode(MaintenanceWindowDocument.self)) {
+            try options.output.print(reply.decode(ChangeResultDocument.self)) {
                 ["The maintenance window has ended."]
             }
         }

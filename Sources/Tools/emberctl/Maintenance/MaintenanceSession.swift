@@ -59,7 +59,7 @@ final class MaintenanceSession {
         let granted = held.first(where: \.isGranted) ?? held[0]
         // Renewals should not depend on a node that is about to stop.
         let topology = try client.topology()
-        for node in granted.nodes.compactMap(topology.node(withID:)) {
+        for node in granted.node_ids.compactMap(topology.node(withID:)) {
             client.demote(client.endpoint(of: node))
         }
         return granted
@@ -109,7 +109,9 @@ final class MaintenanceSession {
     ) throws {
         try wait(failure: "the nodes under maintenance are not back in service") {
             try checkHeld(maintenance)
-            let nodes = try client.nodesThroughLeader().filter { maintenance.nodes.contains($0.id) }
+            let nodes = try client.nodesThroughLeader().filter {
+                maintenance.node_ids.contains($0.id)
+            }
             let topology = try client.topology()
             var lacks = nodes.compactMap { $0.lack(in: topology, after: boots[$0.id]) }
             if lacks.isEmpty, let lack = try client.firstLack(of: nodes) {
@@ -128,7 +130,7 @@ final class MaintenanceSession {
 
     /// Ends a maintenance whose work is done. Throws if it was lost before.
     @discardableResult
-    func end(_ maintenance: MaintenanceWindowDocument) throws -> MaintenanceWindowDocument {
+    func end(_ maintenance: MaintenanceWindowDocument) throws -> ChangeResultDocument {
         try refresh(by: \.renewal)
         try checkHeld(maintenance)
         let reply = try client.send(APIRequest("DELETE", maintenance.path))
@@ -243,7 +245,7 @@ final class MaintenanceSession {
         guard maintenance.state == MaintenanceState.expired.rawValue else {
             let id = maintenance.shortID
             return CommandError(
-                maintenance.nodes.isEmpty
+                maintenance.node_ids.isEmpty
                     ? "maintenance window \(id) ended because its nodes have left the cluster"
                     : "maintenance window \(id) was ended by someone else")
         }
@@ -300,7 +302,7 @@ extension NodeDocument {
 extension [NodeDocument] {
     /// The boot epochs of the nodes of a maintenance, by their ids.
     func boots(of maintenance: MaintenanceWindowDocument) -> [String: UInt64] {
-        let covered = filter { maintenance.nodes.contains($0.id) }
+        let covered = filter { maintenance.node_ids.contains($0.id) }
         return Dictionary(covered.map { ($0.id, $0.boot_epoch ?? 0) }) { first, _ in first }
     }
 }

@@ -37,7 +37,7 @@ final class RollingRestart {
 
     /// The inherited maintenances that go on as they are, whatever the options of this run.
     private var adopted: [MaintenanceWindowDocument] {
-        inherited.filter { $0.isGranted && !$0.nodes.isEmpty }
+        inherited.filter { $0.isGranted && !$0.node_ids.isEmpty }
     }
 
     init(_ command: RollingRestartCommand, client: APIClient) throws {
@@ -59,7 +59,7 @@ final class RollingRestart {
         let done = own.filter {
             $0.state == MaintenanceState.ended.rawValue && $0.granted_at != nil
         }
-        pending = Set(nodes.map(\.id)).subtracting(done.flatMap(\.nodes))
+        pending = Set(nodes.map(\.id)).subtracting(done.flatMap(\.node_ids))
         inherited = own.filter(\.isOpen).reversed()
         report = Report(owner: owner, waves: [], skipped_node_count: nodes.count - pending.count)
     }
@@ -93,7 +93,7 @@ final class RollingRestart {
 
     /// Shows the waves and asks. Returns whether they are to be run.
     func review() throws -> Bool {
-        let waves = try adopted.map(\.nodes) + plan(after: adopted)
+        let waves = try adopted.map(\.node_ids) + plan(after: adopted)
         report.waves = waves
         guard !waves.isEmpty else {
             try output.print(report) { ["Nothing to do: \(report.owner) has restarted all nodes."] }
@@ -139,7 +139,7 @@ final class RollingRestart {
     /// The waves that follow these maintenances. They begin with the nodes that are down, which
     /// other waves may have to wait for.
     private func plan(after granted: [MaintenanceWindowDocument]) throws -> [[String]] {
-        let first = Set(granted.flatMap(\.nodes))
+        let first = Set(granted.flatMap(\.node_ids))
         let down = nodes.filter { $0.health != "alive" && !first.contains($0.id) }.map(\.id)
             .filter(pending.contains)
         let rest = try planner(without: first.union(down)).waves
@@ -167,7 +167,7 @@ final class RollingRestart {
 
     private func request(for wave: [String]) -> WindowRequest {
         let body = MaintenanceWindowRequestDocument(
-            nodes: wave, owner: report.owner,
+            node_ids: wave, owner: report.owner,
             ttl_ms: Int64(command.holding.ttl.duration.milliseconds), end_on_restart: false)
         return WindowRequest(body: body, options: command.change)
     }
@@ -229,7 +229,7 @@ final class RollingRestart {
     private func nextWave() throws -> MaintenanceWindowDocument? {
         do {
             return try session.waitForGrant {
-                if try newVotersRuleOut(session.held.map(\.nodes)) { throw OutdatedPlan() }
+                if try newVotersRuleOut(session.held.map(\.node_ids)) { throw OutdatedPlan() }
             }
         } catch is OutdatedPlan {
             try replan(after: [])
@@ -239,7 +239,7 @@ final class RollingRestart {
 
     private func restart(_ wave: MaintenanceWindowDocument) throws {
         nodes = try client.nodesThroughLeader()
-        let members = nodes.filter { wave.nodes.contains($0.id) }
+        let members = nodes.filter { wave.node_ids.contains($0.id) }
         let number = "\(report.waves.count + 1) of \(report.waves.count + session.held.count)"
         output.say("Wave \(number): restarting \(Format.count(members.count, "node")).")
         let codes = try session.run(members.count, limit: command.parallel ?? .max, under: wave) {
@@ -253,8 +253,8 @@ final class RollingRestart {
                 details: failures.map { "\(members[$0.key].address): exit code \($0.value)" })
         }
         try session.waitForNodes(of: wave, after: members.boots(of: wave))
-        pending.subtract(wave.nodes)
-        report.waves.append(wave.nodes)
+        pending.subtract(wave.node_ids)
+        report.waves.append(wave.node_ids)
     }
 
     // MARK: Planning again
@@ -264,7 +264,7 @@ final class RollingRestart {
         nodes = try client.nodesThroughLeader()
         let planner = try planner()
         let later = session.held.filter { $0.id != wave.id }
-        guard !later.allSatisfy({ $0.isOpen && planner.allows($0.nodes) }) else { return }
+        guard !later.allSatisfy({ $0.isOpen && planner.allows($0.node_ids) }) else { return }
         try replan(after: [wave])
     }
 

@@ -16,7 +16,7 @@ struct WindowRequest {
     }
 
     /// The steps before the grant. Its blockers are the reasons to wait, and those to refuse.
-    func plan(with client: APIClient) throws -> PlanDocument { try client.dryRun(request()) }
+    func plan(with client: APIClient) throws -> DryRunDocument { try client.dryRun(request()) }
 
     /// Shows the plan and asks. Returns whether the request is to be sent.
     func review(with client: APIClient, output: OutputFormat) throws -> Bool {
@@ -30,7 +30,7 @@ struct WindowRequest {
         let grant: StyledText =
             "grant a maintenance window for \(MaintenanceScopeDocument(body).text(in: topology))"
         var change = Change(try request())
-        change.describe = { plan, topology in plan.plan.map { $0.line(in: topology) } + [grant] }
+        change.describe = { plan, topology in plan.steps.map { $0.line(in: topology) } + [grant] }
         change.unplannedSteps = [grant]
         return try change.review(plan, as: change.lines(of: plan, in: topology), options, output)
     }
@@ -69,7 +69,7 @@ extension MaintenanceScopeDocument {
     private static let shownNodeLimit = 3
 
     init(_ request: MaintenanceWindowRequestDocument) {
-        self.init(nodes: request.nodes, host: request.host, zone: request.zone)
+        self.init(node_ids: request.node_ids, host: request.host, zone: request.zone)
     }
 
     func text(in topology: TopologyDocument) -> String { text(naming: topology.name(ofNode:)) }
@@ -78,7 +78,7 @@ extension MaintenanceScopeDocument {
     func text(naming name: (String) -> String) -> String {
         if let host { return "host \(host)" }
         if let zone { return "zone \(zone)" }
-        let ids = nodes ?? []
+        let ids = node_ids ?? []
         guard ids.count <= Self.shownNodeLimit else { return Format.count(ids.count, "node") }
         return ids.map(name).sorted().joined(separator: ", ")
     }
@@ -106,7 +106,7 @@ extension MaintenanceWindowDocument {
         var fields: [OperationText.Field] = [
             ("Id", "\(id)"), ("State", styledState), ("Owner", "\(owner)"),
             ("Scope", "\(scope.text(in: topology))"),
-            ("Nodes", "\(nodes.map(topology.name(ofNode:)).sorted().joined(separator: " "))"),
+            ("Nodes", "\(node_ids.map(topology.name(ofNode:)).sorted().joined(separator: " "))"),
         ]
         let times = [
             ("Requested", created_at), ("Granted", granted_at), ("Expires", expires_at),

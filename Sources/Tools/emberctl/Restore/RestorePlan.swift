@@ -17,7 +17,7 @@ struct RestorePlan {
     /// Nil if the settings stay as they are.
     private var settings: ClusterConfigChangeDocument?
     /// Nil before the first step.
-    private var plan: PlanDocument?
+    private var plan: DryRunDocument?
     private var warnings: [String] = []
     private var lines: [StyledText] = []
 
@@ -98,15 +98,15 @@ struct RestorePlan {
         if let database = mapping.database {
             lines.append("  \(mapping.source == .slots ? "into" : "of") database \(database)")
         }
-        for step in own.plan where mapping.target == .slots {
+        for step in own.steps where mapping.target == .slots {
             let shard = topology.name(ofSubject: step.subject)
             lines.append("  slots \(Format.slots(step.slots)) into \(shard)")
         }
         // The import runs already, and waits for the rest.
-        if own.plan.isEmpty {
-            let action = PlanStepDocument.Action.importKeys.rawValue
+        if own.steps.isEmpty {
+            let action = DryRunStepDocument.Action.importKeys.rawValue
             let subject = "upload:\(upload.document.name)"
-            own.plan = [PlanStepDocument(action: action, subject: subject, slots: [])]
+            own.steps = [DryRunStepDocument(action: action, subject: subject, slots: [])]
         }
         append(own)
     }
@@ -123,7 +123,7 @@ struct RestorePlan {
         return ["keep the cluster's current \(parts); to restore them too, use --with"]
     }
 
-    private func planKeys(under settings: ClusterConfigChangeDocument?) throws -> PlanDocument {
+    private func planKeys(under settings: ClusterConfigChangeDocument?) throws -> DryRunDocument {
         var body = importRequest
         body.settings = settings
         var request = try APIRequest("POST", "/v1/imports", json: body)
@@ -137,17 +137,17 @@ struct RestorePlan {
         var own = try client.dryRun(request)
         for index in own.blockers.indices { own.blockers[index].override = override }
         append(own)
-        guard !own.plan.isEmpty else { return }
+        guard !own.steps.isEmpty else { return }
         changes.append(request)
         lines.append(StyledText(line))
     }
 
-    private mutating func append(_ next: PlanDocument) {
+    private mutating func append(_ next: DryRunDocument) {
         guard plan != nil else {
             plan = next
             return
         }
-        plan?.plan += next.plan
+        plan?.steps += next.steps
         plan?.blockers += next.blockers
         plan?.warnings += next.warnings
     }

@@ -226,7 +226,7 @@ extension ClusterDocument {
         func share(_ part: Int, of whole: Int, _ noun: String) -> String {
             (part == whole ? "" : "\(Format.count(part)) of ") + Format.count(whole, noun)
         }
-        let alive = share(nodes.alive, of: node_count, "node") + " alive"
+        let alive = share(nodes_by_health.alive, of: node_count, "node") + " alive"
         let served = share(slots_served, of: slots_assigned + slots_unassigned, "slot") + " served"
         let facts =
             hasOneShard

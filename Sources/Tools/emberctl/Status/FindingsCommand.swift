@@ -103,7 +103,7 @@ enum Remedy {
             return read(DrainRequestDocument.self).map { "node drain \(short($0.node_id))" }
         case ("POST", "cluster", "") where id == "bootstrap":
             return read(BootstrapRequestDocument.self).map {
-                "cluster create " + $0.nodes.joined(separator: " ")
+                "cluster create " + $0.addresses.joined(separator: " ")
             }
         case ("POST", "failovers", ""):
             return read(FailoverRequestDocument.self).map {

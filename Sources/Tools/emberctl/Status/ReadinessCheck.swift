@@ -138,8 +138,9 @@ struct ReadinessCheck {
         let report: HealthReportDocument = try get("/v1/nodes/\(node.id)/health")
         var found = report.checks.filter { !$0.is_ok && !$0.is_advisory }.map { $0.message }
         let aliveCount = topology.nodes.count { $0.health == "alive" }
-        if view.nodes.alive != aliveCount {
-            found.append("the node sees \(view.nodes.alive) nodes alive instead of \(aliveCount)")
+        if view.nodes_by_health.alive != aliveCount {
+            found.append(
+                "the node sees \(view.nodes_by_health.alive) nodes alive instead of \(aliveCount)")
         }
         if requiresHealth, view.health != "healthy" {
             found.append(

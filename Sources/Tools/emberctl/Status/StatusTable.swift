@@ -13,12 +13,12 @@ struct StatusTable {
     init(_ status: ClusterStatus) {
         self.status = status
         usage = status.usage
-        covered = Set(status.maintenance_windows.filter(\.isGranted).flatMap(\.nodes))
+        covered = Set(status.maintenance_windows.filter(\.isGranted).flatMap(\.node_ids))
         let sorted = status.nodes.sorted {
             ($0.role, $0.host, $0.resp_port) < ($1.role, $1.host, $1.resp_port)
         }
         let members = Dictionary(grouping: sorted, by: \.shard_id)
-        let shards = status.shards.filter { members[$0.id]?.first?.role != "spare" }.sorted {
+        let shards = status.shards.sorted {
             ($0.slots.first?.start ?? .max, $0.id) < ($1.slots.first?.start ?? .max, $1.id)
         }
         let known = Set(shards.map(\.id))

@@ -93,8 +93,9 @@ struct WaitCommand: ParsableCommand {
             let cluster = try summary(for: check)
             let isUnhealthy = healthy && cluster.health != "healthy"
             var reasons = isUnhealthy ? cluster.failedChecks : []
-            if let nodes, cluster.nodes.alive < nodes {
-                reasons.insert("\(cluster.nodes.alive) of \(nodes) nodes are alive", at: 0)
+            if let nodes, cluster.nodes_by_health.alive < nodes {
+                reasons.insert(
+                    "\(cluster.nodes_by_health.alive) of \(nodes) nodes are alive", at: 0)
             }
             if isUnhealthy || !reasons.isEmpty { return .missed(firstGoal, reasons: reasons) }
             var plan: SpecPlanDocument?

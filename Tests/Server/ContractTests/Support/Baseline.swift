@@ -1,10 +1,13 @@
 import Foundation
 
-/// What a contract promises to clients of `/v1`, without its prose and examples.
+/// What a contract promises to clients of its stable operations, without its prose and examples.
 ///
 /// A *location* is an operation, a parameter, a body, a reply or a field. An object with a name in
 /// the contract stands once for requests (`in Name`) and once for replies (`out Name`), because
 /// their rules differ.
+///
+/// Beta operations and inputs promise nothing. A beta field of a stable reply may disappear, but
+/// while it is there, the reply must still be decodable by an old client.
 struct Baseline {
     typealias Facts = [String: JSONValue]
 
@@ -17,7 +20,7 @@ struct Baseline {
     // MARK: Reading a contract
 
     init(_ contract: Contract) {
-        for operation in contract.operations where operation.path.hasPrefix("/v1/") {
+        for operation in contract.operations where !operation.definition.isBeta {
             add(operation, of: contract)
         }
     }
@@ -32,6 +35,7 @@ struct Baseline {
         ]
         let shared = contract.document["paths"]?[operation.path]?["parameters"]?.array ?? []
         for parameter in (shared + (definition["parameters"]?.array ?? [])).map(contract.resolved) {
+            if parameter.isBeta, parameter["required"]?.bool != true { continue }
             let name = ["in", "name"].compactMap { parameter[$0]?.string }.joined(separator: ":")
             add(
                 parameter["schema"], at: "in \(location) > \(name)",
@@ -58,44 +62,51 @@ struct Baseline {
     }
 
     private mutating func add(
-        _ schema: JSONValue?, at location: String, isRequired: Bool = false, of contract: Contract
+        _ schema: JSONValue?, at location: String, isRequired: Bool = false, inBeta: Bool = false,
+        of contract: Contract
     ) {
         let isInput = location.hasPrefix("in ")
+        let isBeta = inBeta || schema?.isBeta == true
+        if isInput, isBeta, !isRequired { return }
         var (facts, name) = Self.flattened(schema, in: contract)
         if let name, facts["properties"] != nil {
-            let own = (isInput ? "in " : "out ") + name
+            let own = (isInput ? "in " : "out ") + name + (isBeta ? " (beta)" : "")
             if locations[own] == nil {
                 locations[own] = [:]
                 var object = facts
                 object["nullable"] = nil
-                add(.object(object), at: own, of: contract)
+                add(.object(object), at: own, inBeta: isBeta, of: contract)
             }
             facts = ["type": .string(name), "nullable": facts["nullable"] ?? .bool(false)]
         }
         let kept =
             ["type", "format", "enum", "nullable"]
             + (isInput
-                ? Self.lowerLimits + Self.upperLimits + ["pattern", "default"] : [])
+                ? Self.lowerLimits + Self.upperLimits + ["default"] : [])
         var own = facts.filter { kept.contains($0.key) }
-        if let known = facts["x-extensible-enum"] { own["enum"] = known }
+        if let known = facts["x-extensible-enum"], !isBeta { own["enum"] = known }
+        if isInput { own["pattern"] = JSONValue.object(facts).pattern }
+        if isBeta { own["beta"] = .bool(true) }
         if own["nullable"] == .bool(false) { own["nullable"] = nil }
         if isRequired { own["required"] = .bool(true) }
         if isInput, facts["additionalProperties"] == .bool(false) { own["closed"] = .bool(true) }
         for choice in facts["oneOf"]?.array ?? [] {
             let (inner, name) = Self.flattened(choice, in: contract)
             let label = name ?? inner["type"]?.string ?? "any"
-            add(choice, at: "\(location) > |\(label)", of: contract)
+            add(choice, at: "\(location) > |\(label)", inBeta: isBeta, of: contract)
         }
         locations[location] = own
         let required = facts["required"]?.strings ?? []
         for (field, schema) in facts["properties"]?.object ?? [:] {
             add(
                 schema, at: "\(location) > \(field)", isRequired: required.contains(field),
-                of: contract)
+                inBeta: isBeta, of: contract)
         }
-        if let items = facts["items"] { add(items, at: "\(location) > []", of: contract) }
+        if let items = facts["items"] {
+            add(items, at: "\(location) > []", inBeta: isBeta, of: contract)
+        }
         if let values = facts["additionalProperties"], values.object != nil {
-            add(values, at: "\(location) > *", of: contract)
+            add(values, at: "\(location) > *", inBeta: isBeta, of: contract)
         }
     }
 
@@ -123,6 +134,7 @@ struct Baseline {
         var found: [String] = []
         for (location, old) in locations {
             guard let facts = new.locations[location] else {
+                if old["beta"] != nil, old["required"] == nil { continue }
                 // The removal of its parent says it all.
                 if Self.parent(of: location).map({ new.locations[$0] != nil }) ?? true {
                     found.append("\(location): was removed")
@@ -169,7 +181,7 @@ struct Baseline {
                 if isTighter ?? true { changed.append(key) }
             }
         } else {
-            changed += ["required", "enum"].filter(lost) + ["nullable"].filter(gained)
+            changed += ["required", "enum"].filter(lost) + ["nullable", "beta"].filter(gained)
         }
         let removed = ["enum", "statuses", "headers"].flatMap { key -> [String] in
             guard let values = new[key]?.array else { return [] }

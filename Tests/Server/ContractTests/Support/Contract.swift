@@ -54,6 +54,33 @@ struct Contract: Sendable {
         return target.map(resolved) ?? .object(["unresolved": .string(reference)])
     }
 
+    /// The values and everything in them, with each reference followed once, and without examples.
+    ///
+    /// - Parameter skipsBeta: Leaves out what is marked as beta, and all that only it refers to.
+    func parts(of values: [JSONValue], skipsBeta: Bool = false) -> [JSONValue] {
+        var found: [JSONValue] = []
+        var seen = Set<String>()
+        var pending = values
+        while let value = pending.popLast() {
+            if let name = value["$ref"]?.string {
+                if seen.insert(name).inserted { pending.append(resolved(value)) }
+                continue
+            }
+            if skipsBeta, value.isBeta { continue }
+            found.append(value)
+            pending += value.array ?? []
+            pending += (value.object ?? [:]).filter { !$0.key.hasPrefix("example") }.values
+        }
+        return found
+    }
+
+    /// The schemas of the JSON replies with a status of 2xx.
+    func successSchemas(of operation: Operation) -> [JSONValue?] {
+        statuses(of: operation).filter { $0 < 300 }.map {
+            response(operation, status: $0)?["content"]?["application/json"]?["schema"]
+        }
+    }
+
     func schema(_ name: String) -> JSONValue {
         .object(["$ref": .string("#/components/schemas/\(name)")])
     }
@@ -121,4 +148,10 @@ struct Contract: Sendable {
 extension JSONValue {
     /// The values that a schema lists, whether its enum is closed or open.
     var knownValues: JSONValue? { self["enum"] ?? self["x-extensible-enum"] }
+
+    /// The pattern of a schema, whether or not generators see it.
+    var pattern: JSONValue? { self["pattern"] ?? self["x-ember-pattern"] }
+
+    /// Whether this operation, parameter or field is marked as beta.
+    var isBeta: Bool { self["x-stability"] == .string("beta") }
 }

@@ -18,10 +18,10 @@ extension Exchanges {
             ("verifyBackup", 202, .post(backup + "/verify", "")),
             ("verifyArchive", 202, .post("/v1/archive/verify", #"{"at":"latest"}"#)),
             ("startRestore", 202, .post("/v1/restores", keys)),
-            ("deleteBackup", 204, .delete(backup)),
+            ("deleteBackup", 200, .delete(backup)),
             ("setBackupSchedule", 201, .put(schedules + "/hourly", cron)),
             ("createRestorePoint", 201, .post(points, #"{"name":"now"}"#)),
-            ("deleteRestorePoint", 204, .delete("\(points)/\(StubArchive.point)")),
+            ("deleteRestorePoint", 200, .delete("\(points)/\(StubArchive.point)")),
         ]
         let others: [(String, Int, Request)] = [
             ("getArchive", 200, .get("/v1/archive")),
@@ -37,10 +37,12 @@ extension Exchanges {
             ("getBackupSchedule", 304, .get(nightly, ["If-None-Match": "*"])),
             ("getBackupSchedule", 404, .get(schedules + "/other")),
             ("setBackupSchedule", 200, .put(nightly, cron)),
-            ("deleteBackupSchedule", 204, .delete(nightly)),
+            ("deleteBackupSchedule", 200, .delete(nightly)),
             ("deleteBackupSchedule", 404, .delete(schedules + "/other")),
             ("listRestorePoints", 200, .get(points)),
             ("listRestorePoints", 404, .get(points + "?cluster_id=\(unknown)")),
+            ("getRestorePoint", 200, .get("\(points)/\(StubArchive.point)")),
+            ("getRestorePoint", 404, .get(points + "/other")),
             ("deleteRestorePoint", 404, .delete(points + "/other")),
             ("startRestore", 200, .post("/v1/restores?dry_run", #"{"at":"latest"}"#)),
             ("listRestores", 404, .get("/v1/restores?shard_id=eeee")),
@@ -52,8 +54,14 @@ extension Exchanges {
                 $0.follow { $0.refusal = .conflictingJob(job) }
             }
         }
+        let unfinished = [(200, ""), (202, "?wait=10ms")].map { status, query in
+            Exchange("getBackup", status, .get("/v1/backups/\(job)\(query)")) {
+                fillArchive($0)
+                start(.archive(ArchiveRequest(.backup(BackupRequest()))), $0)
+            }
+        }
         return (changes + others).map { Exchange($0, $1, $2, setUp: fillArchive) } + refused
-            + readsOfJob("Restore", "/v1/restores", runRestore) + dismissals
+            + readsOfJob("Restore", "/v1/restores", runRestore) + unfinished + dismissals
     }()
 
     @Sendable static func fillArchive(_ cluster: StubCluster) {

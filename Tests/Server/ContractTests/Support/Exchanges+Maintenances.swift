@@ -3,18 +3,18 @@ import EmberCluster
 
 extension Exchanges {
     /// The request that ``askForMaintenance(_:)`` stands for.
-    static let replicaMaintenance = #"{"nodes":["127.0.0.1:7004"],"owner":"ann"}"#
+    static let replicaMaintenance = #"{"node_ids":["127.0.0.1:7004"],"owner":"ann"}"#
 
     static let maintenances: [Exchange] = {
         let path = "/v1/maintenance_windows"
-        let body = "{\"nodes\":[\"\(node)\"]}"
+        let body = "{\"node_ids\":[\"\(node)\"]}"
         let own = "\(path)/\(job)"
         let cached = ["If-None-Match": "*"]
         let without: [(String, Int, Request)] = [
             ("startMaintenanceWindow", 202, .post(path, body)),
             ("startMaintenanceWindow", 200, .post(path + "?dry_run", body)),
-            ("startMaintenanceWindow", 404, .post(path, "{\"nodes\":[\"\(unknown)\"]}")),
-            ("startMaintenanceWindow", 422, .post(path, "{\"nodes\":[\"\(servingNode)\"]}")),
+            ("startMaintenanceWindow", 404, .post(path, "{\"node_ids\":[\"\(unknown)\"]}")),
+            ("startMaintenanceWindow", 422, .post(path, "{\"node_ids\":[\"\(servingNode)\"]}")),
             ("getMaintenanceWindow", 404, .get(own)), ("endMaintenanceWindow", 404, .delete(own)),
             ("renewMaintenanceWindow", 404, .post(own + "/renew", "")),
         ]

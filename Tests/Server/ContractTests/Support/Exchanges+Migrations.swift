@@ -118,15 +118,16 @@ extension Exchanges {
     static func readsOfJob(
         _ name: String, _ path: String, _ setUp: @escaping @Sendable (StubCluster) -> Void
     ) -> [Exchange] {
-        let get = "getOperation"
-        let one = "/v1/operations/\(job)"
-        return [
-            Exchange("list\(name)s", 200, .get(path + "?state=running"), setUp: setUp),
-            Exchange(get, 200, .get(one), setUp: setUp),
-            Exchange(get, 200, .get(one, ["Accept": "text/plain"]), setUp: setUp),
-            Exchange(get, 202, .get(one + "?wait=10ms"), setUp: setUp),
-            Exchange(get, 304, .get(one, ["If-None-Match": "*"]), setUp: setUp),
-            Exchange(get, 404, .get(one)),
-        ]
+        let reads = [("getOperation", "/v1/operations/\(job)"), ("get\(name)", "\(path)/\(job)")]
+        return [Exchange("list\(name)s", 200, .get(path + "?state=running"), setUp: setUp)]
+            + reads.flatMap { get, one in
+                [
+                    Exchange(get, 200, .get(one), setUp: setUp),
+                    Exchange(get, 200, .get(one, ["Accept": "text/plain"]), setUp: setUp),
+                    Exchange(get, 202, .get(one + "?wait=10ms"), setUp: setUp),
+                    Exchange(get, 304, .get(one, ["If-None-Match": "*"]), setUp: setUp),
+                    Exchange(get, 404, .get(one)),
+                ]
+            }
     }
 }

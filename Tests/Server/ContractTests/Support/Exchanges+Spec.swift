@@ -12,13 +12,13 @@ extension Exchanges {
             ("getSpecPlan", 404, .get(plan)), ("applySpecPlan", 422, .post(plan, "")),
             ("updateNode", 200, .patch("/v1/nodes/\(node)", #"{"is_leaving":true}"#)),
             ("addNode", 404, .post("/v1/nodes", #"{"address":"h:1","replica_of":"h:2"}"#)),
-            ("deletePause", 204, .delete("/v1/cluster/pauses/autopilot")),
+            ("deletePause", 200, .delete("/v1/cluster/pauses/autopilot")),
         ]
         let with: [(String, Int, Request)] = [
             ("getSpec", 200, .get(path)), ("getSpec", 304, .get(path, ["If-None-Match": "*"])),
             ("updateSpec", 200, .patch(path, #"{"shards":null,"hold_ms":0}"#)),
             ("updateSpec", 200, .patch(path + "?dry_run", body)),
-            ("deleteSpec", 204, .delete(path)), ("getSpecPlan", 200, .get(plan)),
+            ("deleteSpec", 200, .delete(path)), ("getSpecPlan", 200, .get(plan)),
             ("getSpecPlan", 202, .get(plan + "?wait=20ms")),
             ("applySpecPlan", 200, .post(plan + "?dry_run", "")),
         ]

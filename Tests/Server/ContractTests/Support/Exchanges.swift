@@ -40,7 +40,7 @@ enum Exchanges {
     static let failover = JobID(high: UInt64(StubCluster.created) << 16 | 0x7000, low: 1 << 63 | 8)
     static let joinBody = #"{"address":"127.0.0.1:7005"}"#
     static let manifest =
-        #"{"nodes":["127.0.0.1:7001","127.0.0.1:7002@17002"]}"#
+        #"{"addresses":["127.0.0.1:7001","127.0.0.1:7002@17002"]}"#
 
     static func assignment(_ ranges: String, shard: String = shard, epoch: Int? = nil) -> String {
         let epoch = epoch.map { ",\"expected_shard_epoch\":\($0)" } ?? ""
@@ -202,7 +202,7 @@ enum Exchanges {
             Exchange("setPause", 200, .put(path, pause)),
             Exchange("setPause", 200, .put(path + "?dry_run", pause)),
             Exchange("setPause", 404, .put("/v1/cluster/pauses/sleep", pause)),
-            Exchange("deletePause", 204, .delete(path)),
+            Exchange("deletePause", 200, .delete(path)),
             Exchange("deletePause", 200, .delete(path + "?dry_run")),
             Exchange("deletePause", 404, .delete("/v1/cluster/pauses/sleep")),
             Exchange("updateNode", 200, .patch("/v1/nodes/\(node)", rule)),
@@ -385,7 +385,7 @@ enum Exchanges {
             "updateConfig", 412,
             .patch("/v1/cluster/config", sync, ["If-Match": "\"3\""])
         ),
-        Exchange("cancelJoin", 204, .delete("/v1/cluster/join")) { cluster in
+        Exchange("cancelJoin", 200, .delete("/v1/cluster/join")) { cluster in
             var state = ClusterState(id: StubCluster.initialState.id)
             let address = StubCluster.address(0)
             _ = state.apply(
@@ -397,7 +397,7 @@ enum Exchanges {
         Exchange("cancelJoin", 404, .delete("/v1/cluster/join")) {
             $0.follow { $0.refusal = .notJoining }
         },
-        Exchange("removeNode", 204, .delete("/v1/nodes/\(emptyNode)")),
+        Exchange("removeNode", 200, .delete("/v1/nodes/\(emptyNode)")),
         Exchange("removeNode", 200, .delete("/v1/nodes/\(node)?dry_run=true")),
         Exchange("removeNode", 404, .delete("/v1/nodes/\(unknown)")),
         Exchange("removeNode", 412, .delete("/v1/nodes/\(emptyNode)", ["If-Match": "\"3\""])),

@@ -11,7 +11,8 @@ struct SchemaValidator {
         "type", "description", "enum", "pattern", "format", "minimum", "maximum", "minLength",
         "maxLength", "minItems", "maxItems", "items", "required", "properties", "nullable", "allOf",
         "oneOf", "additionalProperties", "default", "x-ember-problems", "x-extensible-enum",
-        "x-swift-type", "x-swift-default", "x-swift-writes-null", "discriminator",
+        "x-swift-type", "x-swift-default", "x-ember-always-sent", "x-ember-pattern",
+        "x-stability", "discriminator",
     ]
 
     /// What does not fit, each with its location; empty if the document fits.
@@ -87,7 +88,7 @@ struct SchemaValidator {
     }
 
     private func string(_ text: String, _ schema: JSONValue, _ location: String) -> [String] {
-        if let pattern = schema["pattern"]?.string {
+        if let pattern = schema.pattern?.string {
             guard let expression = try? Regex(pattern) else { return ["\(location): bad pattern"] }
             if text.firstMatch(of: expression) == nil {
                 return ["\(location): \(text) !~ \(pattern)"]

@@ -39,7 +39,7 @@ final class StubPersistence: KeyPersistence {
 extension Exchanges {
     static let setAside = [
         Exchange("listSetAside", 200, .get("/v1/set_aside")),
-        Exchange("deleteSetAside", 204, .delete("/v1/set_aside/\(StubPersistence.id)")),
+        Exchange("deleteSetAside", 200, .delete("/v1/set_aside/\(StubPersistence.id)")),
         Exchange("deleteSetAside", 404, .delete("/v1/set_aside/damaged-0000000000000001")),
     ]
 }

@@ -65,11 +65,7 @@ final class HTTPMetrics: Sendable {
     }
 
     private static func usualStatuses(_ method: HTTPMethod) -> [Int] {
-        switch method {
-        case .post: [200, 202]
-        case .delete: [204]
-        default: [200]
-        }
+        method == .post ? [200, 202] : [200]
     }
 
     func count(_ record: AccessRecord) {
