@@ -48,7 +48,7 @@ TTL_TOLERANCE_MS = 10_000
 
 def admits(operation, when):
     """Whether the record says that a write of this time may be lost."""
-    failover = operation["failover"]
+    failover = operation.get("failover")
     if operation["state"] != "succeeded" or not failover:
         return False
     if failover["lost_bytes"] == 0 and failover["lost_bytes_accuracy"] == "exact":

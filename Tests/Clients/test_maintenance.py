@@ -102,7 +102,7 @@ def served(pytestconfig):
         refusals = {text.split()[0] for ledger in ledgers for text in ledger.refusals}
         report(f"{len(watch.records)} handovers; the clients' errors began with {sorted(refusals)}")
         assert [job for job in watch.records.values()
-                if job["failover"] and job["failover"]["mode"] != "graceful"] == []
+                if "failover" in job and job["failover"]["mode"] != "graceful"] == []
         assert max(ledger.longest_wait for ledger in ledgers) <= bar
         assert "NOREPLICAS" not in refusals
 

@@ -234,7 +234,7 @@ class Cluster(Group):
     def acknowledge_failovers(self):
         """Without this, five failovers of a shard would block its next one."""
         for record in self.get("/v1/failovers")["operations"]:
-            if record["failover"] and not record["failover"]["is_acknowledged"]:
+            if "failover" in record and not record["failover"]["is_acknowledged"]:
                 self.post(f"/v1/failovers/{record['id']}/acknowledge")
 
     def make_token(self, name, role):

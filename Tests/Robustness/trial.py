@@ -238,7 +238,7 @@ class Trial:
         """Also acknowledges them, because five failovers of a shard would block its next one."""
         for job in self.cluster.get(
                 "/v1/failovers?page_size=20&consistency=linearizable")["operations"]:
-            record = job["failover"]
+            record = job.get("failover")
             if (job["state"] == "succeeded" and record["cause"] != "requested"
                     and job["id"] not in self.failovers):
                 self.cluster.post(f"/v1/failovers/{job['id']}/acknowledge")

@@ -97,7 +97,7 @@ enum DocumentRules {
 extension SourceFile {
     fileprivate typealias Reference = (line: Int, text: String)
 
-    fileprivate var lines: [String] { (1...lineCount).map(text(ofLine:)) }
+    var lines: [String] { (1...lineCount).map(text(ofLine:)) }
 
     fileprivate var links: [Reference] {
         lines.enumerated().flatMap { index, line in

@@ -62,6 +62,14 @@ import Testing
         expectNone(DocumentRules.references(in: repository.files))
     }
 
+    @Test func `the manual has one way to call curl`() throws {
+        let index = try #require(repository.files.first { $0.path == CurlRules.index })
+        let definition = CurlRules.definition(in: index)
+        try #require(!definition.isEmpty)
+        expectNone { CurlRules.otherCalls($0, definition: definition) }
+        expectNone(of: CurlRules.missingLink)
+    }
+
     @Test func `targets import in one direction`() {
         expectNone(of: ImportRules.imports)
     }

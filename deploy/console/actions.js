@@ -127,8 +127,8 @@ const rebalanceBy = (chosen) => ({
   ],
   request: ({ strategy, rate }) => post("/v1/rebalances", { strategy, options: rateOptions(rate) }),
   command: ({ strategy, rate }) => ["rebalance", "--by", strategy, ...option("--rate", rate)],
-  pin: ({ plan, based_on_revision }, { rate }) => ({
-    body: { plan, based_on_revision, options: rateOptions(rate) },
+  pin: ({ steps, based_on_revision }, { rate }) => ({
+    body: { steps, based_on_revision, options: rateOptions(rate) },
   }),
 });
 

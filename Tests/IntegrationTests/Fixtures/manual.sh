@@ -27,15 +27,18 @@ printf '#!/bin/bash\nEMBER_NODE=%q exec %q "$@" --base-port %q\n' \
 chmod +x deploy/local-cluster .build/release/emberctl
 export PATH=$PWD/.build/release:${3%/*}:$PATH TMPDIR=$PWD/tmp XDG_CONFIG_HOME=$PWD/config
 
-# Both programs take an error reply for a success. `curl -sf` checks the status itself.
+# Both programs take an error reply for a success. With these options, curl checks the status.
 redis-cli() { command redis-cli -e "$@"; }
 curl() {
-    [[ $1 != -sf ]] || { command curl "$@"; return; }
+    [[ $1 != -sf && $1 != --fail-with-body ]] || { command curl "$@"; return; }
     local status=0 headers=$TMPDIR/headers-$BASHPID
     command curl --dump-header "$headers" "$@" || status=$?
     sed -n 's/^HTTP[^ ]* \([45][0-9][0-9]\).*/\n@refused \1/p' "$headers" >&2
     return $status
 }
+
+# The reader has pasted the function `api` from the index. Its default port moves like all others.
+eval "$(sed -n "/^api() {$/,/^}$/{s/:8001/:$(($4 + 1000))/;p}" "$1/deploy/docs/README.md")"
 
 # Writes one key of each type, with names that begin with $2 and with the value $3, through port $1.
 write_all_types() {

@@ -129,7 +129,7 @@ import Testing
     }
 
     @Test func `the location of whatever is created can be read`() async throws {
-        let odd = Exchange("setUser", 201, .put("/v1/users/a%3Fb%25c", "{}"))
+        let odd = Exchange("setUser", 201, .put("/v1/users/a%3Fb%25c", "{}")) { $0.addUsers() }
         for exchange in Exchanges.all.filter({ $0.status == 201 }) + [odd] {
             try await RunningAPI.run { api in
                 exchange.setUp(api.cluster)
