@@ -255,6 +255,8 @@ def test_a_failed_location_is_shown_and_an_emptied_one_is_reset(page, cluster, l
     page.open("/backups", "Archiving has stopped")
     page.portraits("backups-diverged")
     page.open("/", "Archive diverged")
+    page.wait("$$('.finding .tools > *').map((one) => one.textContent).join()"
+              ".includes('See the archive,or,Reset archive')")
     page.act("Reset archive", "Reset the archive", ".finding")
     until(lambda: cluster.get("/v1/archive")["state"] == "ok")
     page.check_policy(page.origins)

@@ -2,7 +2,7 @@
 
     openapi.json       the contract, for CompatibilityTests and the generated client
     values.yaml        the default values of the Helm chart, for test_chart.py
-    names.txt          metrics, options of ember-node, and commands and options of emberctl
+    names.txt          the stable metrics, options of ember-node, and commands of emberctl
     KEYSPACE.tar.xz    the files of a cluster of one node:
         data/            its data directory after a crash
         archive/         its encrypted archive, with a backup and later writes
@@ -38,9 +38,15 @@ def replies(node, commands):
     return json.loads(json.dumps(pairs, default=lambda value: value.decode("latin-1")))
 
 
+def section(page, heading):
+    """The text of a page of the manual, from this heading to the next one."""
+    text = (REPOSITORY / "deploy/docs" / page).read_text()
+    return text.split(f"\n{heading}\n")[1].split("\n#")[0]
+
+
 def metric_names():
     """A node leaves out metrics without a sample, but the generated reference has all."""
-    page = (REPOSITORY / "deploy/docs/reference/metrics.md").read_text()
+    page = section("reference/metrics.md", "## Stable metrics")
     for name, kind, labels in re.findall(r"^\| `(\w+)` \| (\w+) \|([^|]*)\|", page, re.M):
         yield f"metric {name} {kind}"
         yield from (f"metric {name} label {label}" for label in re.findall(r"`(\w+)`", labels))
@@ -51,19 +57,31 @@ def node_names():
     return (f"ember-node {option}" for option in re.findall(r"^  (--[\w-]+)", usage, re.M))
 
 
-def emberctl_names(command, parents=()):
+def is_stable(entry):
+    """Whether the help shows this command or argument of emberctl without the mark of beta."""
+    return entry.get("shouldDisplay", True) and not entry.get("abstract", "").startswith("(beta)")
+
+
+def emberctl_commands(command=None, parents=()):
+    """Pairs of a command's words, such as "emberctl node list", and the parser's description."""
+    command = command or json.loads(run(product("emberctl"), "--experimental-dump-help"))["command"]
     path = (*parents, command["commandName"])
-    yield " ".join(path)
-    for argument in command.get("arguments", []):
-        for name in argument.get("names", []) if argument["shouldDisplay"] else []:
-            dashes = "--" if name["kind"] == "long" else "-"
-            yield " ".join([*path, dashes + name["name"]])
+    yield " ".join(path), command
     for subcommand in command.get("subcommands", []):
-        if subcommand.get("shouldDisplay", True):
-            yield from emberctl_names(subcommand, path)
+        yield from emberctl_commands(subcommand, path)
 
 
-def public_names():
+def emberctl_names():
+    for path, command in emberctl_commands():
+        if not is_stable(command):
+            continue
+        yield path
+        for argument in filter(is_stable, command.get("arguments", [])):
+            for name in argument.get("names", []):
+                dashes = "--" if name["kind"] == "long" else "-"
+                yield f"{path} {dashes}{name['name']}"
+
+
+def stable_names():
     """The lines of names.txt for this build."""
-    usage = json.loads(run(product("emberctl"), "--experimental-dump-help"))
-    return {*metric_names(), *node_names(), *emberctl_names(usage["command"])}
+    return {*metric_names(), *node_names(), *emberctl_names()}

@@ -13,7 +13,7 @@ import sys
 import tarfile
 import tempfile
 
-from Tests.Compatibility.fixtures import HERE, KEYSPACES, node_settings, public_names, replies
+from Tests.Compatibility.fixtures import HERE, KEYSPACES, node_settings, stable_names, replies
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import wait_until
 from Tests.Harness.servers import Node
@@ -148,10 +148,11 @@ def record_cluster(keyspace, files, tarball):
 
 
 def record_interfaces(result):
-    names = public_names()
+    names = stable_names()
     with Node() as node:
         (result / "openapi.json").write_bytes(node.read("/openapi.json"))
-        for metric in re.findall(r"^# TYPE (.*)", node.read("/metrics").decode(), re.M):
+        scrape = node.read("/metrics").decode()
+        for metric in re.findall(r"^# HELP \w+ (?!\(beta\)).*\n# TYPE (.*)", scrape, re.M):
             if f"metric {metric}" not in names:
                 sys.exit(f"deploy/docs/reference/metrics.md lacks '{metric}'. Regenerate it first.")
     (result / "names.txt").write_text("\n".join(sorted(names)) + "\n")

@@ -4,11 +4,21 @@ If a test fails, fix the code. Users have such files, so never record a release'
 """
 
 import json
+import re
 import shutil
 
 import pytest
 
-from Tests.Compatibility.fixtures import KEYSPACES, RELEASES, node_settings, public_names, replies
+from Tests.Compatibility.fixtures import (
+    KEYSPACES,
+    RELEASES,
+    emberctl_commands,
+    is_stable,
+    node_settings,
+    replies,
+    section,
+    stable_names,
+)
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.servers import Node
 from Tests.Harness.tools import product, run
@@ -68,10 +78,18 @@ def test_the_first_release_has_fixtures():
     assert "0.8.0" in [path.name for path in RELEASES]
 
 
-def test_no_metric_command_or_option_is_removed(release):
+def test_no_stable_metric_command_or_option_is_removed(release):
     recorded = set((release / "names.txt").read_text().splitlines())
     assert {line.split()[0] for line in recorded} == {"metric", "ember-node", "emberctl"}
-    assert sorted(recorded - public_names()) == []
+    assert sorted(recorded - stable_names()) == []
+
+
+def test_a_command_is_marked_as_beta_unless_the_manual_promises_it():
+    rows = re.findall(r"^\|.*\|(.*)\|$", section("compatibility.md", "### emberctl"), re.M)
+    promised = {f"emberctl {name}" for name in re.findall(r"`(.*?)`", "".join(rows))}
+    groups = {name.rpartition(" ")[0] for name in promised}
+    unmarked = {path for path, command in emberctl_commands() if is_stable(command)}
+    assert unmarked == promised | groups
 
 
 def test_a_node_starts_on_the_data_directory(files, expected):

@@ -58,9 +58,13 @@ function cardOf(isIncluded) {
   );
 }
 
+const withOr = (parts) => parts.map((part, index) => [index > 0 && muted("or"), part]);
+
 function finding(found) {
   const { id, code, severity, subject, started_at, evidence, remedy, commands, requests } = found;
   const advice = `${capitalized(withAddresses(remedy))}.`;
+  const joined = found.commands_kind === "alternatives" ? withOr : (parts) => parts;
+  const controls = (requests ?? []).map((request) => remedyControl(request, advice));
   return el(
     `div.finding.${toneOf(severity)}`,
     { key: id },
@@ -75,11 +79,9 @@ function finding(found) {
       ),
       el("p", `${capitalized(withAddresses(evidence))}.`),
       el("p.muted", advice),
-      commands.length > 0 && el("details", el("summary", "Commands"), commands.map(commandBlock)),
+      commands.length > 0 &&
+        el("details", el("summary", "Commands"), joined(commands.map(commandBlock))),
     ),
-    el(
-      "div.tools",
-      requests?.map((request) => remedyControl(request, advice)),
-    ),
+    el("div.tools", joined(controls.filter(Boolean))),
   );
 }

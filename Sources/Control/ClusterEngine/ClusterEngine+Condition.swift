@@ -67,6 +67,7 @@ extension ClusterEngine {
         if disk.holdsClients { return "the disk is not responding" }
         if let thread = dataPath.stuck { return "\(thread.rawValue) is stuck" }
         if leaseKey == nil { return "the node is no longer a primary" }
+        if participant.isPaused { return "the node is handing its shard over to a replica" }
         if holder.hasBeenSilent(for: leaseLength, at: now), leader != nil {
             return "the process was paused or starved of CPU"
         }

@@ -193,10 +193,7 @@ struct EventLog {
         case .leaseGained: log.info("lease acquired")
         case .leaseEnded(let duration, let reason):
             log.notice(
-                """
-                lease ended: this node stops serving its slots until the Raft leader renews its \
-                lease
-                """,
+                "lease ended: this node stops serving its slots",
                 metadata: ["held_ms": .number(duration.wholeMilliseconds), "reason": "\(reason)"])
         case .leaderMissing(let asked):
             log.warning(

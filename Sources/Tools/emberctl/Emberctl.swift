@@ -12,7 +12,7 @@ struct Emberctl: ParsableCommand {
         abstract: "Manages an ember-cluster.",
         discussion: """
             Commands that change the cluster show a plan and ask for confirmation. Start with \
-            'emberctl status'.
+            'emberctl status'. Commands and options marked (beta) may change in any feature release.
 
             Exit codes:
             \(ExitStatus.allCases.map { "  \($0.rawValue): \($0.meaning)" }.joined(separator: "\n"))

@@ -24,7 +24,7 @@ import Testing
         replica.apply(.automate(.specify(ClusterSpec(replicasPerShard: 1))))
         let leave = Finding.Command.request(
             method: "PATCH", path: "/v1/nodes/\(node(3))", body: #"{"is_leaving": true}"#)
-        #expect(findings(replica.view).map(\.commands) == [[leave]])
+        #expect(findings(replica.view).map(\.commands.all) == [[leave]])
         replica.health[3] = .dead
         #expect(findings(replica.view) == [])
     }

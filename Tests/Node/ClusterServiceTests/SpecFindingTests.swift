@@ -45,6 +45,21 @@ struct SpecFindingTests {
         #expect(await findings(cluster(replicas: [2, 1, 1])) == [])
     }
 
+    @Test func `a cluster on one machine gets no warning about its hosts`() throws {
+        var draft = ViewDraft(replicas: [1, 1, 1])
+        func finding() throws -> Finding {
+            var rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 0)
+            rules.plan = plan(with: .tooFewDomains, "crowded")
+            return try #require(rules.findings(.specBlocked).first)
+        }
+        #expect(try finding().severity == .warning)
+        var description = NodeDescription()
+        description.host = "laptop"
+        for number in 1...6 { draft.apply(.describeNode(node(number), description)) }
+        #expect(try finding().severity == .info)
+        #expect(try finding().remedy.hasPrefix("add a node on another host"))
+    }
+
     @Test func `a plan that waits for a decision on lost keys has a finding`() {
         let view = cluster(replicas: [1, 1, 1]).view
         var rules = FindingRules(view, ClusterSummary(view), wallTime: 0)
@@ -58,7 +73,7 @@ struct SpecFindingTests {
         let found = await findings(draft)
         #expect(found.map(\.id) == ["spec_blocked:cluster:\(draft.state.id):needs_nodes"])
         #expect(found.first?.evidence.hasSuffix("one more node in another zone") == true)
-        #expect(found.first?.commands == [FindingRules.addNode])
+        #expect(found.first?.commands.all == [FindingRules.addNode])
     }
 
     @Test func `a replica that is down is a part of the blocker only after the wait`() async {
@@ -68,7 +83,7 @@ struct SpecFindingTests {
         let service = ClusterService(control)
         let early = await findings(of: service)
         #expect(early.map(\.code) == [.nodeDown])
-        #expect(early.first?.commands == [FindingRules.showPlan])
+        #expect(early.first?.commands.all == [FindingRules.showPlan])
         #expect(control.published.plans.awaitsMember)
         control.advance(by: .seconds(30))
         let late = await findings(of: service)
@@ -79,10 +94,10 @@ struct SpecFindingTests {
     @Test func `a repair is left to the autopilot, or advised`() async {
         let automatic = await findings(cluster(replicas: [2, 1, 0]))
         #expect(automatic.map(\.code) == [.replicasMissing])
-        #expect(automatic.first?.commands == [FindingRules.showPlan])
+        #expect(automatic.first?.commands.all == [FindingRules.showPlan])
         let advised = await findings(cluster(replicas: [2, 1, 0]) { $0.shapeMode = .advise })
         #expect(advised.map(\.code) == [.stepsAdvised])
-        #expect(advised.first?.commands.last == FindingRules.applyPlan)
+        #expect(advised.first?.commands.all.last == FindingRules.applyPlan)
     }
 
     @Test func `a pause explains a repair that does not start`() async {
@@ -159,7 +174,7 @@ struct SpecFindingTests {
         let found = await findings(draft)
         #expect(found.map(\.severity) == [.info])
         let path = "/v1/maintenance_windows/\(id)"
-        #expect(found.first?.commands == [.request(method: "GET", path: path)])
+        #expect(found.first?.commands.all == [.request(method: "GET", path: path)])
     }
 
     @Test func `the loss of a zone is one finding of bounded length`() async {
@@ -240,7 +255,7 @@ struct SpecFindingTests {
             code: .impairmentPersists, goal: goal, subject: "shard:\(shard(3))", message: "again")
         var rules = FindingRules(draft.view, ClusterSummary(draft.view), wallTime: 10)
         rules.plan = ClusterPlan(blockers: [blocker])
-        #expect(rules.findings(.nodeImpaired).map(\.commands) == [[FindingRules.showPlan]])
+        #expect(rules.findings(.nodeImpaired).map(\.commands.all) == [[FindingRules.showPlan]])
     }
 
     @Test(arguments: [Outage.Kind.memoryFull, .diskFull])

@@ -13,6 +13,7 @@ import Testing
             let finding = try await api.send(findings).json()["findings"]?[0]
             let body = #"{"at": "2026-10-02T09:14:05.120Z", "on_conflict": "keep"}"#
             #expect(finding?["requests"]?[0]?["body"]?.string == body)
+            #expect(finding?["commands_kind"]?.string == "alternatives")
             let metric = "ember_unresolved_flush_timestamp_seconds"
             #expect(try await api.send(.get("/metrics")).text.contains(metric))
             let dismissal = Request.delete("/v1/cluster/findings/keys_flushed:\(subject)")

@@ -1,4 +1,5 @@
 import Foundation
+import HTTPAdapter
 import TestKit
 import Testing
 
@@ -10,6 +11,8 @@ struct MetricsReferenceTests {
         var type: String
         var help: String
         var labels: [String] = []
+
+        var isStable: Bool { MetricsText.stableFamilies.contains(name) }
 
         mutating func add(labels more: [String]) {
             for label in more where !labels.contains(label) { labels.append(label) }
@@ -78,17 +81,22 @@ struct MetricsReferenceTests {
                 found[found.count - 1].type = fields[3]
             } else if !fields[0].contains("_bucket{") {
                 found[found.count - 1].add(
-                    labels: line.matches(of: /[{,](\w+)="/).map { String($0.1) })
+                    labels: line.matches(of: /(\w+)="/).map { String($0.1) })
             }
         }
         return found
     }
 
-    @Test func `the reference of the metrics is current`() throws {
-        let rows = try Self.families.get().map { family -> [String] in
+    private static func table(of families: [Family]) -> String {
+        let rows = families.map { family -> [String] in
             let labels = family.labels.map { "`\($0)`" }.joined(separator: ", ")
             return ["`\(family.name)`", family.type, labels, family.help]
         }
+        return ReferencePage.table([["name", "type", "labels", "meaning"]] + rows)
+    }
+
+    @Test func `the reference of the metrics is current`() throws {
+        let families = try Self.families.get()
         try ReferencePage(name: "metrics.md").expect(
             """
             # Metrics
@@ -107,7 +115,19 @@ struct MetricsReferenceTests {
             - A gauge whose description starts with "Whether" is 1 or 0.
             - A histogram has the series `_bucket`, `_sum` and `_count`.
 
-            \(ReferencePage.table([["name", "type", "labels", "meaning"]] + rows))
+            ## Stable metrics
+
+            These metrics [keep their names, types and labels](../compatibility.md#metrics) in later
+            releases. Prefer them in your own alerts and dashboards.
+
+            \(Self.table(of: families.filter(\.isStable)))
+
+            ## Beta metrics
+
+            Any feature release may change or remove these metrics. In a scrape, their `HELP` text
+            starts with "(beta)".
+
+            \(Self.table(of: families.filter { !$0.isStable }))
 
             """)
     }
@@ -123,11 +143,18 @@ struct MetricsReferenceTests {
         #expect(families.filter(\.help.isEmpty) == [])
     }
 
-    @Test func `a scrape has the types, labels and meanings of the reference`() async throws {
+    @Test func `a scrape has the types, labels, meanings and stability of the reference`()
+        async throws
+    {
         try await RunningAPI.run { api in
             let found = Self.scraped(try await api.send(.get("/metrics")).text)
             #expect(found.count > 50)
-            #expect(try Set(found).subtracting(Self.families.get()) == [])
+            let expected = try Self.families.get().map { family in
+                var family = family
+                if !family.isStable { family.help = "(beta) " + family.help }
+                return family
+            }
+            #expect(Set(found).subtracting(expected) == [])
         }
     }
 }

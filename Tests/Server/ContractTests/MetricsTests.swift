@@ -175,10 +175,10 @@ import Testing
         page.family("empty", .gauge, "Help.")
         #expect(
             page.text == """
-                # HELP a_total Help.
+                # HELP a_total (beta) Help.
                 # TYPE a_total counter
                 a_total{x="q\\"b\\\\n\\nend"} 3
-                # HELP t_seconds Help.
+                # HELP t_seconds (beta) Help.
                 # TYPE t_seconds histogram
                 t_seconds_bucket{le="0.1"} 1
                 t_seconds_bucket{le="1.0"} 3

@@ -60,8 +60,9 @@ struct ProblemReferenceTests {
     }
 
     @Test func `the reference of the findings is current, and explains every code`() throws {
-        let source = "Sources/Node/ClusterService/Findings/Finding.swift"
-        let meanings = try Self.docstrings(in: source)
+        let source = "Sources/Node/ClusterService/Findings/Finding"
+        let meanings = try Self.docstrings(in: source + ".swift")
+            .merging(Self.docstrings(in: source + "+Commands.swift")) { first, _ in first }
         func table(_ head: [String], _ rows: [[String]]) throws -> String {
             ReferencePage.table(
                 [head]
@@ -70,6 +71,8 @@ struct ProblemReferenceTests {
         }
         let severities = try table(
             ["severity", "meaning"], Finding.Severity.allCases.map { [$0.rawValue] })
+        let kinds = try table(
+            ["kind", "meaning"], Finding.Commands.Kind.allCases.map { [$0.rawValue] })
         let codes = try table(
             ["code", "severity", "meaning"],
             Finding.Code.allCases.map { [$0.rawValue, $0.severity.rawValue] })
@@ -85,6 +88,13 @@ struct ProblemReferenceTests {
             \(codes)
 
             \(severities)
+
+            The field `commands_kind` says how the `commands` of a finding belong together. It
+            applies to `requests` too. `emberctl` and the console show "or" between alternatives.
+            Read the `remedy` before you run a command, because it may name a condition, or a fix
+            for which there is no command.
+
+            \(kinds)
 
             """)
     }

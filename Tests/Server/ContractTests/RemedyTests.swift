@@ -44,6 +44,25 @@ import Testing
         }
     }
 
+    @Test(arguments: Finding.Code.allCases)
+    func `a command that accepts a loss is an alternative, and not a step`(code: Finding.Code)
+        async throws
+    {
+        try await RunningAPI.run { api in
+            _ = Provocation(api.cluster).provoke(code)
+            let reply = try await api.send(.get("/v1/cluster/findings?code=\(code.rawValue)"))
+            let finding = try #require(reply.json()["findings"]?[0])
+            let commands = finding["commands"]?.strings ?? []
+            func acceptsLoss(_ line: String) -> Bool {
+                line.contains("-X DELETE") || line.contains("/reset") || code == .archiveDamaged
+            }
+            let isChoice = commands.count > 1 && commands.contains(where: acceptsLoss)
+            #expect(finding["commands_kind"]?.string == (isChoice ? "alternatives" : "steps"))
+            // A script that sends the requests in order must not skip a step.
+            #expect(isChoice || [0, commands.count].contains(finding["requests"]?.array?.count))
+        }
+    }
+
     /// The stub would accept a change without a leader.
     @Test func `without a leader no finding offers a change`() async throws {
         try await RunningAPI.run { api in
@@ -56,7 +75,8 @@ import Testing
 }
 
 extension RunningAPI {
-    /// Sends the requests among the commands of a finding, in their order. Each must succeed.
+    /// Sends the requests among the commands of a finding, in their order. Each must succeed, so
+    /// alternatives are all tried too.
     func runCommands(of finding: JSONValue) async throws {
         let form = /curl -s (?:-X (\w+) )?'http:\/\/[^\/]+([^']+)'(?: --json '([^']+)')?/
         let lines = (finding["commands"]?.strings ?? []).filter { $0.hasPrefix("curl") }

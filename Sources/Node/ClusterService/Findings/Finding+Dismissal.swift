@@ -4,15 +4,25 @@
 import ClusterEngine
 package import EmberCluster
 
+extension Finding {
+    /// A finding about lost keys. The operator either recovers the keys or dismisses the finding.
+    ///
+    /// - Parameter recovery: Restores the keys, or shows what the operator needs to restore them.
+    init(
+        _ code: Code, of subject: String, since: Int64, _ evidence: String, remedy: String,
+        recovery: Command
+    ) {
+        let dismissal = Command.request(
+            method: "DELETE", path: "/v1/cluster/findings/\(Self.id(of: code, subject))")
+        self.init(
+            code, of: subject, since: since, evidence, remedy: remedy,
+            .alternatives([recovery, dismissal]))
+    }
+}
+
 extension FindingRules {
-    /// Leaves out the dismissed findings, and gives the others the request that dismisses them.
     func undismissed(_ findings: [Finding]) -> [Finding] {
-        findings.filter { !state.archive.dismissed.contains($0.subject) }.map { finding in
-            var finding = finding
-            let path = "/v1/cluster/findings/\(finding.id)"
-            finding.commands.append(.request(method: "DELETE", path: path))
-            return finding
-        }
+        findings.filter { !state.archive.dismissed.contains($0.subject) }
     }
 }
 

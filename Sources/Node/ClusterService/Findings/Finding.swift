@@ -66,6 +66,7 @@ package struct Finding: Hashable, Sendable {
         case replicaInPrimaryZone = "replica_in_primary_zone"
         /// The cluster cannot reach its spec without an operator: it lacks nodes, failure domains
         /// or room, too many nodes are down, a step has failed, or the autopilot is paused.
+        /// Only `info` if it merely lacks a second host.
         case specBlocked = "spec_blocked"
         /// Steps towards the spec wait for an operator, because their mode is `advise`. Only `info`
         /// if they concern primaries or load.
@@ -179,7 +180,7 @@ package struct Finding: Hashable, Sendable {
         }
     }
 
-    /// A step of a remedy. Words in capitals stand for what only the operator knows.
+    /// A part of a remedy. Words in capitals stand for what only the operator knows.
     package enum Command: Hashable, Sendable {
         /// A request to the REST API of any node, or of the node `to`. The body is JSON.
         case request(method: String, path: String, body: String? = nil, to: NodeID? = nil)
@@ -204,15 +205,15 @@ package struct Finding: Hashable, Sendable {
     package internal(set) var evidence: String
     /// What to do, as a clause.
     package let remedy: String
-    /// Carry out the remedy, in this order. Where no command can, they show more of the cause.
-    package internal(set) var commands: [Command]
+    /// They carry out the remedy. Where no command can, they show more of the cause.
+    package internal(set) var commands: Commands
     /// See ``part(of:adding:)``.
     var wholeIDs: [String] = []
     var clause: String?
 
     init(
         _ code: Code, of subject: String, since: Int64? = nil, _ evidence: String, remedy: String,
-        _ commands: [Command] = []
+        _ commands: Commands = .empty
     ) {
         self.code = code
         severity = code.severity

@@ -13,6 +13,9 @@ extension FindingRules {
     fileprivate static let firstWindowGrace: Int64 = 600_000
 
     private static let showArchive = Finding.Command.request(method: "GET", path: "/v1/archive")
+    /// Never a step, because a repair of the cause may make it unnecessary.
+    private static let resetArchive = Finding.Command.request(
+        method: "POST", path: "/v1/archive/reset")
 
     func archiveFindings(_ code: Finding.Code) -> [Finding] {
         guard state.archive.isOn else { return [] }
@@ -39,7 +42,7 @@ extension FindingRules {
                     full (a backup dry run tests access from each node); if you removed \
                     --archive-url on purpose, reset the archive
                     """,
-                [.request(method: "POST", path: "/v1/backups?dry_run=true")])
+                .only(.request(method: "POST", path: "/v1/backups?dry_run=true")))
         case .diverged:
             return Finding(
                 .archiveDiverged, of: cluster, "archiving has stopped: \(trouble.message)",
@@ -48,7 +51,7 @@ extension FindingRules {
                     --archive-url, stop any clone of this cluster that writes to the same \
                     location, and reset the archive to resume archiving
                     """,
-                [Self.showArchive, .request(method: "POST", path: "/v1/archive/reset")])
+                .alternatives([Self.showArchive, Self.resetArchive]))
         }
     }
 
@@ -61,7 +64,7 @@ extension FindingRules {
                 fix the reported error; if the archive location is full, raise its quota or \
                 delete backups
                 """,
-            [Self.showArchive])
+            .only(Self.showArchive))
     }
 
     private var archiveDamaged: Finding? {
@@ -72,7 +75,7 @@ extension FindingRules {
                 find out what deleted or changed the archive object, such as a bucket lifecycle \
                 rule; then put the object back, or accept the loss and create a new backup
                 """,
-            [Self.showArchive, .request(method: "POST", path: "/v1/backups")])
+            .alternatives([Self.showArchive, .request(method: "POST", path: "/v1/backups")]))
     }
 
     private var maintenanceFailed: Finding? {
@@ -83,7 +86,7 @@ extension FindingRules {
                 + "size of the archive"
             : "allow all nodes to list, read, write and delete objects in the archive location"
         return Finding(
-            .archiveMaintenanceFailed, of: cluster, error, remedy: remedy, [Self.showArchive]
+            .archiveMaintenanceFailed, of: cluster, error, remedy: remedy, .only(Self.showArchive)
         ).part(of: archiveCauses, adding: error)
     }
 
@@ -97,7 +100,7 @@ extension FindingRules {
                 the future, so a node's clock is or was wrong
                 """,
                 remedy: "correct the clocks of all nodes; if they were ahead, reset the archive",
-                [Self.showArchive, .request(method: "POST", path: "/v1/archive/reset")])
+                .alternatives([Self.showArchive, Self.resetArchive]))
         }
         let grace = end == nil ? Self.firstWindowGrace : state.windowGrace
         guard state.archivesStreams, let since = end ?? windowMissingSince, since < wallTime - grace
@@ -112,7 +115,7 @@ extension FindingRules {
             .archiveBehind, of: cluster, since: since + grace,
             fact + (cause.map { ", because \($0.clause)" } ?? ""),
             remedy: cause?.remedy ?? "see the logs of the leader and of the primaries",
-            [Self.showArchive]
+            .only(Self.showArchive)
         ).part(of: archiveCauses, adding: fact)
     }
 
@@ -172,7 +175,7 @@ extension FindingRules {
                     .backupFailed, of: "operation:\(job.id)", since: job.endedAt,
                     "\(work) has failed: \(error.clause)",
                     remedy: "fix the reported error, then create a new backup",
-                    [.request(method: "POST", path: "/v1/backups")]
+                    .only(.request(method: "POST", path: "/v1/backups"))
                 ).part(of: archiveCauses, adding: "\(work) has failed")
             }
         }
@@ -196,7 +199,7 @@ extension FindingRules {
                 fix the problem that delays the scheduled backup; the backup then continues \
                 automatically
                 """,
-            [.request(method: "GET", path: path)]
+            .only(.request(method: "GET", path: path))
         ).part(of: archiveCauses, adding: fact)
     }
 }

@@ -32,7 +32,7 @@ extension FindingRules {
                     they were reassigned, with on_conflict set to keep; to accept the loss, \
                     dismiss this finding
                     """,
-                [.request(method: "GET", path: "/v1/archive")])
+                recovery: .request(method: "GET", path: "/v1/archive"))
         }
     }
 }

@@ -17,7 +17,7 @@ extension FindingRules {
                 find the cause of the repeated failovers, then acknowledge the latest failover \
                 to enable automatic failover again
                 """,
-            [.request(method: "POST", path: "/v1/failovers/\(last)/acknowledge")])
+            .only(.request(method: "POST", path: "/v1/failovers/\(last)/acknowledge")))
     }
 
     var failoverDisabled: [Finding] {
@@ -27,7 +27,7 @@ extension FindingRules {
             Finding(
                 .failoverDisabled, of: cluster, "automatic failover is disabled",
                 remedy: "set the cluster setting automatic_failover to true",
-                [.request(method: "PATCH", path: "/v1/cluster/config", body: body)])
+                .only(.request(method: "PATCH", path: "/v1/cluster/config", body: body)))
         ]
     }
 
@@ -38,7 +38,7 @@ extension FindingRules {
                 .failoverPaused, of: cluster, since: pause.createdAt,
                 "failovers are paused by \(pause.createdBy): \(pause.reason)",
                 remedy: "resume failovers when you no longer need the pause",
-                [.request(method: "DELETE", path: "/v1/cluster/pauses/failover")])
+                .only(.request(method: "DELETE", path: "/v1/cluster/pauses/failover")))
         ]
     }
 }

@@ -23,10 +23,11 @@ extension FindingRules {
             Finding(
                 .keysFlushed, of: further.subject, since: further.times.lowerBound, evidence,
                 remedy: """
-                    look up the flush times in the audit log or in GET /v1/archive, and restore \
-                    to those times if you need the keys; then dismiss this finding
+                    to recover the keys, look up the flush times in the audit log or in GET \
+                    /v1/archive, and restore to those times; dismiss this finding after the \
+                    restore, or to accept the loss
                     """,
-                [.request(method: "GET", path: "/v1/audit?kind=change&action=flush")])
+                recovery: .request(method: "GET", path: "/v1/audit?kind=change&action=flush"))
         ]
     }
 
@@ -36,10 +37,11 @@ extension FindingRules {
         guard round.isArchived else {
             return Finding(
                 .keysFlushed, of: round.subject, since: round.time, evidence,
-                remedy:
-                    "continuous_archive was off, so restore the last backup before the flush if "
-                    + "you need the keys; then dismiss this finding",
-                [.request(method: "GET", path: "/v1/backups")])
+                remedy: """
+                    continuous_archive was off, so restore the last backup before the flush to \
+                    recover the keys; dismiss this finding after the restore, or to accept the loss
+                    """,
+                recovery: .request(method: "GET", path: "/v1/backups"))
         }
         var remedy = """
             restore to the time just before the flush (keys written since then are kept), or \
@@ -55,6 +57,6 @@ extension FindingRules {
         }
         return Finding(
             .keysFlushed, of: round.subject, since: round.time, evidence, remedy: remedy,
-            [.restore(at: round.time, round.database)])
+            recovery: .restore(at: round.time, round.database))
     }
 }

@@ -7,7 +7,7 @@ import GossipProtocol
 
 extension FindingRules {
     /// A way to take work off a node.
-    typealias Offer = (remedy: String, commands: [Finding.Command])
+    typealias Offer = (remedy: String, commands: Finding.Commands)
 
     func nodeImpaired(_ impairment: Impairment) -> Finding {
         let node = impairment.id
@@ -28,14 +28,14 @@ extension FindingRules {
                 see the autopilot's plan; the node that this node replaced had the same problem, \
                 so the autopilot waits before it tries again
                 """,
-                [Self.showPlan]
+                .only(Self.showPlan)
             )
         }
         let stopsWrites = !isReplica && impairment.cause == .diskFull
         return Finding(
             .nodeImpaired, of: "node:\(node)", since: state.impairments[node]?.noticedAt, evidence,
             remedy: impairment.cause.repair + (offer.map { ", or \($0.remedy)" } ?? ""),
-            offer?.commands ?? [Self.showChecks(of: node)]
+            offer?.commands ?? .only(Self.showChecks(of: node))
         ).part(of: stopsWrites ? refusal(.diskFull, in: state.nodes[node]?.shard) : [])
     }
 
@@ -49,7 +49,7 @@ extension FindingRules {
         return Finding(
             .clockSkew, of: "node:\(skew.id)", evidence,
             remedy: "synchronise the clock of the node's machine with NTP",
-            [.shell("timedatectl set-ntp true")])
+            .only(.shell("timedatectl set-ntp true")))
     }
 
     static func showChecks(of node: NodeID) -> Finding.Command {
@@ -67,19 +67,20 @@ extension FindingRules {
         }
         if state.nodes[node]?.isLeaving == true {
             return (
-                "see the autopilot's plan for what is needed to replace the node", [Self.showPlan]
+                "see the autopilot's plan for what is needed to replace the node",
+                .only(Self.showPlan)
             )
         }
         let leave = Finding.Command.request(
             method: "PATCH", path: "/v1/nodes/\(node)", body: #"{"is_leaving": true}"#)
-        return ("mark the node as leaving, so that a spare replaces it", [leave])
+        return ("mark the node as leaving, so that a spare replaces it", .only(leave))
     }
 
     /// Nil unless the node serves slots that another shard could take.
     func drainOffer(for node: NodeID) -> Offer? {
         let serving = servingShards
         guard serving.count > 1, serving.contains(where: { $0.primary == node }) else { return nil }
-        return ("drain the node", [Self.drain(node)])
+        return ("drain the node", .only(Self.drain(node)))
     }
 
     /// Names the replica, because a failover would prefer one that is in sync and lacks the keys.
@@ -92,7 +93,7 @@ extension FindingRules {
             keep the keys by promoting the replica with an unsafe failover, which loses the writes \
             that the primary has accepted since it lost the keys
             """
-        return (remedy, [failover])
+        return (remedy, .only(failover))
     }
 
     /// Nil unless the node serves slots, and a healthy replica could take over.
@@ -104,7 +105,7 @@ extension FindingRules {
         let handover = Finding.Command.request(
             method: "POST", path: "/v1/failovers?wait=60s",
             body: #"{"shard_id": "\#(shard.id)", "mode": "graceful"}"#)
-        return ("run a planned failover to \(name(successor))", [handover])
+        return ("run a planned failover to \(name(successor))", .only(handover))
     }
 }
 

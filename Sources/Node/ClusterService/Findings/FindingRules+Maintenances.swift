@@ -19,7 +19,7 @@ extension FindingRules {
                 since: maintenance.record.grant?.time,
                 "\(maintenance.owner) has a maintenance window open for \(names(absent))",
                 remedy: "wait until the maintenance is finished and the nodes are back in sync",
-                [.request(method: "GET", path: "/v1/maintenance_windows/\(maintenance.id)")])
+                .only(.request(method: "GET", path: "/v1/maintenance_windows/\(maintenance.id)")))
         }
     }
 
@@ -36,7 +36,7 @@ extension FindingRules {
                     contact the owner of the maintenance window and start the nodes; they are \
                     now treated as failed
                     """,
-                [.request(method: "GET", path: "/v1/maintenance_windows/\(maintenance.id)")])
+                .only(.request(method: "GET", path: "/v1/maintenance_windows/\(maintenance.id)")))
         }
     }
 

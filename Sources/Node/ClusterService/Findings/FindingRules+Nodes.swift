@@ -21,7 +21,7 @@ extension FindingRules {
         let finding = Finding(
             .nodeDown, of: "node:\(node.id)", since: healthChange(of: node.id), evidence,
             remedy: "restart the node, or fix its network; \(ifLost)",
-            health.isPresent ? [] : commands
+            health.isPresent ? .empty : commands
         ).lowered(to: .info, if: maintenance != nil)
         let domains = [domain("zone", node.zone), domain("host", node.host)]
         if state.role(of: node.id) == .primary {
@@ -34,27 +34,26 @@ extension FindingRules {
 
     private func remedy(
         forLoss node: ClusterNode, under maintenance: JobID?
-    ) -> (String, [Finding.Command]) {
+    ) -> (String, Finding.Commands) {
         if let maintenance {
             let show = Finding.Command.request(
                 method: "GET", path: "/v1/maintenance_windows/\(maintenance)")
-            return ("the node is not treated as failed until its maintenance window ends", [show])
+            return (
+                "the node is not treated as failed until its maintenance window ends", .only(show)
+            )
         }
         guard let shard = state.shards[node.shard] else {
-            return (
-                "the node does not belong to a shard",
-                []
-            )
+            return ("the node does not belong to a shard", .empty)
         }
         let hasSlots = !state.slots.slots(of: shard.id).isEmpty
         if hasSlots, shard.replicas.isEmpty {
             return (
-                "the node holds the only copy of its keys, so the cluster cannot replace it", []
+                "the node holds the only copy of its keys, so the cluster cannot replace it", .empty
             )
         }
         if hasSlots, !view.health(of: shard.primary).isPresent {
             return (
-                "the node cannot be replaced or removed until its shard has a primary again", []
+                "the node cannot be replaced or removed until its shard has a primary again", .empty
             )
         }
         if hasSlots || state.shapingSpec == nil, state.holdsLostKeys(node.id) {
@@ -62,31 +61,34 @@ extension FindingRules {
                 the node has keys that its primary has lost, so it is not replaced automatically; \
                 only if it is permanently lost, remove it with the override loses_keys
                 """
-            return (remedy, [])
+            return (remedy, .empty)
         }
         if state.shapingSpec == nil, view.mayHoldUnreportedKeys(node.id) {
             let remedy = """
                 the node may have keys that its shard has lost; only if the node is permanently \
                 lost, remove it with the override loses_keys
                 """
-            return (remedy, [])
+            return (remedy, .empty)
         }
         guard let spec = state.shapingSpec else {
             let removal = Finding.Command.request(method: "DELETE", path: "/v1/nodes/\(node.id)")
             let isRemovable = state.removalBlockers(of: node).isEmpty
-            return ("remove the node only if it is permanently lost", isRemovable ? [removal] : [])
+            return (
+                "remove the node only if it is permanently lost",
+                isRemovable ? .only(removal) : .empty
+            )
         }
         if state.isSpare(node.id), state.isNeededAsVoter(node.id) {
             let remedy = """
                 if the node is permanently lost, add a new node; the lost node remains a member \
                 until then, because removing it would reduce the number of voters
                 """
-            return (remedy, [Self.addNode])
+            return (remedy, .only(Self.addNode))
         }
         if let since = healthChange(of: node.id),
             wallTime - since > spec.repairWait.wholeMilliseconds
         {
-            return ("the autopilot's plan shows which repairs are possible", [Self.showPlan])
+            return ("the autopilot's plan shows which repairs are possible", .only(Self.showPlan))
         }
         // The planner removes a member that its shard needs only when a successor is in sync.
         let isNeeded = hasSlots && shard.replicas.count <= summary.wantedReplicaCount
@@ -96,7 +98,7 @@ extension FindingRules {
             the autopilot's plan \(isNeeded ? "replaces the node" : fate) once it has been down \
             for \(wait) s\(isNeeded ? ", if a spare is available" : "")
             """
-        return (clause, [Self.showPlan])
+        return (clause, .only(Self.showPlan))
     }
 
     func nodeMissing(_ record: FailureRecord) -> Finding {
@@ -111,7 +113,7 @@ extension FindingRules {
                 restart the node, or add a new node\(zone); to accept the smaller cluster, \
                 remove the lost node permanently
                 """,
-            [.request(method: "DELETE", path: "/v1/nodes/\(record.id)")])
+            .only(.request(method: "DELETE", path: "/v1/nodes/\(record.id)")))
     }
 
     var domainsDown: [Finding] { down("zone", by: \.zone) + down("host", by: \.host) }
@@ -127,7 +129,7 @@ extension FindingRules {
             var finding = Finding(
                 .domainDown, of: cluster, since: parts.compactMap(\.since).min(), evidence,
                 remedy: "check the power and the network of that \(kind), and start its nodes",
-                state.shapingSpec == nil ? [] : [Self.showPlan])
+                state.shapingSpec == nil ? .empty : .only(Self.showPlan))
             finding.id = Finding.id(of: .domainDown, domain(kind, name).subject)
             let zone = kind == "host" ? [domain("zone", nodes[0].zone)] : []
             let absent = nodes.filter { !view.health(of: $0.id).isPresent }

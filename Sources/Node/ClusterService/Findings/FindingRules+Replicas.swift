@@ -31,7 +31,7 @@ extension FindingRules {
                 the spec requests no replicas, so a shard becomes unavailable when its primary \
                 fails
                 """,
-                remedy: "raise replicas_per_shard in the spec", [Self.showSpec])
+                remedy: "raise replicas_per_shard in the spec", .only(Self.showSpec))
             return [finding.lowered(to: .info, if: true)]
         }
         let offers = spareOffers
@@ -52,7 +52,7 @@ extension FindingRules {
                         change the promotion rule of \(name(barred.node)) so that it can become \
                         the primary
                         """,
-                    [.request(method: "PATCH", path: "/v1/nodes/\(barred.node)", body: body)])
+                    .only(.request(method: "PATCH", path: "/v1/nodes/\(barred.node)", body: body)))
             }
             let offer = replicaOffer(to: shard, among: offers)
             let finding = Finding(
@@ -84,9 +84,11 @@ extension FindingRules {
         let link = Finding.Command.request(
             method: "GET", path: "/v1/shards/\(node.shard)/replication")
         if let down = nodeDown(node) {
-            return Finding(.replicaBehind, of: subject, down.evidence, remedy: down.remedy, [link])
-                .lowered(to: .info, if: down.severity == .info)
-                .part(of: [(.nodeDown, subject)])
+            return Finding(
+                .replicaBehind, of: subject, down.evidence, remedy: down.remedy, .only(link)
+            )
+            .lowered(to: .info, if: down.severity == .info)
+            .part(of: [(.nodeDown, subject)])
         }
         let evidence = "\(name(id)) is not in sync with its primary"
         if let cause = view.impairment(of: id).map(nodeImpaired) {
@@ -102,7 +104,7 @@ extension FindingRules {
                 wait for the replica to finish syncing; if it makes no progress, check its \
                 connection to the primary
                 """,
-            [link]
+            .only(link)
         ).part(of: refusal(.noReplica, in: node.shard), adding: evidence)
         return attributed(finding, toMaintenanceOf: id)
     }
@@ -129,7 +131,7 @@ extension FindingRules {
     /// How the shard gets another replica.
     func replicaOffer(
         to shard: Shard, among offers: [ShardID: NodeID]
-    ) -> (remedy: String, commands: [Finding.Command]) {
+    ) -> (remedy: String, commands: Finding.Commands) {
         let spare = offers[shard.id]
         if let spec = state.shapingSpec { return replicaOffer(by: spec, hasSpare: spare != nil) }
         let remedy =
@@ -166,13 +168,13 @@ extension FindingRules {
         }
         if isPlanned == true {
             return state.isAutomatic(.failureDomains, by: spec)
-                ? ("wait for the autopilot to separate the copies", [Self.showPlan])
-                : ("apply the autopilot's plan to separate the copies", [Self.applyPlan])
+                ? ("wait for the autopilot to separate the copies", .only(Self.showPlan))
+                : ("apply the autopilot's plan to separate the copies", .only(Self.applyPlan))
         }
         let limit =
             state.settings.durability == .sync
             ? "; with sync durability, the autopilot needs a spare to separate the copies" : ""
-        return ("add a spare on another host, or \(move)\(limit)", [Self.addNode])
+        return ("add a spare on another host, or \(move)\(limit)", .only(Self.addNode))
     }
 
     func replicasInPrimaryZone(_ shard: Shard) -> [Finding] {
@@ -190,7 +192,9 @@ extension FindingRules {
                     swap the shards of this replica and \(name(partner.replica)); both nodes \
                     will need a full sync
                     """
-                commands = attach(partner.replica, to: shard) + attach(replica, to: partner.shard)
+                commands = .steps([
+                    replicate(partner.replica, in: shard), replicate(replica, in: partner.shard),
+                ])
             }
             return Finding(
                 .replicaInPrimaryZone, of: "node:\(replica)",
@@ -234,10 +238,14 @@ extension FindingRules {
     }
 
     /// - Parameter node: Nil for a node that must be added first.
-    private func attach(_ node: NodeID?, to shard: Shard) -> [Finding.Command] {
-        let replicate = Finding.Command.request(
+    private func attach(_ node: NodeID?, to shard: Shard) -> Finding.Commands {
+        let replication = replicate(node, in: shard)
+        return node == nil ? .steps([Self.addNode, replication]) : .only(replication)
+    }
+
+    private func replicate(_ node: NodeID?, in shard: Shard) -> Finding.Command {
+        .request(
             method: "PUT", path: "/v1/nodes/\(node?.description ?? "HOST:PORT")/replication",
             body: #"{"primary_id": "\#(shard.primary)"}"#)
-        return node == nil ? [Self.addNode, replicate] : [replicate]
     }
 }

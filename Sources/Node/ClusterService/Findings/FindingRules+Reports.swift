@@ -48,7 +48,7 @@ extension FindingRules {
                 .diskNearlyFull, of: subject, since: since, evidence,
                 remedy:
                     "free up disk space on the node" + (offer.map { ", or \($0.remedy)" } ?? ""),
-                offer?.commands ?? [Self.showChecks(of: node)]
+                offer?.commands ?? .only(Self.showChecks(of: node))
             ).part(
                 of: (primary == nil ? refusal(.diskFull, in: shard?.id) : [])
                     + (isFull ? [(.nodeImpaired, subject)] : []))
@@ -67,13 +67,13 @@ extension FindingRules {
                     replace the certificate and key files; the node reloads them without a \
                     restart
                     """,
-                [.shell("cp NEW_KEY KEY_FILE && cp NEW_CERTIFICATE CERTIFICATE_FILE")])
+                .only(.shell("cp NEW_KEY KEY_FILE && cp NEW_CERTIFICATE CERTIFICATE_FILE")))
         default:
             guard age >= Self.checkGrace, !isFoundElsewhere(failure.check) else { return nil }
             var finding = Finding(
                 .nodeCheckFailed, of: subject, since: since, evidence,
                 remedy: "see the node's readiness check \(failure.check) and its log",
-                [.request(method: "GET", path: "/readyz?verbose", to: node)])
+                .only(.request(method: "GET", path: "/readyz?verbose", to: node)))
             finding.id += ":\(failure.check)"
             guard let shard, primary == nil, Self.checksOfServing.contains(failure.check) else {
                 return finding
@@ -108,10 +108,10 @@ extension FindingRules {
                     restart these nodes with a cluster secret and a bootstrap token; if you \
                     enabled the user 'default', give it a password
                     """,
-                [
+                .only(
                     .shell(
                         "ember-node --cluster-secret-file FILE --bootstrap-token-file FILE OPTIONS")
-                ]
+                )
             )
         ]
     }
@@ -128,7 +128,7 @@ extension FindingRules {
                 .mixedVersions, of: cluster,
                 "the nodes run different versions: \(parts.joined(separator: "; "))",
                 remedy: "finish the upgrade, one node at a time",
-                [.request(method: "GET", path: "/v1/cluster/feature_level")])
+                .only(.request(method: "GET", path: "/v1/cluster/feature_level")))
         ]
     }
 
@@ -144,7 +144,7 @@ extension FindingRules {
                 .reportsMissing, of: cluster,
                 "timed out waiting for a health report from \(names(silent))",
                 remedy: "query these nodes directly",
-                [.request(method: "GET", path: "/readyz?verbose", to: first)])
+                .only(.request(method: "GET", path: "/readyz?verbose", to: first)))
         ]
     }
 

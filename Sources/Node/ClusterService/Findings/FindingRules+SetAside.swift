@@ -46,14 +46,14 @@ extension FindingRules {
             .dataSetAside, of: "node:\(node)", since: since, evidence,
             remedy: """
                 if you need the saved keys, export them to the primary that owns their slots; \
-                then delete the set-aside entry
+                delete the set-aside entry after the export, or to discard the keys
                 """,
-            [
+            .alternatives([
                 .shell(
                     "ember-node --data-dir DIRECTORY --export-set-aside \(id) "
                         + "| redis-cli -h HOST -p PORT --pipe"),
                 .request(method: "DELETE", path: "/v1/set_aside/\(id)?node_id=\(node)"),
-            ])
+            ]))
         finding.id += ":\(id)"
         return finding
     }
@@ -65,7 +65,7 @@ extension FindingRules {
                 free up disk space on the node; if its shard has been given these slots back, do \
                 not stop the node until then, because the keys are only in its memory
                 """,
-            [Self.showChecks(of: node)])
+            .only(Self.showChecks(of: node)))
         finding.id += ":unsaved"
         return finding
     }

@@ -20,17 +20,29 @@ extension FindingRules {
         return PlanBlocker.Code.allCases.compactMap { code -> Finding? in
             let own = plan.blockers.filter { $0.code == code }
             let reported = leaderFailure(code.check)
-            guard let evidence = own.map(\.message).abridged ?? reported?.message,
+            guard var evidence = own.map(\.message).abridged ?? reported?.message,
                 let (remedy, commands) = remedy(for: code)
             else { return nil }
+            let host = code == .tooFewDomains ? onlyHost : nil
+            if let host {
+                evidence = "all nodes are on host \(host), so a shard's copies would fail together"
+            }
             var finding = Finding(
                 .specBlocked, of: cluster, since: own.isEmpty ? reported?.since : nil, evidence,
                 remedy: remedy, commands)
             finding.id = Finding.id(of: .specBlocked, blocker(code).subject)
             let isIntended = code == .paused && own.allSatisfy { $0.goal > .shards }
-            return finding.lowered(to: .info, if: isIntended)
+            return finding.lowered(to: .info, if: isIntended || host != nil)
                 .part(of: causes(of: code, own), adding: code == .needsNodes ? evidence : nil)
         }
+    }
+
+    private var hasZones: Bool { state.nodes.contains { !$0.zone.isEmpty } }
+
+    /// The host of a cluster on one machine, such as a local one. Such a cluster matches its spec.
+    private var onlyHost: String? {
+        let hosts = Set(state.nodes.filter { $0.address != .none }.map(\.host))
+        return hosts.count == 1 && !hasZones ? hosts.first : nil
     }
 
     /// The findings that explain all these blockers, which have the same code.
@@ -56,78 +68,79 @@ extension FindingRules {
                 .stepsAdvised, of: cluster, since: steps.isEmpty ? reported.first?.since : nil,
                 "the autopilot's plan has steps that an operator must apply: \(reasons)",
                 remedy: "review and apply the plan, or set mode to auto in the spec",
-                [Self.showPlan, Self.applyPlan]
+                .steps([Self.showPlan, Self.applyPlan])
             ).lowered(to: .info, if: !concernsShape)
         ]
     }
 
     /// Nil for what passes by itself, and for what the findings about slots report.
-    private func remedy(for code: PlanBlocker.Code) -> (String, [Finding.Command])? {
+    private func remedy(for code: PlanBlocker.Code) -> (String, Finding.Commands)? {
         switch code {
         case .waiting, .noPrimary, .slotsUnassigned: return nil
-        case .primaryLostKeys: return ("see the finding about that replica", [Self.showPlan])
+        case .primaryLostKeys: return ("see the finding about that replica", .only(Self.showPlan))
         case .needsNodes:
-            return ("add nodes, start the nodes that are down, or change the spec", [Self.addNode])
+            let remedy = "add nodes, start the nodes that are down, or change the spec"
+            return (remedy, .only(Self.addNode))
         case .tooFewDomains:
-            let isByHost = state.automation.spec?.failureDomain == .host
+            let isByHost = state.automation.spec?.failureDomain == .host || !hasZones
             let remedy =
                 isByHost
                 ? "add a node on another host, or correct the nodes' --host-label option"
                 : "add a node in another zone, or correct the nodes' --zone option"
-            return (remedy, [Self.addNode])
+            return (remedy, .only(Self.addNode))
         case .noRoom:
             let remedy = """
                 raise maxmemory, free up disk space (GET /v1/set_aside lists saved key files \
                 that you may no longer need), or add larger nodes
                 """
-            return (remedy, [Self.showPlan])
+            return (remedy, .only(Self.showPlan))
         case .noCandidate where !state.impairments.isEmpty:
             let remedy = "repair the impaired node, or give its shard a healthy replica"
-            return (remedy, [Self.showPlan])
+            return (remedy, .only(Self.showPlan))
         case .noCandidate where wantsNoReplicas:
             let remedy = "raise replicas_per_shard in the spec, or change its preferred_zones"
-            return (remedy, [Self.showSpec])
+            return (remedy, .only(Self.showSpec))
         case .noCandidate:
             let remedy = "change the promotion rule of a replica, or the spec's preferred_zones"
-            return (remedy, [Self.showPlan])
+            return (remedy, .only(Self.showPlan))
         case .tooManyDown:
             return (
                 "start or add nodes; automatic repair resumes when two thirds of the nodes are up",
-                [Self.addNode]
+                .only(Self.addNode)
             )
         case .paused where state.pause(of: .autopilot, at: wallTime) != nil:
             let resume = Finding.Command.request(
                 method: "DELETE", path: "/v1/cluster/pauses/autopilot")
-            return ("resume the autopilot when you no longer need the pause", [resume])
+            return ("resume the autopilot when you no longer need the pause", .only(resume))
         case .paused:
             let remedy = """
                 wait until the autopilot may move manually placed primaries and slots again, or \
                 shorten that delay with hold_ms in the spec
                 """
-            return (remedy, [Self.showSpec])
+            return (remedy, .only(Self.showSpec))
         case .stepFailed:
-            return ("fix the error that made the autopilot's step fail", [Self.showPlan])
+            return ("fix the error that made the autopilot's step fail", .only(Self.showPlan))
         case .risky:
             let remedy = """
                 see the autopilot's plan for why its next step would stop writes or lose keys, \
                 and fix the cause or change the spec; to accept losing keys, set the spec again \
                 with the override loses_keys
                 """
-            return (remedy, [Self.showPlan])
+            return (remedy, .only(Self.showPlan))
         case .impairmentPersists:
             let remedy = """
                 check whether the affected shard is too large or too busy for its nodes, and \
                 check the network of its primary
                 """
-            return (remedy, [Self.showPlan])
-        case .linkCut: return ("repair the network between these nodes", [Self.showPlan])
+            return (remedy, .only(Self.showPlan))
+        case .linkCut: return ("repair the network between these nodes", .only(Self.showPlan))
         case .hotSlot:
             let remedy = "use different hash tags to spread the hot slot's keys over more slots"
-            return (remedy, [Self.showPlan])
+            return (remedy, .only(Self.showPlan))
         case .needsShards:
             return (
                 "add nodes, and increase the number of shards in the spec",
-                [Self.addNode, Self.showSpec]
+                .steps([Self.addNode, Self.showSpec])
             )
         }
     }
@@ -174,22 +187,24 @@ extension FindingRules {
     /// How a shard gets another replica where a spec decides on the members.
     func replicaOffer(
         by spec: ClusterSpec, hasSpare: Bool
-    ) -> (remedy: String, commands: [Finding.Command]) {
+    ) -> (remedy: String, commands: Finding.Commands) {
         switch (state.isAutomatic(.copies, by: spec), hasSpare) {
         case (true, true):
             return (
-                "wait for the autopilot to assign a spare to the shard", [Self.showPlan]
+                "wait for the autopilot to assign a spare to the shard", .only(Self.showPlan)
             )
         case (true, false):
             return (
-                "add a node, which the autopilot will assign to the shard", [Self.addNode]
+                "add a node, which the autopilot will assign to the shard", .only(Self.addNode)
             )
         case (false, true):
             return (
-                "apply the autopilot's plan to assign a spare to the shard", [Self.applyPlan]
+                "apply the autopilot's plan to assign a spare to the shard", .only(Self.applyPlan)
             )
         case (false, false):
-            return ("add a node and apply the autopilot's plan", [Self.addNode, Self.applyPlan])
+            return (
+                "add a node and apply the autopilot's plan", .steps([Self.addNode, Self.applyPlan])
+            )
         }
     }
 

@@ -30,7 +30,7 @@ extension FindingRules {
             lease returns to lease_ms by itself within 30 minutes after the stalls have ended
             """
         let show = Finding.Command.shell("emberctl status")
-        return [Finding(.leaseRaised, of: cluster, evidence, remedy: remedy, [show])]
+        return [Finding(.leaseRaised, of: cluster, evidence, remedy: remedy, .only(show))]
     }
 
     /// One finding names all nodes, because one change can put them all in conflict.
@@ -42,7 +42,7 @@ extension FindingRules {
         if !others.isEmpty { evidence += "; also affected: \(names(others))" }
         let remedy = "raise lease_ms, or restart these nodes with a lower --election-timeout-ms"
         let raise = Finding.Command.shell("emberctl config set lease_ms=MILLISECONDS")
-        return [Finding(.leaseTooShort, of: cluster, evidence, remedy: remedy, [raise])]
+        return [Finding(.leaseTooShort, of: cluster, evidence, remedy: remedy, .only(raise))]
     }
 
     /// One finding for the cluster, with the delays of the node that needs the longest lease.
@@ -67,7 +67,7 @@ extension FindingRules {
                 much and a longer lease delays every failover
                 """
             let checks = Self.showChecks(of: worst.node)
-            return [Finding(.leaseAtRisk, of: cluster, evidence, remedy: remedy, [checks])]
+            return [Finding(.leaseAtRisk, of: cluster, evidence, remedy: remedy, .only(checks))]
         }
         let length = LeaseRisk.fittingLease(in: worst.message).map { "\($0)" } ?? "MILLISECONDS"
         let setting = isAtMaximum ? "max_lease_ms" : "lease_ms"
@@ -75,7 +75,7 @@ extension FindingRules {
             fix the cause of the delays, such as a CPU limit or a slow network, or raise \(setting)
             """
         let raise = Finding.Command.shell("emberctl config set \(setting)=\(length)")
-        return [Finding(.leaseAtRisk, of: cluster, evidence, remedy: remedy, [raise])]
+        return [Finding(.leaseAtRisk, of: cluster, evidence, remedy: remedy, .only(raise))]
     }
 
     private func timingFailures(_ code: Finding.Code) -> [(node: NodeID, message: String)] {

@@ -136,7 +136,7 @@ package struct FindingRules: Sendable {
     /// The last remedy for a shard that is short of memory.
     ///
     /// - Parameter keys: How the clause names them.
-    func relief(of keys: String) -> (remedy: String, commands: [Finding.Command]) {
+    func relief(of keys: String) -> (remedy: String, commands: Finding.Commands) {
         let usage = Finding.Command.request(method: "GET", path: "/v1/nodes/stats")
         guard !state.hasDatabases else {
             return (
@@ -144,18 +144,15 @@ package struct FindingRules: Sendable {
                 create a sharded cluster (keyspace 'slots') and restore a backup of database 0 \
                 into it
                 """,
-                [usage]
+                .only(usage)
             )
         }
         guard servingShards.count > 1 else {
-            return (
-                "add a shard to hold some of \(keys)",
-                [usage]
-            )
+            return ("add a shard to hold some of \(keys)", .only(usage))
         }
         let rebalance = Finding.Command.request(
             method: "POST", path: "/v1/rebalances", body: #"{"strategy": "memory"}"#)
-        return ("rebalance \(keys) by memory usage", [rebalance])
+        return ("rebalance \(keys) by memory usage", .only(rebalance))
     }
 
     // MARK: Causes
@@ -195,7 +192,7 @@ package struct FindingRules: Sendable {
                 """
         }
         let raft = Finding.Command.request(method: "GET", path: "/v1/raft")
-        return [Finding(.noLeader, of: cluster, evidence, remedy: remedy, [raft])]
+        return [Finding(.noLeader, of: cluster, evidence, remedy: remedy, .only(raft))]
     }
 
     private var secondLeader: [Finding] {
@@ -222,8 +219,11 @@ package struct FindingRules: Sendable {
             return Finding(
                 .restoreUnfinished, of: "operation:\(job.id)", since: end,
                 "the restore \(job.id) has not finished, so keys may be missing",
-                remedy: "run the same emberctl restore command again",
-                [.request(method: "GET", path: "/v1/operations/\(job.id)")])
+                remedy: """
+                    run the same emberctl restore command again, or dismiss this finding to \
+                    accept the loss
+                    """,
+                recovery: .request(method: "GET", path: "/v1/operations/\(job.id)"))
         }
     }
 
@@ -239,7 +239,7 @@ package struct FindingRules: Sendable {
                 .notFormed, of: "node:\(node)", evidence,
                 remedy:
                     "cluster formation continues automatically once the reported cause is resolved",
-                [.request(method: "GET", path: "/readyz?verbose", to: node)]
+                .only(.request(method: "GET", path: "/readyz?verbose", to: node))
             ).lowered(to: .warning, if: state.slots.assignedCount > 0)
         }
     }
@@ -270,7 +270,7 @@ package struct FindingRules: Sendable {
                 remedy: isSmall
                     ? "add nodes until the cluster has at least three"
                     : "start the voters that are down, or add nodes that can replace them",
-                [Self.addNode]
+                .only(Self.addNode)
             ).part(of: causes, adding: clause)
         ]
     }
@@ -297,7 +297,7 @@ package struct FindingRules: Sendable {
                     restart these nodes with the same TLS and plaintext ports enabled as on the \
                     other nodes
                     """,
-                [.request(method: "GET", path: "/v1/nodes")])
+                .only(.request(method: "GET", path: "/v1/nodes")))
         ]
     }
 
@@ -308,7 +308,7 @@ package struct FindingRules: Sendable {
                 .joining, of: "node:\(view.selfID)",
                 "this node is joining cluster \(seal.target)",
                 remedy: "wait for the join to finish, or cancel it",
-                [.request(method: "DELETE", path: "/v1/cluster/join", to: view.selfID)])
+                .only(.request(method: "DELETE", path: "/v1/cluster/join", to: view.selfID)))
         ]
     }
 
@@ -326,7 +326,7 @@ package struct FindingRules: Sendable {
                 have joined
                 """
             return [
-                Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [listing])
+                Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, .only(listing))
                     .part(
                         of: foundersAwaited,
                         adding: "no slot is served until the cluster has formed")
@@ -341,7 +341,7 @@ package struct FindingRules: Sendable {
                 """
             let checks = Finding.Command.request(
                 method: "GET", path: "/readyz?verbose", to: view.selfID)
-            return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [checks])]
+            return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, .only(checks))]
         }
         let sizes = servingShards.map { (id: $0.id, count: state.slots.slots(of: $0.id).count) }
         guard let smallest = sizes.min(by: { $0.count < $1.count }) else {
@@ -350,7 +350,9 @@ package struct FindingRules: Sendable {
                 method: "POST", path: "/v1/cluster/bootstrap?wait=60s",
                 body: #"{"addresses": [\#(nodes.joined(separator: ", "))]}"#)
             let remedy = "bootstrap the cluster with a list of all its nodes"
-            return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [bootstrap])]
+            return [
+                Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, .only(bootstrap))
+            ]
         }
         // Any other shard would serve the slots without their keys, which is refused.
         let held = state.generations.formerOwners(besides: state.slots).filter { run in
@@ -368,7 +370,7 @@ package struct FindingRules: Sendable {
             assign the unassigned slots to the shard that still holds their keys; if no shard \
             does, choose the shard with the fewest slots
             """
-        return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [assignment])]
+        return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, .only(assignment))]
     }
 
     private func slotsUnserved(_ shard: Shard) -> Finding? {
@@ -392,7 +394,7 @@ package struct FindingRules: Sendable {
                         ? "there is no leader to renew the lease of \(primary)"
                         : "\(primary) is suspected to be down"),
                 remedy: "check the network between the shard's primary and the Raft voters",
-                [canFailOver ? preview : members]
+                .only(canFailOver ? preview : members)
             ).lowered(to: .warning, if: true)
                 .part(of: view.health(of: shard.primary) == .alive ? [(.noLeader, cluster)] : [])
         }
@@ -410,7 +412,7 @@ package struct FindingRules: Sendable {
                 + (hasSuccessor ? ", or fail over to a replica" : "; no replica can take over")
                 + (isAlive || hasSuccessor || !state.archive.isOn
                     ? "" : "; if its disk is lost, see 'A shard is lost' in the manual"),
-            [canFailOver ? failover : members])
+            .only(canFailOver ? failover : members))
     }
 
     private func writesRefused(_ id: ShardID) -> Finding? {
@@ -426,7 +428,7 @@ package struct FindingRules: Sendable {
                 .writesRefused, of: "shard:\(id)",
                 "shard \(id.short) cannot accept writes, because all of its nodes are down",
                 remedy: "start the nodes of the shard",
-                [.request(method: "GET", path: "/v1/nodes")]
+                .only(.request(method: "GET", path: "/v1/nodes"))
             ).part(of: [(.slotsUnserved, "shard:\(id)")])
         }
         switch refusal {
@@ -445,7 +447,7 @@ package struct FindingRules: Sendable {
                     bring a replica back in sync, or set sync_without_replicas to degrade to \
                     accept writes without a replica
                     """,
-                [.request(method: "PATCH", path: "/v1/cluster/config", body: body)])
+                .only(.request(method: "PATCH", path: "/v1/cluster/config", body: body)))
         case .memoryFull:
             let (remedy, commands) = relief(of: "them")
             return Finding(
@@ -460,7 +462,7 @@ package struct FindingRules: Sendable {
                 evidence,
                 remedy: "free up disk space on \(name(shard.primary))"
                     + (canDrain ? ", or drain it" : ""),
-                [canDrain ? Self.drain(shard.primary) : Self.showChecks(of: shard.primary)])
+                .only(canDrain ? Self.drain(shard.primary) : Self.showChecks(of: shard.primary)))
         }
     }
 
@@ -488,7 +490,9 @@ package struct FindingRules: Sendable {
                     + "primaries must both be up"
                 : "migrate the slot's remaining keys, or cancel operation \(open.job) to move "
                     + "the migrated keys back",
-            [open.isReturning ? .request(method: "GET", path: "/v1/operations/\(open.job)") : move]
+            .only(
+                open.isReturning
+                    ? .request(method: "GET", path: "/v1/operations/\(open.job)") : move)
         ).lowered(to: .info, if: since ?? 0 > wallTime - Self.openSlotGrace)
     }
 }

@@ -638,10 +638,13 @@ public struct FindingDocument: Codable, Hashable, Sendable {
     public var evidence: String
     /// Readable advice on how to fix the cause.
     public var remedy: String
-    /// Shell commands that apply the remedy, in order, or that help to diagnose the cause if no
-    /// command can fix it. Read `remedy` first. Then replace the uppercase placeholders and add
-    /// your credentials.
+    /// Shell commands that apply the remedy, or that help to diagnose the cause if no command can
+    /// fix it. Read `remedy` and `commands_kind` first. Then replace the uppercase placeholders and
+    /// add your credentials.
     public var commands: [String]
+    /// How the entries of `commands`, and those of `requests`, belong together. `steps`: run all of
+    /// them in order, and stop if one fails. `alternatives`: choose one of them.
+    public var commands_kind: String
     /// The API requests among `commands`, in machine-readable form.
     public var requests: [RemedyRequestDocument]?
 
@@ -654,6 +657,7 @@ public struct FindingDocument: Codable, Hashable, Sendable {
         evidence: String,
         remedy: String,
         commands: [String],
+        commands_kind: String,
         requests: [RemedyRequestDocument]? = nil
     ) {
         self.id = id
@@ -664,6 +668,7 @@ public struct FindingDocument: Codable, Hashable, Sendable {
         self.evidence = evidence
         self.remedy = remedy
         self.commands = commands
+        self.commands_kind = commands_kind
         self.requests = requests
     }
 }

@@ -69,8 +69,9 @@ extension FindingDocument {
             id: finding.id, code: finding.code.rawValue, severity: finding.severity.rawValue,
             subject: finding.subject, started_at: RFC3339.string(milliseconds: finding.since ?? 0),
             evidence: finding.evidence, remedy: finding.remedy,
-            commands: finding.commands.map { $0.line(in: view) })
-        requests = finding.commands.compactMap { command in
+            commands: finding.commands.all.map { $0.line(in: view) },
+            commands_kind: finding.commands.kind.rawValue)
+        requests = finding.commands.all.compactMap { command in
             guard case .request(let method, let path, let body, let node) = command.expanded else {
                 return nil
             }

@@ -31,7 +31,8 @@ struct FileOptions: ParsableArguments {
 struct ApplyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apply",
-        abstract: "Applies the spec, settings, users, functions and schedules of a YAML file.",
+        abstract:
+            "(beta) Applies the spec, settings, users, functions and schedules of a YAML file.",
         discussion: """
             Anything that the file omits is left unchanged. 'emberctl export' generates such a file.
             """
@@ -122,7 +123,7 @@ struct ApplyCommand: ParsableCommand {
 
 struct DiffCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "diff", abstract: "Shows what 'apply' would change.",
+        commandName: "diff", abstract: "(beta) Shows what 'apply' would change.",
         discussion: "Exits with 0 if the cluster matches the file, and with 8 if it does not.")
 
     @OptionGroup var source: FileOptions
@@ -144,7 +145,7 @@ struct DiffCommand: ParsableCommand {
 struct ExportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "export",
-        abstract: "Prints the spec, settings, users, functions and schedules for 'apply'.",
+        abstract: "(beta) Prints the spec, settings, users, functions and schedules for 'apply'.",
         discussion: """
             The output contains no passwords or tokens. To back up keys, see 'emberctl backup \
             create'.

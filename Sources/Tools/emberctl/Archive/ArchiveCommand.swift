@@ -4,12 +4,14 @@ import Glibc
 
 struct ArchiveCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "archive", abstract: "Shows and resets the backup archive.",
+        commandName: "archive", abstract: "(beta) Shows and resets the backup archive.",
         subcommands: [Status.self, Reset.self], defaultSubcommand: Status.self)
 
     struct Status: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows the archive's location and state, and the times that can be restored.",
+            abstract: """
+                (beta) Shows the archive's location and state, and the times that can be restored.
+                """,
             discussion:
                 "Exits with 3 if the archive is unavailable, or was changed externally (diverged).")
 
@@ -37,7 +39,7 @@ struct ArchiveCommand: ParsableCommand {
     struct Reset: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: """
-                Resumes archiving after it has stopped because the archive was changed \
+                (beta) Resumes archiving after it has stopped because the archive was changed \
                 externally.
                 """,
             discussion:

@@ -91,7 +91,7 @@ extension Backup {
 
 struct ScheduleCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "schedule", abstract: "Manages scheduled backups.",
+        commandName: "schedule", abstract: "(beta) Manages scheduled backups.",
         subcommands: [List.self, Set.self, Delete.self], defaultSubcommand: List.self)
 
     static let path = "/v1/backup_schedules"
@@ -99,7 +99,7 @@ struct ScheduleCommand: ParsableCommand {
     static func path(of name: String) -> String { "\(path)/\(APIRequest.escape(name))" }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Lists the schedules.")
+        static let configuration = CommandConfiguration(abstract: "(beta) Lists the schedules.")
 
         @OptionGroup var options: GlobalOptions
 
@@ -122,7 +122,7 @@ struct ScheduleCommand: ParsableCommand {
 
     struct Set: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Creates or replaces a backup schedule.")
+            abstract: "(beta) Creates or replaces a backup schedule.")
 
         @Argument(help: "The name, made of letters, digits, '.', '-' and '_'.") var name: String
 
@@ -169,7 +169,7 @@ struct ScheduleCommand: ParsableCommand {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Deletes a schedule. Its backups are kept.")
+            abstract: "(beta) Deletes a schedule. Its backups are kept.")
 
         @Argument(help: "The schedule's name.") var name: String
         @OptionGroup var change: ChangeOptions

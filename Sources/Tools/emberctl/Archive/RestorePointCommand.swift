@@ -4,14 +4,14 @@ import ArgumentParser
 struct RestorePointCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore-point",
-        abstract: "Manages named points in time that can be restored exactly.",
+        abstract: "(beta) Manages named points in time that can be restored exactly.",
         subcommands: [List.self, Create.self, Delete.self], defaultSubcommand: List.self)
 
     static let path = "/v1/restore_points"
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lists the restore points, newest first.")
+            abstract: "(beta) Lists the restore points, newest first.")
 
         @OptionGroup var source: SourceCluster
         @OptionGroup var options: GlobalOptions
@@ -32,7 +32,7 @@ struct RestorePointCommand: ParsableCommand {
 
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Creates a restore point for the whole cluster.",
+            abstract: "(beta) Creates a restore point for the whole cluster.",
             discussion:
                 "Writes pause briefly. The command returns once the restore point is archived.")
 
@@ -55,7 +55,7 @@ struct RestorePointCommand: ParsableCommand {
     }
 
     struct Delete: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Deletes a restore point.")
+        static let configuration = CommandConfiguration(abstract: "(beta) Deletes a restore point.")
 
         @Argument(help: "The restore point's name.") var name: String
         @OptionGroup var change: ChangeOptions

@@ -9,8 +9,8 @@ struct SourceCluster: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            The ID of another cluster whose backups to use. It must share this cluster's archive \
-            location.
+            (beta) The ID of another cluster whose backups to use. It must share this cluster's \
+            archive location.
             """,
             valueName: "id"))
     var fromCluster: String?

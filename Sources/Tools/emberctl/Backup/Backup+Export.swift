@@ -11,7 +11,7 @@ extension Backup {
         static let functionsName = "functions.dump"
 
         static let configuration = CommandConfiguration(
-            abstract: "Converts a backup to RDB files. Works without a running cluster.",
+            abstract: "(beta) Converts a backup to RDB files. Works without a running cluster.",
             discussion: """
                 The files are not encrypted, and redis-server can load them. With a backup ID, the \
                 command reads the archive directly, using the same AWS_ variables and credential \

@@ -36,16 +36,21 @@ struct Backup: ParsableCommand {
                 """)
 
         @Argument(
-            help: "The output directory. It is created if missing, and must not contain a backup.",
+            help: """
+                (beta) The output directory. It is created if missing, and must not contain a \
+                backup.
+                """,
             completion: .directory)
         var directory: String?
 
-        @Option(help: ArgumentHelp("The number of shards to read in parallel.", valueName: "count"))
+        @Option(
+            help: ArgumentHelp(
+                "(beta) The number of shards to read in parallel.", valueName: "count"))
         var parallel = 8
 
         @Option(
             help: ArgumentHelp(
-                "Fails the backup if it makes no progress for this duration.",
+                "(beta) Fails the backup if it makes no progress for this duration.",
                 valueName: "duration"))
         var stallTimeout = TimeSpan(.seconds(60))
 
@@ -165,7 +170,8 @@ struct Backup: ParsableCommand {
 
     struct Verify: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Checks that a backup is intact, or that a point in time can be restored.",
+            abstract:
+                "(beta) Checks that a backup is intact, or that a point in time can be restored.",
             discussion:
                 "A directory is verified locally. An archived backup is verified by the nodes.")
 

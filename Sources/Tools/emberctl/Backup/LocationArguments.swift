@@ -11,7 +11,7 @@ struct KeyFileOption: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            The file with the backup encryption keys, in the same format as on a node. \
+            (beta) The file with the backup encryption keys, in the same format as on a node. \
             [EMBER_ARCHIVE_KEY_FILE]
             """,
             valueName: "file"), completion: .file())

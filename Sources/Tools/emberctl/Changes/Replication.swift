@@ -80,10 +80,11 @@ struct Replication {
                     "\(node.address) is not in sync after \(Format.duration(timeout))",
                     hint: "the sync continues; check it with 'emberctl status'", status: .timedOut)
             }
-            let nodes = try client.list(
+            // The statistics are beta, and only the progress bar needs them.
+            let nodes = try? client.list(
                 "/v1/nodes/stats", \NodeStatisticsListDocument.nodes, query: ["shard_id": shard.id])
             func bytes(of id: String) -> Int? {
-                nodes.first { $0.node_id == id }?.usage?.memory_bytes
+                nodes?.first { $0.node_id == id }?.usage?.memory_bytes
             }
             if let copied = bytes(of: node.id) {
                 bar.show("copying", bytes: copied, of: bytes(of: shard.primary_id))

@@ -3,7 +3,8 @@ import ArgumentParser
 
 struct AuditCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "audit", abstract: "Shows the audit log of changes and refused requests.",
+        commandName: "audit",
+        abstract: "(beta) Shows the audit log of changes and refused requests.",
         discussion: "Records are listed oldest first. Requires the admin role.")
 
     @Option(help: "Filters by kind: change or refusal.", completion: .list(["change", "refusal"]))

@@ -6,14 +6,15 @@ import EmberCluster
 /// a later release.
 struct ConfigCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "config", abstract: "Shows and changes the settings of the whole cluster.",
+        commandName: "config",
+        abstract: "(beta) Shows and changes the settings of the whole cluster.",
         subcommands: [Show.self, Set.self, Unset.self], defaultSubcommand: Show.self)
 
     static let path = "/v1/cluster/config"
 
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows all cluster settings, or the value of a single setting.")
+            abstract: "(beta) Shows all cluster settings, or the value of a single setting.")
 
         @Argument(help: "The name of a setting.") var name: String?
         @OptionGroup var options: GlobalOptions
@@ -33,7 +34,7 @@ struct ConfigCommand: ParsableCommand {
 
     struct Set: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Changes settings on all nodes at once.")
+            abstract: "(beta) Changes settings on all nodes at once.")
 
         @Argument(
             help: ArgumentHelp(
@@ -71,8 +72,10 @@ struct ConfigCommand: ParsableCommand {
 
     struct Unset: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract:
-                "Removes cluster-wide Redis parameters, so that each node uses its own value.")
+            abstract: """
+                (beta) Removes cluster-wide Redis parameters, so that each node uses its own \
+                value.
+                """)
 
         @Argument(
             help: ArgumentHelp(

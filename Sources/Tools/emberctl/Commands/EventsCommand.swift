@@ -3,7 +3,7 @@ import ArgumentParser
 
 struct EventsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "events", abstract: "Shows recent cluster events.",
+        commandName: "events", abstract: "(beta) Shows recent cluster events.",
         discussion: """
             With --follow, the command reconnects to another node if its node fails. Each change \
             to nodes, primaries, slots and operations is shown once, and a 'gap' event marks \

@@ -59,7 +59,8 @@ struct FailoverCommand: ParsableCommand {
         if let to { return try client.node(named: to).id }
         guard mode == .graceful else { return nil }
         let path = "/v1/shards/\(shard.id)/failover_preview"
-        return try client.get(path, as: FailoverPreviewDocument.self).target_node_id
+        // The preview is beta, and without it the leader chooses.
+        return (try? client.get(path, as: FailoverPreviewDocument.self))?.target_node_id
     }
 }
 

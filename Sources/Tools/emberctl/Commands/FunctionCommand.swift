@@ -4,7 +4,7 @@ import Glibc
 
 struct FunctionCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "function", abstract: "Loads, shows and deletes function libraries.",
+        commandName: "function", abstract: "(beta) Loads, shows and deletes function libraries.",
         subcommands: [List.self, Show.self, Load.self, Delete.self],
         defaultSubcommand: List.self)
 
@@ -17,7 +17,7 @@ struct FunctionCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lists the libraries and their functions.")
+            abstract: "(beta) Lists the libraries and their functions.")
 
         @OptionGroup var options: GlobalOptions
 
@@ -40,7 +40,8 @@ struct FunctionCommand: ParsableCommand {
     }
 
     struct Show: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Prints the code of a library.")
+        static let configuration = CommandConfiguration(
+            abstract: "(beta) Prints the code of a library.")
 
         @Argument(help: "The library's name.") var name: String
         @OptionGroup var options: GlobalOptions
@@ -61,7 +62,7 @@ struct FunctionCommand: ParsableCommand {
 
     struct Load: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Loads or replaces a library on all nodes.")
+            abstract: "(beta) Loads or replaces a library on all nodes.")
 
         @Argument(
             help: "The Lua file, or - for standard input. It begins with '#!lua name=NAME'.",
@@ -103,7 +104,8 @@ struct FunctionCommand: ParsableCommand {
     }
 
     struct Delete: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Deletes a library on all nodes.")
+        static let configuration = CommandConfiguration(
+            abstract: "(beta) Deletes a library on all nodes.")
 
         @Argument(help: "The library's name.") var name: String
         @OptionGroup var change: ChangeOptions

@@ -6,7 +6,7 @@ import HostSystem
 
 struct ImportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "import", abstract: "Imports the keys of a running Redis or Valkey.",
+        commandName: "import", abstract: "(beta) Imports the keys of a running Redis or Valkey.",
         discussion: """
             The import copies the keys, then replicates new writes. Until the cut-over, write only \
             to the source. The cut-over pauses writes on the source for ten minutes; switch your \

@@ -38,7 +38,7 @@ struct CompletionCommand: ParsableCommand {
 
 struct ManualCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "manual", abstract: "Writes a manual page for each command.",
+        commandName: "manual", abstract: "(beta) Writes a manual page for each command.",
         discussion: "Read one with 'man -l FILE'.")
 
     @Argument(

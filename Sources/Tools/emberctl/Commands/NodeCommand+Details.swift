@@ -48,7 +48,7 @@ extension NodeCommand {
 
     struct Logs: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Prints the recent log of a member. Requires the admin role.")
+            abstract: "(beta) Prints the recent log of a member. Requires the admin role.")
 
         @Argument(help: "The node's ID or address.") var node: String
 
@@ -74,7 +74,7 @@ extension NodeCommand {
 
     struct CancelJoin: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Stops a node's attempts to join another cluster.",
+            abstract: "(beta) Stops a node's attempts to join another cluster.",
             discussion:
                 "The node is not a member yet, so pass its own HTTP address in --endpoints.")
 

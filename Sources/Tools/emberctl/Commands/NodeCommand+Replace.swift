@@ -5,7 +5,7 @@ extension NodeCommand {
     struct Replace: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract:
-                "Replaces a member with a new node or a spare.",
+                "(beta) Replaces a member with a new node or a spare.",
             discussion: """
                 The old member may be down. It is removed once its replacement is in sync; a \
                 primary hands over first. The replacement may reuse the address of a member that \

@@ -78,7 +78,8 @@ struct OperationCommand: ParsableCommand {
 
         @Argument(help: "The operation ID.") var id: String
 
-        @Flag(help: "Also returns when the operation is ready for cut-over.") var ready = false
+        @Flag(help: "(beta) Also returns when the operation is ready for cut-over.")
+        var ready = false
 
         @Option(help: ArgumentHelp("Stops waiting after this duration.", valueName: "duration"))
         var timeout: TimeSpan?
@@ -116,7 +117,7 @@ struct OperationCommand: ParsableCommand {
 
     struct Pause: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Pauses an operation that moves slots or scans keys.")
+            abstract: "(beta) Pauses an operation that moves slots or scans keys.")
 
         @OptionGroup var steering: Steering
         @OptionGroup var options: GlobalOptions
@@ -130,7 +131,8 @@ struct OperationCommand: ParsableCommand {
     }
 
     struct Resume: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Resumes a paused operation.")
+        static let configuration = CommandConfiguration(
+            abstract: "(beta) Resumes a paused operation.")
 
         @OptionGroup var steering: Steering
         @OptionGroup var options: GlobalOptions
@@ -145,7 +147,7 @@ struct OperationCommand: ParsableCommand {
 
     struct Update: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Changes the rate or the priority of an operation.")
+            abstract: "(beta) Changes the rate or the priority of an operation.")
 
         @OptionGroup var steering: Steering
         @OptionGroup var move: MoveOptions
@@ -195,7 +197,8 @@ struct OperationCommand: ParsableCommand {
 
     struct Cutover: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Finishes an import, or a slot migration started with --manual-cutover.")
+            abstract:
+                "(beta) Finishes an import, or a slot migration started with --manual-cutover.")
 
         @OptionGroup var steering: Steering
         @OptionGroup var follow: FollowOptions
@@ -225,8 +228,8 @@ struct OperationCommand: ParsableCommand {
 
         @Flag(
             help: """
-                Cancels a manual slot migration even though its source or target primary is \
-                down. The slot's keys on the failed node are lost.
+                (beta) Cancels a manual slot migration even though its source or target primary \
+                is down. The slot's keys on the failed node are lost.
                 """)
         var unsafe = false
 
@@ -269,8 +272,10 @@ struct OperationCommand: ParsableCommand {
 
     struct Acknowledge: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract:
-                "Acknowledges a failover, so that its shard can fail over automatically again.")
+            abstract: """
+                (beta) Acknowledges a failover, so that its shard can fail over automatically \
+                again.
+                """)
 
         @OptionGroup var steering: Steering
         @OptionGroup var options: GlobalOptions

@@ -3,7 +3,7 @@ import ArgumentParser
 
 struct PauseCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "pause", abstract: "Pauses automatic failovers or the autopilot.",
+        commandName: "pause", abstract: "(beta) Pauses automatic failovers or the autopilot.",
         discussion: "To pause a migration, use 'emberctl operation pause'.",
         subcommands: [List.self, Start.self, End.self], defaultSubcommand: List.self)
 
@@ -18,7 +18,7 @@ struct PauseCommand: ParsableCommand {
     }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Shows what is paused.")
+        static let configuration = CommandConfiguration(abstract: "(beta) Shows what is paused.")
 
         @OptionGroup var options: GlobalOptions
 
@@ -38,7 +38,7 @@ struct PauseCommand: ParsableCommand {
 
     struct Start: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Pauses automatic failovers or the autopilot for a limited time.",
+            abstract: "(beta) Pauses automatic failovers or the autopilot for a limited time.",
             discussion: """
                 --reason is required, and is shown to other operators. Manual failovers still \
                 work. A new pause replaces an existing pause of the same scope.
@@ -74,7 +74,7 @@ struct PauseCommand: ParsableCommand {
     }
 
     struct End: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Ends the pause now.")
+        static let configuration = CommandConfiguration(abstract: "(beta) Ends the pause now.")
 
         @Argument(help: "The scope of the pause.") var scope = Scope.failover
         @OptionGroup var change: ChangeOptions

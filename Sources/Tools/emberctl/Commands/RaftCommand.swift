@@ -3,14 +3,14 @@ import ArgumentParser
 
 struct RaftCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "raft", abstract: "Shows and manages the Raft voters and leader.",
+        commandName: "raft", abstract: "(beta) Shows and manages the Raft voters and leader.",
         subcommands: [Status.self, Transfer.self, Voting.self], defaultSubcommand: Status.self)
 
     struct Status: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: """
-                Shows the Raft members and their state, as reported by the leader if there is \
-                one.
+                (beta) Shows the Raft members and their state, as reported by the leader if there \
+                is one.
                 """)
 
         @OptionGroup var options: GlobalOptions
@@ -51,7 +51,8 @@ struct RaftCommand: ParsableCommand {
     }
 
     struct Transfer: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Makes another voter the leader.")
+        static let configuration = CommandConfiguration(
+            abstract: "(beta) Makes another voter the leader.")
 
         @Option(
             help: ArgumentHelp(
@@ -87,7 +88,7 @@ struct RaftCommand: ParsableCommand {
         }
 
         static let configuration = CommandConfiguration(
-            abstract: "Sets whether a node should be a Raft voter.",
+            abstract: "(beta) Sets whether a node should be a Raft voter.",
             discussion: """
                 The Raft leader applies the preference in the background. A node remains a voter \
                 for as long as the cluster needs its vote.

@@ -4,7 +4,8 @@ import ArgumentParser
 struct SetAsideCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "set-aside",
-        abstract: "Lists and deletes data that a node saved to files instead of discarding it.",
+        abstract:
+            "(beta) Lists and deletes data that a node saved to files instead of discarding it.",
         discussion: """
             Before a node discards keys or writes that may exist nowhere else, it saves them to \
             files (sets them aside). To restore an entry, run 'ember-node --export-set-aside ID' \
@@ -14,8 +15,10 @@ struct SetAsideCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract:
-                "Lists the data that a node has saved to files (set aside), with the file names.")
+            abstract: """
+                (beta) Lists the data that a node has saved to files (set aside), with the file \
+                names.
+                """)
 
         @Argument(help: "The node's ID or address.") var node: String
         @OptionGroup var options: GlobalOptions
@@ -40,7 +43,7 @@ struct SetAsideCommand: ParsableCommand {
 
     struct Delete: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Permanently deletes the saved key files of a set-aside entry.")
+            abstract: "(beta) Permanently deletes the saved key files of a set-aside entry.")
 
         @Argument(help: "The node's ID or address.") var node: String
         @Argument(help: "The entry ID, from 'emberctl set-aside list'.") var id: String

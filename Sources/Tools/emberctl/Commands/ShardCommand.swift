@@ -3,13 +3,14 @@ import ArgumentParser
 
 struct ShardCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "shard", abstract: "Shows, verifies and removes shards.",
+        commandName: "shard", abstract: "(beta) Shows, verifies and removes shards.",
         discussion: "Specify a shard by its ID, an ID prefix, or one of its nodes.",
         subcommands: [Show.self, Verify.self, Remove.self])
 
     struct Show: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows the replication state and lag of a shard, as seen by its primary.")
+            abstract:
+                "(beta) Shows the replication state and lag of a shard, as seen by its primary.")
 
         @Argument(help: "The shard, or one of its nodes.") var shard: String
         @OptionGroup var options: GlobalOptions
@@ -46,7 +47,8 @@ struct ShardCommand: ParsableCommand {
 
     struct Verify: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Compares the replicas with their primary, and exits with 1 if one differs.",
+            abstract:
+                "(beta) Compares the replicas with their primary, and exits with 1 if one differs.",
             discussion:
                 "Compares keys, values and expiry times while the shard keeps serving clients.")
 
@@ -85,7 +87,7 @@ struct ShardCommand: ParsableCommand {
 
     struct Remove: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Moves the slots of a shard to the others, and removes its nodes.",
+            abstract: "(beta) Moves the slots of a shard to the others, and removes its nodes.",
             discussion: "If the spec sets a shard count, the count is reduced by one.")
 
         @Argument(help: "The shard, or one of its nodes.") var shard: String

@@ -47,7 +47,7 @@ extension SlotsCommand {
         }
 
         static let configuration = CommandConfiguration(
-            abstract: "Lists the slots with the most keys, memory or traffic.")
+            abstract: "(beta) Lists the slots with the most keys, memory or traffic.")
 
         @Option(
             help: ArgumentHelp(
@@ -83,7 +83,7 @@ extension SlotsCommand {
 
     struct Assign: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Assigns unassigned slots to a shard. No keys are moved.")
+            abstract: "(beta) Assigns unassigned slots to a shard. No keys are moved.")
 
         @Argument(
             help: "Slots and slot ranges; by default all unassigned slots.",
@@ -130,7 +130,7 @@ extension SlotsCommand {
 
     struct Unassign: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Unassigns slots, so that no shard serves them.",
+            abstract: "(beta) Unassigns slots, so that no shard serves them.",
             discussion: """
                 The keys are not moved. If you assign the slots to another shard, they start empty.
                 """)

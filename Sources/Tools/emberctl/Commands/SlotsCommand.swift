@@ -38,7 +38,7 @@ struct SlotsCommand: ParsableCommand {
 
 struct RebalanceCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rebalance", abstract: "Spreads the slots evenly over the shards.",
+        commandName: "rebalance", abstract: "(beta) Spreads the slots evenly over the shards.",
         discussion:
             "The command shows the planned slot moves first, and then makes exactly those moves.")
 
@@ -112,10 +112,10 @@ struct MoveOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "The priority, from 0 to 9. Higher priorities run first.", valueName: "number"))
+            "(beta) The priority, from 0 to 9. Higher priorities run first.", valueName: "number"))
     var priority: Int?
 
-    @Flag(help: "Copies the keys, and then waits for 'emberctl operation cutover'.")
+    @Flag(help: "(beta) Copies the keys, and then waits for 'emberctl operation cutover'.")
     var manualCutover = false
 
     var document: MigrationOptionsDocument {

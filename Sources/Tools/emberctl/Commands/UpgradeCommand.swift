@@ -3,7 +3,7 @@ import ArgumentParser
 
 struct UpgradeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "upgrade", abstract: "Shows and raises the feature level.",
+        commandName: "upgrade", abstract: "(beta) Shows and raises the feature level.",
         discussion: """
             Restart the nodes one by one with the new binary. You can roll each node back to the \
             old binary until you raise the feature level with 'emberctl upgrade finalize'. The \
@@ -15,7 +15,7 @@ struct UpgradeCommand: ParsableCommand {
 
     struct Status: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows the feature level, and the nodes that prevent raising it.")
+            abstract: "(beta) Shows the feature level, and the nodes that prevent raising it.")
 
         @OptionGroup var options: GlobalOptions
 
@@ -30,7 +30,7 @@ struct UpgradeCommand: ParsableCommand {
 
     struct Finalize: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Raises the feature level. Nodes cannot be rolled back afterwards.")
+            abstract: "(beta) Raises the feature level. Nodes cannot be rolled back afterwards.")
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions

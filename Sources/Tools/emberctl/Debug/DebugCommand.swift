@@ -3,13 +3,14 @@ import HostSystem
 
 struct DebugCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "debug", abstract: "Collects diagnostic information.",
+        commandName: "debug", abstract: "(beta) Collects diagnostic information.",
         subcommands: [Bundle.self])
 
     struct Bundle: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract:
-                "Saves the state, the metrics and the recent log of all nodes in a tar file.",
+            abstract: """
+                (beta) Saves the state, the metrics and the recent log of all nodes in a tar file.
+                """,
             discussion: """
                 Works without a Raft leader, and skips unreachable nodes. Node logs and the audit \
                 log require the admin role. The bundle contains addresses and user names, but no \

@@ -3,7 +3,8 @@ import Glibc
 
 struct DevCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "dev", abstract: "Runs a cluster on this machine, for trying things out.",
+        commandName: "dev",
+        abstract: "(beta) Runs a cluster on this machine, for trying things out.",
         discussion: """
             Each node is an ordinary ember-node process on loopback. The binary is taken from \
             EMBER_NODE if set, otherwise from emberctl's directory or PATH. Other EMBER_ variables \
@@ -13,7 +14,7 @@ struct DevCommand: ParsableCommand {
 
     struct Up: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Starts any nodes that are not running, and forms the cluster.",
+            abstract: "(beta) Starts any nodes that are not running, and forms the cluster.",
             discussion: """
                 Returns when the cluster is healthy and stable. Run it again to bring back a node \
                 that you have killed, or to add replicas. It makes the context 'dev' the current \
@@ -188,7 +189,7 @@ struct DevCommand: ParsableCommand {
 
     struct Down: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Stops all nodes or a single node, and keeps the data.",
+            abstract: "(beta) Stops all nodes or a single node, and keeps the data.",
             discussion: "If you stop only a primary, it first hands its shard over to a replica.")
 
         @Argument(
@@ -243,7 +244,7 @@ struct DevCommand: ParsableCommand {
 
     struct Status: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows which nodes are running.",
+            abstract: "(beta) Shows which nodes are running.",
             discussion: "Exits with 3 if any node is stopped.")
 
         @OptionGroup var dev: DevOptions
@@ -257,7 +258,7 @@ struct DevCommand: ParsableCommand {
 
     struct Kill: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Kills a node with SIGKILL to simulate a crash.")
+            abstract: "(beta) Kills a node with SIGKILL to simulate a crash.")
 
         @Argument(help: "The node's number (from 1) or Redis port.") var node: String
         @OptionGroup var dev: DevOptions

@@ -65,7 +65,8 @@ struct KeyChangeOptions: ParsableArguments {
 
 struct KeysDelete: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Deletes the keys that match a pattern, in all shards.",
+        commandName: "delete",
+        abstract: "(beta) Deletes the keys that match a pattern, in all shards.",
         discussion: """
             Before asking for confirmation, the command counts the matching keys and shows \
             examples.
@@ -79,7 +80,7 @@ struct KeysDelete: ParsableCommand {
 
 struct KeysExpire: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "expire", abstract: "Sets a TTL on the keys that match a pattern.",
+        commandName: "expire", abstract: "(beta) Sets a TTL on the keys that match a pattern.",
         discussion: "A key that expires sooner keeps its TTL, unless you add --always.")
 
     enum Condition: String, EnumerableFlag {
@@ -111,7 +112,8 @@ struct KeysExpire: ParsableCommand {
 
 struct KeysCount: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "count", abstract: "Counts the keys that match a pattern, and shows examples.")
+        commandName: "count",
+        abstract: "(beta) Counts the keys that match a pattern, and shows examples.")
 
     @Argument(help: "A glob pattern as in SCAN MATCH; by default all keys.") var pattern: String?
     @OptionGroup var selection: KeySelection
@@ -128,8 +130,8 @@ struct KeysResult: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "result",
         abstract: """
-            Shows the results of a 'keys' count, analysis, deletion or expiry, even while it \
-            runs.
+            (beta) Shows the results of a 'keys' count, analysis, deletion or expiry, even while \
+            it runs.
             """,
         discussion:
             "The cluster keeps the results of the last 16 operations started with 'emberctl keys'.")

@@ -4,7 +4,7 @@ import ArgumentParser
 struct KeysAnalyze: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "analyze",
-        abstract: "Finds the largest keys, and shows memory usage by key type and prefix.",
+        abstract: "(beta) Finds the largest keys, and shows memory usage by key type and prefix.",
         discussion: "Scans all keys at a limited rate, without changing them.")
 
     enum Ranking: String, ExpressibleByArgument, CaseIterable {

@@ -4,7 +4,7 @@ import ArgumentParser
 struct KeysDatabases: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "databases",
-        abstract: "Lists the databases with their keys, memory and traffic.")
+        abstract: "(beta) Lists the databases with their keys, memory and traffic.")
 
     @Flag(help: "Also lists empty databases.") var all = false
     @OptionGroup var options: GlobalOptions

@@ -3,7 +3,7 @@ import ArgumentParser
 
 struct KeysHot: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "hot", abstract: "Measures which keys clients use most.",
+        commandName: "hot", abstract: "(beta) Measures which keys clients use most.",
         discussion: """
             All nodes briefly sample client commands. Works with any eviction policy. Requires the \
             admin role.

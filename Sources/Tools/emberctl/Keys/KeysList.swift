@@ -3,7 +3,7 @@ import ArgumentParser
 
 struct KeysList: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "Lists the keys of the whole cluster.",
+        commandName: "list", abstract: "(beta) Lists the keys of the whole cluster.",
         discussion: """
             Every key that exists for the whole scan is listed, even during slot migrations and \
             failovers, which can cause duplicates. Output is streamed; with -o json each key is \

@@ -148,7 +148,9 @@ struct MaintenanceCommand: ParsableCommand {
 
     struct Run: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Runs a command in a maintenance window, and waits until the nodes are back.",
+            abstract: """
+                (beta) Runs a command in a maintenance window, and waits until the nodes are back.
+                """,
             discussion: """
                   emberctl maintenance run 10.0.0.2:6379 -- ssh 10.0.0.2 ./upgrade
 

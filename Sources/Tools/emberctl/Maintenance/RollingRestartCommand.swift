@@ -4,8 +4,10 @@ import ArgumentParser
 struct RollingRestartCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rolling-restart",
-        abstract:
-            "Restarts all nodes with your command, in as few safe batches (waves) as possible.",
+        abstract: """
+            (beta) Restarts all nodes with your command, in as few safe batches (waves) as \
+            possible.
+            """,
         discussion: """
               emberctl rolling-restart --exec 'ssh $NODE_HOST systemctl restart ember@$NODE_PORT'
 

@@ -12,7 +12,9 @@ struct Restore: ParsableCommand {
     }
 
     static let configuration = CommandConfiguration(
-        abstract: "Restores a backup or a point in time, into a cluster with any number of shards.",
+        abstract: """
+            (beta) Restores a backup or a point in time, into a cluster with any number of shards.
+            """,
         usage: """
             emberctl restore <directory> [<options>]
             emberctl restore --backup <id> | --at <time> | --point <name> [<options>]

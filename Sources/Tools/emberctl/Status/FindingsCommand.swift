@@ -5,14 +5,15 @@ import JSONCoding
 
 struct FindingsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "findings", abstract: "Lists detected problems, with advice on fixing them.",
+        commandName: "findings",
+        abstract: "(beta) Lists detected problems, with advice on fixing them.",
         subcommands: [ListFindings.self, DismissFinding.self], defaultSubcommand: ListFindings.self)
 }
 
 struct DismissFinding: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dismiss",
-        abstract: "Dismisses a finding about lost keys, to accept the loss.")
+        abstract: "(beta) Dismisses a finding about lost keys, to accept the loss.")
 
     @Argument(help: "The finding ID, from 'emberctl findings'.") var id: String
     @OptionGroup var change: ChangeOptions
@@ -29,7 +30,7 @@ struct DismissFinding: ParsableCommand {
 
 struct ListFindings: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "Lists the findings, most severe first.")
+        commandName: "list", abstract: "(beta) Lists the findings, most severe first.")
 
     @Option(
         help: ArgumentHelp("Filters by severity: critical, warning or info.", valueName: "level"),
@@ -52,10 +53,11 @@ struct ListFindings: ParsableCommand {
         let commands: [StyledText] = finding.commands.map {
             "    \(Remedy.command(for: $0), .cyan)"
         }
+        let separator: [StyledText] = finding.commands_kind == "alternatives" ? ["  or"] : []
         return [
             "\(finding.severity, finding.style)  \(finding.code, .bold), for \(age)",
             "  \(finding.evidence)", "  To do: \(finding.remedy)",
-        ] + commands
+        ] + Array(commands.map { [$0] }.joined(separator: separator))
     }
 }
 

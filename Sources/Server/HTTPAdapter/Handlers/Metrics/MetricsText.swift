@@ -22,12 +22,13 @@ package struct MetricsText: Sendable {
 
     package init() {}
 
-    /// Begins a family; what follows belongs to it.
+    /// Begins a family; what follows belongs to it. The help of a beta family gets a mark.
     /// - Precondition: no family of that name has been on the page. A scrape would fail over it.
     package mutating func family(_ name: String, _ kind: Kind, _ help: String) {
         precondition(families.insert(name).inserted, "metric family \(name) twice")
         family = name
-        header = "# HELP \(name) \(help)\n# TYPE \(name) \(kind.rawValue)\n"
+        let mark = Self.stableFamilies.contains(name) ? "" : "(beta) "
+        header = "# HELP \(name) \(mark)\(help)\n# TYPE \(name) \(kind.rawValue)\n"
     }
 
     /// Adds the families of a page that was written before.

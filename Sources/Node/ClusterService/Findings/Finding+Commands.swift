@@ -1,0 +1,35 @@
+extension Finding {
+    /// The commands of a finding. A rule that offers several must say how they belong together,
+    /// because a script that takes alternatives for steps would restore keys and also give them up.
+    package struct Commands: Hashable, Sendable {
+        /// The docstrings are the text of `deploy/docs/reference/findings.md`.
+        package enum Kind: String, CaseIterable, Sendable {
+            /// Run all commands in their order, and stop if one fails.
+            case steps
+            /// Choose one command. For example, either restore flushed keys or accept their loss.
+            case alternatives
+        }
+
+        package let kind: Kind
+        package private(set) var all: [Command]
+
+        private init(_ kind: Kind, _ all: [Command]) {
+            self.kind = kind
+            self.all = all
+        }
+
+        static let empty = Self(.steps, [])
+
+        static func only(_ command: Command) -> Self { Self(.steps, [command]) }
+
+        /// Do not mix requests with shell commands here. The API also lists the requests alone, and
+        /// that list would lack a step.
+        static func steps(_ commands: [Command]) -> Self { Self(.steps, commands) }
+
+        static func alternatives(_ commands: [Command]) -> Self { Self(.alternatives, commands) }
+
+        mutating func removeAll(where isRemoved: (Command) -> Bool) {
+            all.removeAll(where: isRemoved)
+        }
+    }
+}
