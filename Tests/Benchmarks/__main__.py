@@ -15,8 +15,8 @@ from Tests.Harness.servers import DEFAULT_TIMINGS, Node
 from Tests.Harness.tools import Failure, on_termination
 
 NAMES = """archive backups cache control datatypes endurance failovers fairness impairments
-    imports instructions large-database large-values memory messages moves ports measurements reads
-    replication scripts simulated stalls""".split()
+    imports instructions large-database large-values memory messages moves ports measurements
+    readers reads replication scripts simulated stalls""".split()
 
 
 def positive(text):

@@ -61,7 +61,8 @@ def test_a_lost_shard_comes_back_as_the_manual_says(tmp_path):
         fill(lost[0])
         cluster.emberctl("backup", "create", tmp_path / "saved")
         lose(cluster, lost)
-        wait_until(lambda: cluster.get("/v1/cluster")["nodes_by_health"]["dead"] == 2, "two dead nodes", 60)
+        wait_until(lambda: cluster.get("/v1/cluster")["nodes_by_health"]["dead"] == 2,
+                   "two dead nodes", 60)
         spare = cluster.nodes[0]
         cluster.emberctl("node", "replicate", spare.address, shard, "--no-wait", "--yes")
         cluster.emberctl("failover", shard, "--to", spare.address, "--mode", "unsafe", "--yes")

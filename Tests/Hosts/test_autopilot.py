@@ -174,7 +174,8 @@ def test_a_borrowed_spare_that_dies_is_replaced():
         wait_until(lambda: len(cluster.voters()) == 5, "five voters", 60)
         cluster.make_leader(primary)
         with lossless_writes(cluster) as (ledger, *_):
-            window = cluster.post("/v1/maintenance_windows?wait=60s", {"node_ids": [replica.address]})
+            window = cluster.post("/v1/maintenance_windows?wait=60s",
+                                  {"node_ids": [replica.address]})
             assert window["state"] == "granted"
             copies = cluster.copies(primary.shard_id)
             [borrowed] = [spare for spare in cluster.spares if spare.id in copies]

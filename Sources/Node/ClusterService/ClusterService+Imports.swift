@@ -343,6 +343,7 @@ extension ImportError {
 }
 
 extension ImportRequest: ServedJob {
+    var cancellingRole: AccessRole { .admin }
     var stoppingPhase: String? { Self.cancelPhase }
 
     /// An import needs its credentials again to begin.

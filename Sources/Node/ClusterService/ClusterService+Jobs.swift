@@ -135,12 +135,12 @@ extension ClusterService {
         // The job may have been made through another node a moment ago.
         if let id = JobID(text), view.state.jobs[id] == nil { _ = try await planningView() }
         let job = try job(text)
-        if let role = job.kind.served?.cancellingRole { try authorize(role) }
+        try authorize(job.kind.served.cancellingRole)
         guard !job.status.isEnded else { return .unchanged(try await cancelled(job.id)) }
         func end() -> ClusterCommand { .endJob(job.id, .cancelled, at: wallMilliseconds()) }
-        let first = job.kind.served?.stoppingPhase.map { .advanceJob(job.id, phase: $0) } ?? end()
+        let first = job.kind.served.stoppingPhase.map { .advanceJob(job.id, phase: $0) } ?? end()
         return PlannedChange(plan: entry(first).plan) { () throws(ClusterError) in
-            try await job.kind.served?.stop(job.id, by: self)
+            try await job.kind.served.stop(job.id, by: self)
             if try !self.job(text).status.isEnded { try await commit(end()) }
             return try await cancelled(job.id)
         }

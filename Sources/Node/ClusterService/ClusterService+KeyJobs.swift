@@ -59,6 +59,9 @@ extension ClusterService {
 }
 
 extension KeyJobRequest: ServedJob {
+    /// Only an admin starts it, but whoever is on call must be able to stop a wrong deletion.
+    var cancellingRole: AccessRole { .operator }
+
     func blockers(of job: Job, in view: ClusterView) -> [JobBlocker] {
         view.blockers(in: view.state.remainingSlots(ofKeyJob: job.id), writes: changesKeys)
     }

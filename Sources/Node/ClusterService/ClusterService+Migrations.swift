@@ -325,6 +325,8 @@ extension ClusterView {
 }
 
 extension MigrationPlan: ServedJob {
+    var cancellingRole: AccessRole { .operator }
+
     /// Shards that cannot take part in the moves come first, because they cause the rest.
     func blockers(of job: Job, in view: ClusterView) -> [JobBlocker] {
         let all = view.blockers(of: self) + job.blockers + view.cutOvers(before: job.id, self)

@@ -5,8 +5,7 @@ import GossipProtocol
 extension ClusterView {
     /// The reasons why a job does not go on, causes first.
     package func blockers(of job: Job) -> [JobBlocker] {
-        guard !job.status.isEnded, let kind = job.kind.served else { return job.blockers }
-        return kind.blockers(of: job, in: self)
+        job.status.isEnded ? job.blockers : job.kind.served.blockers(of: job, in: self)
     }
 
     /// The error of a failed job, or the first blocker of a running one.

@@ -29,7 +29,7 @@ protocol ServedJob {
 
     /// The phase in which a cancelled job waits for ``stop(_:by:)``; by default nil, for none.
     var stoppingPhase: String? { get }
-    /// The role of a client that may cancel it; by default that of an operator.
+    /// The role of a client that may cancel it. It has no default, so each kind must decide.
     var cancellingRole: AccessRole { get }
 
     /// Why a running job does not go on. By default what its record says.
@@ -44,21 +44,48 @@ protocol ServedJob {
 
 extension ServedJob {
     var stoppingPhase: String? { nil }
-    var cancellingRole: AccessRole { .operator }
     func blockers(of job: Job, in view: ClusterView) -> [JobBlocker] { job.blockers }
     func update(for change: MigrationOptionsChange) -> Job.Update? { nil }
     func resume(_ job: Job, for request: Request, by service: ClusterService) throws {}
     func stop(_ id: JobID, by service: ClusterService) async throws(ClusterError) {}
 }
 
+extension BootstrapManifest: ServedJob {
+    var cancellingRole: AccessRole { .operator }
+}
+
+extension JoinTarget: ServedJob {
+    var cancellingRole: AccessRole { .operator }
+}
+
+extension FailoverRequest: ServedJob {
+    var cancellingRole: AccessRole { .operator }
+}
+
+extension MemberChange: ServedJob {
+    var cancellingRole: AccessRole { .operator }
+}
+
+extension PlanRequest: ServedJob {
+    var cancellingRole: AccessRole { .operator }
+}
+
+extension MaintenanceRequest: ServedJob {
+    var cancellingRole: AccessRole { .operator }
+}
+
 extension Job.Kind {
-    /// Nil for the kinds that need nothing of the service once they have started.
-    var served: (any ServedJob)? {
+    var served: any ServedJob {
         switch self {
-        case .bootstrap, .join, .failover, .membership, .plan, .maintenance: nil
+        case .bootstrap(let request): request
+        case .join(let request): request
+        case .failover(let request): request
         case .migration(let plan): plan
         case .keyImport(let request): request
         case .keyJob(let request): request
+        case .membership(let request): request
+        case .plan(let request): request
+        case .maintenance(let request): request
         case .archive(let request): request
         }
     }
@@ -78,7 +105,7 @@ extension ClusterService {
     ) async throws -> PlannedChange<Job> {
         if case .job(let id)? = receipt?.outcome {
             let job = try job(id.description)
-            try job.kind.served?.resume(job, for: request, by: self)
+            try job.kind.served.resume(job, for: request, by: self)
             return .unchanged(try await unconditional.follow(job, for: timeout))
         }
         // The job keeps the key too. It needs it if it goes on in another cluster.

@@ -60,7 +60,7 @@ extension ClusterService {
         guard let found = try await stableState().operation(id) else {
             throw .unknownJob(id.description)
         }
-        guard let update = found.kind.served?.update(for: change) else {
+        guard let update = found.kind.served.update(for: change) else {
             throw .unsupported(
                 """
                 operation \(id) does not move slots, and the requested action applies only to \

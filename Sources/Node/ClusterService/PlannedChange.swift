@@ -48,6 +48,8 @@ extension ClusterService {
     ) -> PlannedChange<ApplyOutcome> {
         PlannedChange { view throws(ClusterError) in
             try context?.checkKey(for: command)
+            // A dry run must not show a change that the caller may not make.
+            try authorize(command.requiredRole)
             return try Self.plan(entry: command, as: summary, in: view)
         } commit: { () throws(ClusterError) in
             try await commit(command, as: summary)

@@ -21,7 +21,7 @@ extension ClusterService {
         }
     }
 
-    /// The statistics of all slots that have an owner, by number, as their primaries report them.
+    /// The statistics of all slots that have an owner, as their primaries report them, unsorted.
     ///
     /// - Returns: Also the primaries that have not answered.
     package func slotStatisticsOfCluster() async throws(ClusterError) -> (
@@ -46,7 +46,7 @@ extension ClusterService {
         let silent = Set(state.slots.runs.map(\.shard)).subtracting(heard).sorted()
             .compactMap { (asked[$0] ?? state.shards[$0])?.primary }
         let listed = state.settings.slotsOfKeys
-        return (slots.filter { listed.contains($0.slot) }.sorted { $0.slot < $1.slot }, silent)
+        return (slots.filter { listed.contains($0.slot) }, silent)
     }
 }
 

@@ -120,8 +120,8 @@ package enum HTTPRefusal: Hashable, Sendable {
     case payloadTooLarge(limit: Int)
     /// All connections are in use, and this path is not one of the vital paths.
     case tooManyConnections
-    /// As many streams are open as the server allows.
-    case tooManyStreams
+    /// Too many requests wait or stream; see ``HTTPServerConfiguration/waitingShare``.
+    case tooManyWaiting
     /// Deferred work took longer than its deadline. It may still take effect if `isRead` is false.
     case deadlineExpired(isRead: Bool)
     /// The server stops. Work that was under way may still take effect if `isRead` is false.

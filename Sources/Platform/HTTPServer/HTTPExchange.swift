@@ -209,13 +209,25 @@ final class HTTPExchange {
                 server.application.response(to: refusal ?? .malformedTarget, requestID))
         }
         switch match.endpoint.work(request) {
-        case .ready(let response):
-            if response.stream != nil { revocation = server.application.revocation(of: request) }
+        case .ready(let response) where response.stream == nil: return send(response)
+        case .ready(let response) where mayWait(request, isStream: true):
+            revocation = server.application.revocation(of: request)
             return send(response)
-        case .later(let work):
+        case .later(let work) where mayWait(request, isStream: false):
             revocation = server.application.revocation(of: request)
             return suspend(for: work)
+        case .ready, .later:
+            return send(server.application.response(to: .tooManyWaiting, requestID))
         }
+    }
+
+    /// Threads that check at the same moment may each admit one request above the limit.
+    private func mayWait(_ request: HTTPRequest, isStream: Bool) -> Bool {
+        let configuration = server.configuration
+        if configuration.vitalPaths.contains(match.endpoint.template) { return true }
+        let share = configuration.waitingShare(request, isStream)
+        let count = server.suspendedCount.load(ordering: .relaxed) + server.streams.count
+        return Double(count) < share * Double(configuration.connectionsOfAddress)
     }
 
     private var preparedResponse: HTTPResponse? {

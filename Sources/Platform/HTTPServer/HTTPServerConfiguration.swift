@@ -35,11 +35,12 @@ package struct HTTPServerConfiguration: Sendable {
     /// Longest request body in bytes, where the endpoint sets no other limit. jansson's tree of a
     /// hostile document takes some 70 times its length for a moment.
     package var bodyLimit = 256 * 1024
-    /// Maximum number of replies that are streams. At most a quarter of ``connectionLimit`` counts,
-    /// so that other requests have room. Lower: fewer clients can follow events. Higher: each costs
-    /// a connection and up to ``HTTPStream/bufferLimit`` bytes. Streams with an end and those
-    /// without one are counted separately.
-    package var streamLimit = 64
+    /// Suspended requests and streams occupy their connections, so they count against one limit.
+    /// This function gives the limit for one more of them, as a share of the connections that one
+    /// address may have. Above it, the request is refused. ``vitalPaths`` have no limit.
+    package var waitingShare: @Sendable (HTTPRequest, _ isStream: Bool) -> Double = { _, _ in
+        .infinity
+    }
     /// A stream without news sends a heartbeat after this time. Lower: more traffic. Higher:
     /// proxies close quiet streams (often after 60 s), and vanished clients are noticed later.
     package var heartbeatInterval = Duration.seconds(15)
@@ -54,8 +55,11 @@ package struct HTTPServerConfiguration: Sendable {
     /// Additional connections above the limit, for `vitalPaths` only.
     var surplus: Int { max(4, min(32, connectionLimit / 8)) }
 
-    /// Number of streams that may be open at the same time.
-    var streamAllowance: Int { max(1, min(streamLimit, connectionLimit / 4)) }
+    /// Number of connections that one client address can have.
+    var connectionsOfAddress: Int {
+        connectionsPerAddressLimit > 0
+            ? min(connectionLimit, connectionsPerAddressLimit) : connectionLimit
+    }
 
     /// Everything that is wrong with the settings, one sentence each.
     package var problems: [String] {
@@ -79,7 +83,6 @@ package struct HTTPServerConfiguration: Sendable {
                 "the memory per HTTP connection must be 2 KiB to 1 MiB"
             ),
             ((0...1 << 26).contains(bodyLimit), "the HTTP body limit must be at most 64 MiB"),
-            (streamLimit > 0, "the limit on streaming HTTP responses must be positive"),
             (heartbeatInterval >= .seconds(1), "heartbeats must be at least 1 s apart"),
             (deadline > .zero, "the HTTP response deadline must be positive"),
             ((1...65_535).contains(backlog), "the HTTP listen backlog must be from 1 to 65535"),

@@ -13,13 +13,11 @@ final class HTTPStreams: Sendable {
     }
 
     private let state = Mutex(State())
-    private let limit: Int
     private let heartbeatInterval: Duration
     /// Connections that are suspended because their stream has nothing to send.
     let suspendedCount = Atomic<Int>(0)
 
     init(_ configuration: HTTPServerConfiguration) {
-        limit = configuration.streamAllowance
         heartbeatInterval = configuration.heartbeatInterval
     }
 
@@ -31,9 +29,6 @@ final class HTTPStreams: Sendable {
             if state.isClosed || (state.isEnding && stream.isEndless) {
                 return .shuttingDown(isRead: true, wasStarted: false)
             }
-            // Clients that follow events must not keep a backup out.
-            let alike = state.streams.values.filter { $0.isEndless == stream.isEndless }
-            guard alike.count < limit else { return .tooManyStreams }
             state.streams[ObjectIdentifier(stream)] = stream
             return nil
         }

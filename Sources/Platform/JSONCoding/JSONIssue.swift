@@ -155,27 +155,33 @@ extension JSONIssue {
 
 extension JSONIssue {
     /// Translates the parser's error for clients. The parser's own text names its settings, which
-    /// clients do not know. The position (`near '}'`) is kept.
+    /// clients do not know, and quotes the document (`near 'secret'`).
     private static func reason(for error: json_error_t) -> String {
         var error = error
-        let text = withUnsafeBytes(of: &error.text) { bytes in
-            String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
-        }
-        let near = text.indices.first { text[$0...].hasPrefix(" near ") }
-        let location = near.map { String(text[$0...]) } ?? ""
         switch json_error_code(&error) {
         case json_error_null_character, json_error_null_byte_in_key:
-            return "the character U+0000 is not allowed" + location
-        case json_error_premature_end_of_input: return "unexpected end of the document" + location
+            return "the character U+0000 is not allowed"
+        case json_error_premature_end_of_input: return "unexpected end of the document"
         case json_error_end_of_input_expected:
-            return "unexpected data after the end of the document" + location
-        case json_error_invalid_utf8: return "invalid UTF-8" + location
-        case json_error_duplicate_key: return "duplicate field" + location
-        case json_error_numeric_overflow: return "a number is too large" + location
+            return "unexpected data after the end of the document"
+        case json_error_invalid_utf8: return "invalid UTF-8"
+        case json_error_duplicate_key: return "duplicate field"
+        case json_error_numeric_overflow: return "a number is too large"
         case json_error_out_of_memory: return "the document needs too much memory to parse"
-        default: return text
+        default:
+            let text = withUnsafeBytes(of: &error.text) { bytes in
+                String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
+            }
+            return syntaxErrors.first { text.hasPrefix($0) } ?? "invalid syntax"
         }
     }
+
+    /// The beginnings of the parser's texts, up to where they may quote the document.
+    private static let syntaxErrors = [
+        "':' expected", "']' expected", "'}' expected", "string or '}' expected", "invalid token",
+        "unexpected token", "unexpected newline", "invalid escape", "invalid Unicode",
+        "control character",
+    ]
 }
 
 extension JSONIssue.Location: CustomStringConvertible {

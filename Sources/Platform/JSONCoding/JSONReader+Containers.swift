@@ -170,14 +170,13 @@ extension JSONScalar {
         guard json.pointee.type == JSON_INTEGER else {
             throw .wrongType(json, expected: "an integer", at: pointer())
         }
-        let value = json_integer_value(json)
-        guard let result = I(exactly: value) else {
+        guard let result = I(exactly: json_integer_value(json)) else {
             // JSON integers end at 2^63 - 1 here, whatever the type could hold.
             let most = Int64(clamping: I.max)
             throw JSONReadError(
                 JSONIssue(
                     pointer: pointer(), code: .outOfRange,
-                    message: "\(value) is out of range; it must be from \(I.min) to \(most)."))
+                    message: "The number must be from \(I.min) to \(most)."))
         }
         return result
     }
@@ -199,7 +198,7 @@ extension JSONScalar {
             throw JSONReadError(
                 JSONIssue(
                     pointer: pointer(), code: .outOfRange,
-                    message: "\(sample(of: json)) is too large."))
+                    message: "The number is too large."))
         }
         return value
     }
@@ -224,19 +223,16 @@ extension JSONScalar {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// The value as an error message shows it: scalars as they are, at most 40 characters.
-    static func sample(of json: JSONPointer) -> String {
+    /// The type of the value, as an error message names it.
+    static func typeName(of json: JSONPointer) -> String {
         switch json.pointee.type {
-        case JSON_OBJECT: return "an object"
-        case JSON_ARRAY: return "an array"
-        case JSON_STRING:
-            let whole = text(json_string_value(json), json_string_length(json))
-            return "\"" + whole.prefix(40) + (whole.count > 40 ? "…" : "") + "\""
-        case JSON_INTEGER: return String(json_integer_value(json))
-        case JSON_REAL: return json_real_value(json).description
-        case JSON_TRUE: return "true"
-        case JSON_FALSE: return "false"
-        default: return "null"
+        case JSON_OBJECT: "an object"
+        case JSON_ARRAY: "an array"
+        case JSON_STRING: "a string"
+        case JSON_INTEGER: "an integer"
+        case JSON_REAL: "a number with a fraction or an exponent"
+        case JSON_TRUE, JSON_FALSE: "a boolean"
+        default: "null"
         }
     }
 }

@@ -14,6 +14,9 @@ internal import CJansson
 /// Integers must be written as integers and fit their type; a real accepts both. Enums with raw
 /// values that are `CaseIterable` name the values they accept. A type explains a refusal of its own
 /// by throwing `DecodingError.dataCorrupted` with a sentence for the client.
+///
+/// **No error repeats a value of the document**, because any value may be a password, and errors
+/// end up in the logs of clients. The pointer or the location says where the value is.
 package enum JSONReader {
     /// Deepest nesting of a document; our deepest request has 5 levels.
     package static let depthLimit = 16
@@ -129,11 +132,7 @@ final class JSONReaderNode: Decoder {
         guard policy == .refused else { return [] }
         let isObject = json.pointee.type == JSON_OBJECT
         let names = unclaimed ?? (isObject ? JSONScalar.keys(of: json) : [])
-        let own = names.map { name in
-            JSONIssue(
-                pointer: pointer + "/" + JSONStep.key(name).token, code: .unknownField,
-                message: "Unknown field \"\(name)\".")
-        }
+        let own = names.map { JSONIssue.unknown($0, in: pointer) }
         return own + nested.flatMap(\.unknownFields)
     }
 
@@ -154,9 +153,11 @@ final class JSONReaderNode: Decoder {
         do {
             value = try T(from: node)
         } catch {
-            // A misspelt field is the likely reason for a missing one: name both.
+            // A misspelt field is the likely reason for a missing one: name both. But the keys of
+            // an object that stands in the place of an array are no fields, and may be values.
+            let misspelt = node.unclaimed == nil ? [] : node.unknownFields
             throw JSONReadError(
-                node.unknownFields + JSONReadError(describing: error, as: type, at: node).issues)
+                misspelt + JSONReadError(describing: error, as: type, at: node).issues)
         }
         if node.unclaimed == nil, json.pointee.type != JSON_OBJECT {
             throw JSONReadError.wrongType(json, expected: "an object", at: node.pointer)
@@ -199,7 +200,7 @@ extension JSONReadError {
             self.init(
                 JSONIssue(
                     pointer: node.pointer, code: .invalidValue,
-                    message: "\(JSONScalar.sample(of: node.json)) is not one of \(accepted)."))
+                    message: "The value must be one of \(accepted)."))
         } else {
             self.init(describing: error)
         }
@@ -211,11 +212,24 @@ extension JSONReadError {
         JSONReadError(
             JSONIssue(
                 pointer: pointer, code: .wrongType,
-                message: "Expected \(expected), got \(JSONScalar.sample(of: json))."))
+                message: "Expected \(expected), got \(JSONScalar.typeName(of: json))."))
     }
 }
 
 extension JSONIssue {
+    /// A name with other characters than those of fields is not repeated. A slip such as
+    /// `{"password:secret": null}` turns a value into a name.
+    fileprivate static func unknown(_ name: String, in pointer: String) -> JSONIssue {
+        guard name.allSatisfy({ $0.isLetter || $0 == "_" || $0 == "-" }) else {
+            return JSONIssue(
+                pointer: pointer, code: .unknownField,
+                message: "Unknown field. Its name is not shown, because it could contain a secret.")
+        }
+        return JSONIssue(
+            pointer: pointer + "/" + name, code: .unknownField,
+            message: "Unknown field \"\(name)\".")
+    }
+
     static func missing(_ name: String, at pointer: String) -> JSONIssue {
         JSONIssue(
             pointer: pointer, code: .missingField, message: "The field \"\(name)\" is required.")

@@ -40,6 +40,9 @@ package final class ControlAPI: Sendable {
         package var hasPublicMetrics = false
         /// The lines that `GET /v1/nodes/{id}/logs` shows.
         package var log = RecentLog()
+        /// Runs the handlers of reads, so that changes do not wait for them. Nil means the threads
+        /// of all other tasks.
+        package var readExecutor: (any TaskExecutor)?
 
         package init(
             about: About, server: HTTPServerConfiguration = HTTPServerConfiguration(),
@@ -76,6 +79,7 @@ package final class ControlAPI: Sendable {
             "/livez", "/readyz", "/metrics", "/role/primary", "/role/replica", "/role/leader",
         ]
         configuration.anonymousPaths = configuration.vitalPaths.subtracting(["/metrics"])
+        configuration.waitingShare = WaitingShare.of
         let started = try MHDServer.start(configuration, serving: gate, observer: observer)
         metrics.add([{ [weak started] page in started?.write(to: &page) }])
         server.withLock { $0 = started }
@@ -136,7 +140,8 @@ package final class ControlAPI: Sendable {
         ControlHandlers(
             service: service, about: settings.about, polls: LongPolls(service),
             forwarder: Forwarder(service), metrics: metrics, log: settings.log,
-            metricsAccess: settings.hasPublicMetrics ? .none : .viewer)
+            metricsAccess: settings.hasPublicMetrics ? .none : .viewer,
+            readExecutor: settings.readExecutor)
     }
 }
 
@@ -204,7 +209,7 @@ extension MHDServer {
             requestsInFlight)
         page.gauge(
             "ember_http_requests_suspended",
-            "HTTP requests waiting for a Raft commit or another node.",
+            "HTTP requests waiting for a change, a Raft commit, another node or their turn.",
             requestsSuspended)
         page.gauge(
             "ember_http_streams",

@@ -2,8 +2,8 @@ import Dispatch
 import HostSystem
 import Synchronization
 
-/// Runs tasks that compute for long on threads of their own, so that the API's tasks do not wait
-/// for them. Clients get the processor after each step (DESIGN D30).
+/// Runs tasks that compute for long on threads of their own, so that the API's changes do not
+/// wait for them. Clients get the processor after each step (DESIGN D30).
 ///
 /// The threads have the usual priority, because they take locks that clients wait for. They last
 /// as long as the process.

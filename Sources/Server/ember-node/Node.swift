@@ -298,6 +298,7 @@ struct Node {
         api.log = logQueue.recent
         api.allowedHosts = settings.httpHosts
         api.hasPublicMetrics = settings.hasPublicMetrics
+        api.readExecutor = BackgroundExecutor(name: "api-reads", threadCount: 1)
         api.ownHosts = [settings.bind, settings.announceHost]
         return api
     }

@@ -153,17 +153,12 @@ private final class Producers: Sendable {
         }
     }
 
-    @Test func `endless streams leave room for one that ends`() async throws {
-        try await withServer({ $0.connectionLimit = 8 }) { server, _ in
-            let clients = try (0..<2).map { _ in try HTTPClient(port: server.port) }
-            for client in clients { #expect(try await client.get("/quiet").status == 200) }
-            #expect(try await HTTPClient(port: server.port).get("/lines").status == 200)
-            withExtendedLifetime(clients) {}
-        }
-    }
-
     @Test func `streams leave room for other requests`() async throws {
-        try await withServer({ $0.connectionLimit = 8 }) { server, _ in
+        func limit(_ configuration: inout HTTPServerConfiguration) {
+            configuration.connectionLimit = 8
+            configuration.waitingShare = { _, _ in 0.25 }
+        }
+        try await withServer(limit) { server, _ in
             let clients = try (0..<2).map { _ in try HTTPClient(port: server.port) }
             for client in clients { #expect(try await client.get("/quiet").status == 200) }
             let third = try HTTPClient(port: server.port)

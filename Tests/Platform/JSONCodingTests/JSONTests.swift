@@ -282,10 +282,10 @@ private func complaints<T: Decodable>(_ type: T.Type, _ text: String) -> [String
         let error = #expect(throws: JSONReadError.self) {
             try read(Move.self, #"{"slots":[{"start":-1,"end":0}],"target":"b","mode":"rude"}"#)
         }
-        #expect(error?.issues[0].message == "-1 is out of range; it must be from 0 to 65535.")
+        #expect(error?.issues[0].message == "The number must be from 0 to 65535.")
         let mode = #expect(throws: JSONReadError.self) { try read([Mode].self, #"["rude"]"#) }
         #expect(
-            mode?.description == #"/0: "rude" is not one of "graceful", "forced", "unsafe"."#)
+            mode?.description == #"/0: The value must be one of "graceful", "forced", "unsafe"."#)
     }
 
     @Test func `several issues are joined as sentences`() {

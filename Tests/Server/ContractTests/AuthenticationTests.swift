@@ -8,28 +8,6 @@ import Synchronization
 import TestKit
 import Testing
 
-extension Request {
-    fileprivate func with(token: String?) -> Request {
-        var request = self
-        request.fields["Authorization"] = token.map { "Bearer \($0)" }
-        return request
-    }
-}
-
-extension RunningAPI {
-    fileprivate func status(_ request: Request, as token: String?) async throws -> Int {
-        try await send(request.with(token: token)).status
-    }
-
-    /// Returns when the metrics have these lines.
-    fileprivate func waitForMetrics(_ lines: String...) async throws {
-        try await eventually("the metrics have \(lines)") {
-            let page = try await send(.get("/metrics").with(token: "bootstrap")).text
-            return lines.allSatisfy { page.contains("\n\($0)\n") }
-        }
-    }
-}
-
 /// Who may call what.
 @Suite(.serialized) struct AuthenticationTests {
     private static let roles = ["anybody", "none", "viewer", "operator", "admin"]
@@ -90,11 +68,11 @@ extension RunningAPI {
             let isAdmin =
                 [
                     "/v1/users", "/v1/tokens", "/v1/audit", "/v1/archive", "/v1/backup",
-                    "/v1/restore",
+                    "/v1/restore_points",
                 ]
                 .contains(where: operation.path.hasPrefix)
                 || [
-                    "getSnapshot", "startImport", "uploadImportData",
+                    "getSnapshot", "startRestore", "startImport", "uploadImportData",
                     "restoreUsers", "listSlotKeys", "listKeys", "getHotKeys",
                     "getLibrary", "setLibrary", "deleteLibrary", "restoreFunctions",
                     "deleteSetAside", "listNodeLogs", "getShardRDB",
@@ -268,7 +246,7 @@ extension RunningAPI {
                 (.put(path, #"{"role":"root"}"#), "/role"),
                 (.put(path, #"{"password_hashes":["x"]}"#), "/password_hashes/0"),
                 (.put(path, #"{"passwords":["a"],"needs_password":false}"#), "/needs_password"),
-                (.put(path, #"{"rules":["+nothing"]}"#), "/rules"),
+                (.put(path, #"{"rules":["+get","+nothing"]}"#), "/rules/1"),
                 (.put("/v1/users/bootstrap", "{}"), "reserved"),
                 (.delete("/v1/users/default"), "cannot be removed"),
                 (.post("/v1/tokens", #"{"name":"a/b","user":"app"}"#), "/name"),

@@ -23,6 +23,8 @@ struct CompatibilityTests {
         let baseline = Baseline(try Contract.load())
         #expect(baseline.locations["out Node > zone"]?["type"] == .string("string"))
         #expect(baseline.locations["GET /v1/topology"]?["role"] == .string("viewer"))
+        let reply = baseline.locations["out POST /v1/failovers 202 > application/json"]
+        #expect(reply?["type"] == .string("OperationOrDryRun"))
         #expect(baseline.locations["GET /v1/raft"] == nil, "it is beta")
     }
 
@@ -101,6 +103,8 @@ struct CompatibilityTests {
         (#""make","#, #""make", "x-stability": "beta","#, "POST /v1/things: was removed"),
         (#""note": {"#, #""note": {"x-stability": "beta", "#, "in Order > note: was removed"),
         (#""state": {"#, #""state": {"x-stability": "beta", "#, "state: beta was absent"),
+        (#""make","#, #""make", "tags": ["tools"],"#, "tag was null"),
+        (#""oneOf": ["#, #""oneOf": [{"type": "null"}, "#, "alternatives was 2, is 3"),
         (#""number""#, #""string""#, "out Thing > inner > depth: type"),
         (#""depth": {"#, #""height": {"#, "out Thing > inner > depth: was removed"),
     ])

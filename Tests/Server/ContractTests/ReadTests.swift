@@ -22,41 +22,17 @@ import Testing
         }
     }
 
-    @Test func `a read waits for a linearizable view only, and a job only if asked to`()
-        async throws
-    {
+    @Test func `only a linearizable read needs a leader`() async throws {
         try await RunningAPI.run { api in
-            func isReady(_ path: String, _ query: String? = nil) -> Bool {
-                let match = api.router.endpoint(.get, path: path)
-                let items = query.map { [HTTPRequest.QueryItem($0)] } ?? []
-                let request = HTTPRequest(
-                    method: .get, path: path, parameters: match.parameters, queryItems: items,
-                    requestID: RequestID("r")!)
-                guard case .ready = match.endpoint.work(request) else { return false }
-                return true
-            }
+            api.cluster.follow { $0.refusal = .noLeader }
             let paths = try Self.consistentReads()
             #expect(paths.contains("/v1/topology"), "\(paths)")
             for path in paths {
-                // The number of a slot's keys may have to wait for a script.
-                let isAtHand = path != "/v1/slots/7"
-                #expect(isReady(path) == isAtHand, "\(path)")
-                #expect(isReady(path, "consistency=local") == isAtHand, "\(path)")
-                #expect(!isReady(path, "consistency=linearizable"), "\(path)")
+                for query in ["", "?consistency=local", "?consistency=linearizable"] {
+                    let reply = try await api.send(.get(path + query))
+                    #expect((reply.status == 503) == query.hasSuffix("able"), "\(path)\(query)")
+                }
             }
-            api.cluster.follow { $0.holdsJobs = true }
-            let location = "/v1/operations/\(Exchanges.job)"
-            let target = JoinTarget(host: "h", respPort: 1, busPort: 2)
-            api.cluster.apply(
-                .createJob(
-                    Job(
-                        id: Exchanges.job, kind: .join(target), createdAt: 0,
-                        createdBy: "rest:test")))
-            #expect(isReady(location))
-            #expect(isReady(location, "wait=0s"))
-            #expect(!isReady(location, "wait=10s"))
-            api.cluster.apply(.endJob(Exchanges.job, .succeeded, at: 1))
-            #expect(isReady(location, "wait=10s"))
         }
     }
 
@@ -113,13 +89,5 @@ import Testing
                 #expect(contract.issues(reply, to: operation) == [])
             }
         }
-    }
-}
-
-extension HTTPRequest.QueryItem {
-    /// `name=value`.
-    fileprivate init(_ text: String) {
-        let parts = text.split(separator: "=", maxSplits: 1)
-        self.init(name: String(parts[0]), value: parts.count > 1 ? Array(parts[1].utf8) : nil)
     }
 }

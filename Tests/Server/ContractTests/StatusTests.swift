@@ -144,7 +144,30 @@ import Testing
                 for field in ["object", "id", "name"] {
                     #expect(found[field] == (try made.json()[field]), "\(location)")
                 }
+                guard exchange.request.method == "PUT" else { return }
+                var repeated = exchange.request
+                repeated.body = made.text
+                #expect(try await api.send(repeated).status == 200, "the reply can be sent back")
             }
+        }
+    }
+
+    @Test(arguments: ["migrations", "operations"])
+    func `a node that lags finds what another node has just created`(collection: String)
+        async throws
+    {
+        try await RunningAPI.run { api in
+            let path = "/v1/\(collection)/\(Exchanges.job)"
+            let unknown = try await api.send(.get(path))
+            #expect(unknown.status == 404)
+            let job = Job(
+                id: Exchanges.job, kind: .migration(MigrationPlan([])),
+                createdAt: StubCluster.created, createdBy: "rest:127.0.0.1")
+            api.cluster.follow {
+                $0.holdsJobs = true
+                $0.unapplied = .createJob(job)
+            }
+            #expect(try await api.send(.get(path)).status == 200)
         }
     }
 

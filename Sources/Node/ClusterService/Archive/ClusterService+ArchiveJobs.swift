@@ -218,7 +218,7 @@ extension ClusterError {
 }
 
 extension ArchiveRequest: ServedJob {
-    var cancellingRole: AccessRole { requiredRole }
+    var cancellingRole: AccessRole { .admin }
 
     func blockers(of job: Job, in view: ClusterView) -> [JobBlocker] {
         guard let running = view.state.archiveJob(job.id) else { return job.blockers }

@@ -2,6 +2,8 @@
 
 /// The authenticated identity of the client.
 public struct IdentityDocument: Codable, Hashable, Sendable {
+    /// The type of this document. Always `identity`.
+    public private(set) var object: String? = "identity"
     /// The name of the user.
     public var user: String
     /// The user's permissions for managing the cluster. `none` is for applications that only work
@@ -209,6 +211,8 @@ public struct UserRequestDocument: Codable, Hashable, Sendable {
     public var revision: UInt64?
     /// Ignored. It is accepted so that you can send back the reply of a `GET`.
     public var object: String?
+    /// Ignored. It is accepted so that you can send back the reply of a `PUT`.
+    public var pending_node_ids: [String]?
 
     /// Creates the document. The server validates the values.
     public init(
@@ -221,7 +225,8 @@ public struct UserRequestDocument: Codable, Hashable, Sendable {
         name: String? = nil,
         password_count: Int? = nil,
         revision: UInt64? = nil,
-        object: String? = nil
+        object: String? = nil,
+        pending_node_ids: [String]? = nil
     ) {
         self.role = role
         self.is_enabled = is_enabled
@@ -233,6 +238,7 @@ public struct UserRequestDocument: Codable, Hashable, Sendable {
         self.password_count = password_count
         self.revision = revision
         self.object = object
+        self.pending_node_ids = pending_node_ids
     }
 }
 

@@ -916,7 +916,7 @@ public struct MembershipDocument: Codable, Hashable, Sendable {
 
 /// The progress of an operation that moves slots.
 public struct MigrationDocument: Codable, Hashable, Sendable {
-    /// Whether the operation is paused. Its `state` stays `running` during a pause.
+    /// Beta. Whether the operation is paused. Its `state` stays `running` during a pause.
     public var is_paused: Bool
     /// The current options.
     public var options: MigrationOptionsDocument
@@ -1070,8 +1070,8 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     public var state: String
     /// Beta. The current phase, or the last phase if the operation has finished.
     public var phase: String
-    /// The affected object: `cluster:`, `shard:`, `node:`, `address:`, `sentinel:` or `file:`,
-    /// followed by its name.
+    /// The affected object: `cluster:`, `shard:`, `node:`, `address:`, `backup:`, `sentinel:` or
+    /// `file:`, followed by its name.
     public var subject: String
     /// The request that started the operation. Null if the cluster started it automatically or the
     /// request was not recorded.
@@ -1501,8 +1501,8 @@ public struct SlotMoveDocument: Codable, Hashable, Sendable {
     /// The slots that the source still owns. After the operation has ended, the slots that it did
     /// not move.
     public var remaining_slots: [SlotRangeDocument]
-    /// Beta. Live progress from the source shard, returned only by `GET /v1/operations/{id}`. Null
-    /// if the move has finished or the source does not respond.
+    /// Beta. Live progress from the source shard, returned only when you read a single operation.
+    /// Null if the move has finished or the source does not respond.
     @Nullable public var progress: MoveProgressDocument?
 
     package init(

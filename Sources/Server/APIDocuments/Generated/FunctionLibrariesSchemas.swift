@@ -40,8 +40,7 @@ public struct LibraryDocument: Codable, Hashable, Sendable {
     public var byte_count: Int
     /// The revision at which this code was loaded.
     public var revision: UInt64
-    /// The source code, returned only by `GET /v1/function_libraries/{name}`. Invalid UTF-8 bytes
-    /// are replaced.
+    /// The source code, which lists omit. Invalid UTF-8 bytes are replaced.
     public var code: String?
     /// Only in the reply to a change: the nodes that did not confirm it within two seconds. They
     /// keep using the previous state until the change reaches them.
@@ -93,6 +92,8 @@ public struct LibraryRequestDocument: Codable, Hashable, Sendable {
     public var revision: UInt64?
     /// Ignored. It is accepted so that you can send back the reply of a `GET`.
     public var object: String?
+    /// Ignored. It is accepted so that you can send back the reply of a `PUT`.
+    public var pending_node_ids: [String]?
 
     /// Creates the document. The server validates the values.
     public init(
@@ -101,7 +102,8 @@ public struct LibraryRequestDocument: Codable, Hashable, Sendable {
         functions: [FunctionDocument]? = nil,
         byte_count: Int? = nil,
         revision: UInt64? = nil,
-        object: String? = nil
+        object: String? = nil,
+        pending_node_ids: [String]? = nil
     ) {
         self.code = code
         self.name = name
@@ -109,5 +111,6 @@ public struct LibraryRequestDocument: Codable, Hashable, Sendable {
         self.byte_count = byte_count
         self.revision = revision
         self.object = object
+        self.pending_node_ids = pending_node_ids
     }
 }

@@ -70,11 +70,13 @@ extension ControlHandlers {
     }
 
     private func missingBackup(_ id: JobID) -> Problem {
-        guard service.view.state.jobs[id]?.status == .running else {
+        guard let job = service.view.state.jobs[id], job.kindName != .backup || !job.status.isEnded
+        else {
             return missing(
                 "Backup \(id) was not found in the archive; GET /v1/backups lists the backups.")
         }
-        return missing("Operation \(id) is still running; see /v1/operations/\(id).")
+        let state = job.kindName == .backup ? "is still running" : "is not a backup"
+        return missing("Operation \(id) \(state); see \(job.location).")
     }
 
     private func document(of backup: ListedBackup, in catalog: Catalog) -> BackupDocument {

@@ -1,11 +1,16 @@
 // Makes an endpoint of each row of the route table.
 
+import APIDocuments
 import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer
+import RaftConsensus
 
 extension ControlHandlers {
+    /// A node that is cut off from the leader answers 404 after this time.
+    private static let catchUpTimeout = Duration.seconds(2)
+
     /// A router with these routes, in their order.
     func router(of rows: [RouteRow]) -> Router {
         var router = Router()
@@ -13,8 +18,10 @@ extension ControlHandlers {
         return router
     }
 
-    /// A request passes the layers in reverse: long poll, membership, forwarding, safety headers.
+    /// A request passes the layers in reverse: long poll, membership, safety headers, catching up,
+    /// sharing, forwarding.
     private func add(_ row: RouteRow, to router: inout Router) {
+        let replies = PreparedRead(of: service, on: readExecutor)
         var body = HTTPEndpoint.Body.none
         var prepared: (@Sendable () -> HTTPResponse?)?
         var handler: Route.Choosing
@@ -36,14 +43,24 @@ extension ControlHandlers {
                 try read(kind, request, reading)
             }
         case .prepared(let read):
-            let cache = PreparedRead(row.path, of: service, read)
-            prepared = cache.plainResponse
-            handler = reading(cache.response)
+            let versioned: Read = { request, reading throws(Problem) in
+                try read(request, reading).versioned(by: reading.view)
+            }
+            prepared = { replies.plainResponse(at: row.path, versioned) }
+            handler = reading(versioned)
         case .change(let change, let subject, let accepted):
             body = accepted
             handler = changing(subject, by: change)
         }
-        handler = forwarding(row, checkingSafetyHeaders(handler))
+        handler = forwarding(row, handler, sharing: replies)
+        if row.traits.contains(.polls) { handler = polls.versioning(handler) }
+        if row.isShared {
+            handler = replies.sharing(at: locator(row.node), keeps: prepared != nil, handler)
+        } else if row.isBackgroundRead {
+            handler = runningOnReadExecutor(handler)
+        }
+        if row.readsOneResource { handler = catchingUpIfNotFound(handler) }
+        handler = checkingSafetyHeaders(handler)
         if !row.traits.contains(.standalone) { handler = requiringMembership(handler) }
         if row.traits.contains(.polls) { handler = polls.polling(handler) }
         if row.traits.contains(.waitsForShape) { handler = polls.waitingForShape(handler) }
@@ -52,6 +69,35 @@ extension ControlHandlers {
         router.on(
             row.method, row.path, row.id, body: body, deadline: deadline, prepared: prepared,
             choosing: handler)
+    }
+
+    private func runningOnReadExecutor(_ handler: @escaping Route.Choosing) -> Route.Choosing {
+        { request in
+            .later { () async throws(Problem) in
+                try await withTaskExecutorPreference(readExecutor) { () async throws(Problem) in
+                    try await handler(request).response
+                }
+            }
+        }
+    }
+
+    /// Behind a load balancer, a client reads what it has just created at another node, which may
+    /// not have applied the change yet. A 404 would make the client create it again. So the node
+    /// first catches up with the leader, if it can do that soon.
+    private func catchingUpIfNotFound(_ handler: @escaping Route.Choosing) -> Route.Choosing {
+        { request in
+            .later { () async throws(Problem) in
+                let applied = service.view.raft.applied
+                do throws(Problem) { return try await handler(request).response } catch {
+                    guard error.code == .notFound, service.view.leader != nil else { throw error }
+                    _ = await withTimeout(Self.catchUpTimeout) { [service] in
+                        try? await service.linearizableReading()
+                    }
+                    guard service.view.raft.applied > applied else { throw error }
+                    return try await handler(request).response
+                }
+            }
+        }
     }
 
     private func checkingSafetyHeaders(_ handler: @escaping Route.Choosing) -> Route.Choosing {
@@ -73,23 +119,41 @@ extension ControlHandlers {
 
     // MARK: Who has the answer
 
-    private func forwarding(_ row: RouteRow, _ handler: @escaping Route.Choosing) -> Route.Choosing
-    {
+    private func forwarding(
+        _ row: RouteRow, _ handler: @escaping Route.Choosing, sharing replies: PreparedRead
+    ) -> Route.Choosing {
+        var handler = handler
+        var timeout = Forwarder.timeout
+        var isOptional = false
         switch row.node {
-        case .local: handler
-        case .inPath: forwarder.route(row, to: nodeInPath, handler)
-        case .inQuery:
-            forwarder.route(row, to: nodeInQuery) { request throws(Problem) in
-                var request = request
-                request.queryItems.removeAll { $0.name == "node_id" }
-                return try handler(request)
-            }
-        case .inQueryOrAll: forwarder.route(row, to: nodeInQuery, handler)
-        case .leader: forwarder.route(row, to: leader, isOptional: true, handler)
-        case .primaryOfShard(let timeout):
-            forwarder.route(row, to: primaryOfShard, within: timeout, handler)
-        case .primaryOfSlot: forwarder.route(row, to: primaryOfSlot, handler)
-        case .primaryOfDatabases: forwarder.route(row, to: primaryOfDatabases, handler)
+        case .local: return handler
+        case .inQuery: handler = hidingNodeID(from: handler)
+        case .leader: isOptional = true
+        case .primaryOfShard(let limit): timeout = limit
+        case .inPath, .inQueryOrAll, .primaryOfSlot, .primaryOfDatabases: break
+        }
+        forwarder.serve(row, by: row.isShared ? replies.sharing(at: nil, handler) : handler)
+        return forwarder.route(
+            row, to: locator(row.node), within: timeout, isOptional: isOptional, handler)
+    }
+
+    private func hidingNodeID(from handler: @escaping Route.Choosing) -> Route.Choosing {
+        { request throws(Problem) in
+            var request = request
+            request.queryItems.removeAll { $0.name == "node_id" }
+            return try handler(request)
+        }
+    }
+
+    private func locator(_ node: RouteRow.Node) -> Forwarder.Locator {
+        switch node {
+        case .local: return { _ in service.view.selfID }
+        case .inPath: return nodeInPath
+        case .inQuery, .inQueryOrAll: return nodeInQuery
+        case .leader: return leader
+        case .primaryOfShard: return primaryOfShard
+        case .primaryOfSlot: return primaryOfSlot
+        case .primaryOfDatabases: return primaryOfDatabases
         }
     }
 

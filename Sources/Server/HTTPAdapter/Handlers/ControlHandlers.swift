@@ -19,6 +19,8 @@ struct ControlHandlers: Sendable {
     let log: RecentLog
     /// Who may read `/metrics`.
     let metricsAccess: AccessRequirement
+    /// See ``ControlAPI/Settings/readExecutor``.
+    var readExecutor: (any TaskExecutor)?
 
     /// Long polls end before the connection's deadline, and before common proxies time out.
     static let waitLimit = Duration.seconds(60)
@@ -106,7 +108,7 @@ extension Reading {
 }
 
 extension ControlHandlers {
-    /// A read that answers from a view. It runs on the server's thread when the view is at hand.
+    /// A read that answers from a view. It does not wait.
     typealias Read = @Sendable (HTTPRequest, Reading) throws(Problem) -> HTTPResponse
     /// The same for a read that may have to wait for more than its view.
     typealias WaitingRead = @Sendable (HTTPRequest, Reading) throws(Problem) -> Route.Answer

@@ -29,7 +29,9 @@ extension ControlHandlers {
             lastID: request.headers["Last-Event-ID"],
             tail: try query.integer("tail", in: 0...UInt64(EventHistory.limit)) ?? 0)
         let body = HTTPStreamBody(heartbeat: format.heartbeat) { stream in
-            await reader.run(into: stream, for: lifetime)
+            await withTaskExecutorPreference(readExecutor) {
+                await reader.run(into: stream, for: lifetime)
+            }
         }
         // The second field is for nginx, which would hold events back.
         let headers = [("Cache-Control", "no-cache"), ("X-Accel-Buffering", "no")]

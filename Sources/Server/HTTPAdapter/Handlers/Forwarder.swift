@@ -40,7 +40,6 @@ final class Forwarder: Sendable {
         isOptional: Bool = false, _ handler: @escaping Route.Choosing
     ) -> Route.Choosing {
         let id = row.id
-        operations.withLock { $0[id] = Operation(method: row.method, handler: handler) }
         return { [self] request throws(Problem) in
             let node = try locate(request)
             guard node != service.view.selfID else { return try handler(request) }
@@ -85,6 +84,11 @@ final class Forwarder: Sendable {
     }
 
     // MARK: Answering
+
+    /// Lets the handler answer the requests that other nodes forward for this row.
+    func serve(_ row: RouteRow, by handler: @escaping Route.Choosing) {
+        operations.withLock { $0[row.id] = Operation(method: row.method, handler: handler) }
+    }
 
     func answer(_ forwarded: ForwardedRequest) async -> ForwardedReply {
         let operation = operations.withLock { $0[forwarded.operation] }
@@ -151,7 +155,6 @@ extension ForwardedClient {
 extension ForwardedRequest {
     fileprivate init(_ request: HTTPRequest, as id: String, to node: NodeID) throws(Problem) {
         var headers = [ForwardedField("X-Request-Id", request.requestID.description.utf8)]
-        try request.checkSafetyHeaders()
         if let principal = request.login?.principal {
             headers +=
                 ForwardedClient(principal: principal, address: "\(request.clientAddress)").fields

@@ -33,6 +33,7 @@ extension ControlHandlers {
             let reading = localReading
             let library = try library(named: name, in: reading)
             var document = LibraryDocument(library)
+            document.code = String(decoding: library.code, as: UTF8.self)
             document.pending_node_ids = outcome.pendingIDs
             return try reply(
                 document, status: outcome.count > 0 ? 201 : 200, from: reading,

@@ -78,8 +78,11 @@ extension ImportRequestDocument {
             return .server(host: address.host, port: address.port)
         case (nil, let sentinel?, nil, nil): return .sentinels(try sentinel.checked)
         case (nil, nil, let file?, nil):
-            guard file.utf8.count <= 255 else {
-                throw Problem(fault: "must be a file name of at most 255 bytes", at: "/file")
+            // The operation shows the name to viewers, and a URL may contain a password.
+            guard file.utf8.count <= 255, !file.utf8.contains(UInt8(ascii: "/")) else {
+                throw Problem(
+                    fault: "must be a file name of at most 255 bytes, without a directory",
+                    at: "/file")
             }
             guard tls != true else {
                 throw Problem(

@@ -11,15 +11,21 @@ import Synchronization
 
 /// The long polls of all collections. A poll ends when its task is cancelled.
 final class LongPolls: Sendable {
-    /// Half of the default number of connections.
-    static let countLimit = 512
-
     private let service: ClusterService
     private let count = Atomic<Int>(0)
 
     init(_ service: ClusterService) { self.service = service }
 
-    /// Gives a read `since`, `wait`, a version and an `ETag`.
+    /// Gives the replies of a read a version and an `ETag`.
+    func versioning(_ read: @escaping Route.Choosing) -> Route.Choosing {
+        { [service] request in
+            .later { () async throws(Problem) in
+                try await read(request).response.versioned(by: service.view)
+            }
+        }
+    }
+
+    /// Gives a read `since` and `wait`. Its replies must have a version.
     func polling(_ read: @escaping Route.Choosing) -> Route.Choosing {
         { [self] request throws(Problem) in
             var plain = request
@@ -28,18 +34,9 @@ final class LongPolls: Sendable {
             own.queryItems.removeAll { $0.name != "since" && $0.name != "wait" }
             let query = try own.query("since", "wait")
             let wait = try query.duration("wait", in: .zero...ControlHandlers.waitLimit) ?? .zero
-            if let since = try Since(query) {
-                return .later { [plain] () async throws(Problem) in
-                    try await self.poll(since: since, for: wait) { () throws(Problem) in
-                        try read(plain)
-                    }
-                }
-            }
-            switch try read(plain) {
-            case .ready(let response): return .ready(response.versioned(by: service.view))
-            case .later(let work):
-                return .later { () async throws(Problem) in
-                    try await work().versioned(by: self.service.view)
+            guard let since = try Since(query) else { return try read(plain) }
+            return .later { [plain] () async throws(Problem) in
+                try await self.poll(since: since, for: wait) { () throws(Problem) in try read(plain)
                 }
             }
         }
@@ -48,14 +45,14 @@ final class LongPolls: Sendable {
     private func poll(
         since: Since, for wait: Duration, _ read: () throws(Problem) -> Route.Answer
     ) async throws(Problem) -> HTTPResponse {
+        count.add(1, ordering: .relaxed)
         defer { count.subtract(1, ordering: .relaxed) }
-        try countPoll()
         let end = service.now().advanced(by: wait)
         var since = since
         while true {
             let generation = service.published.content.generation
             let isBehind = since.isAhead(of: service.view)
-            let response = try await read().response.versioned(by: service.view)
+            let response = try await read().response
             if response.status != 200 || !isBehind && since.isOutdated(by: response) {
                 return response
             }
@@ -90,8 +87,8 @@ final class LongPolls: Sendable {
     private func pollShape(
         for wait: Duration, _ read: () throws(Problem) -> Route.Answer
     ) async throws(Problem) -> HTTPResponse {
+        count.add(1, ordering: .relaxed)
         defer { count.subtract(1, ordering: .relaxed) }
-        try countPoll()
         let end = service.now().advanced(by: wait)
         while true {
             let generation = service.published.content.generation
@@ -109,16 +106,6 @@ final class LongPolls: Sendable {
                 }
             }
         }
-    }
-
-    /// The caller subtracts the poll from `count` again, also if this throws.
-    private func countPoll() throws(Problem) {
-        guard count.add(1, ordering: .relaxed).newValue > Self.countLimit else { return }
-        var problem = Problem(
-            .rateLimited,
-            "This node has reached its limit of \(Self.countLimit) long polls. Retry later.")
-        problem.retryAfter = .seconds(1)
-        throw problem
     }
 
     /// Waits until the read may have another reply. The more polls there are, the longer each one

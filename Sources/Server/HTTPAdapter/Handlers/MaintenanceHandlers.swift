@@ -17,14 +17,21 @@ extension ControlHandlers {
         return change.then { job throws(ClusterError) in
             try await service.waitForGrant(of: job.id, within: wait)
         }.replying { maintenance in
-            switch maintenance.state {
-            case .granted: return try reply(maintenance, status: 201, from: localReading)
-            case .waiting: return try reply(maintenance, status: 202, from: localReading)
-            case .ended, .expired, .cancelled:
-                // A script takes any success for the permission to stop its nodes.
-                if maintenance.record.grant == nil { _ = try outcome(of: maintenance.job) }
-                throw ClusterError.jobEnded(maintenance.id)
-            }
+            let status = try isGranted(maintenance) ? 201 : 202
+            return try reply(maintenance, status: status, from: localReading)
+        }
+    }
+
+    /// The outcome of a wait for the window: true if it is granted, and false if it still waits.
+    ///
+    /// - Throws: If it is over, because a script takes success for permission to stop its nodes.
+    private func isGranted(_ maintenance: Maintenance) throws(Problem) -> Bool {
+        switch maintenance.state {
+        case .granted: return true
+        case .waiting: return false
+        case .ended, .expired, .cancelled:
+            if maintenance.record.grant == nil { _ = try outcome(of: maintenance.job) }
+            throw problem(.jobEnded(maintenance.id))
         }
     }
 
@@ -45,15 +52,14 @@ extension ControlHandlers {
         -> Route.Answer
     {
         let wait = try wait(request.query("consistency", "wait"))
-        let id = try jobID(in: request)
-        if let known = reading.view.state.maintenance(id), known.state != .waiting || wait == .zero
-        {
+        let id = try job(.maintenance, in: request, reading).id
+        if wait == .zero, let known = reading.view.state.maintenance(id) {
             return .ready(try reply(known, from: reading))
         }
         return .later { () async throws(Problem) in
             let found = try await result(of: await service.waitForGrant(of: id, within: wait))
             let latest = Reading(view: service.view, consistency: reading.consistency)
-            return try reply(found, from: latest)
+            return try reply(found, status: isGranted(found) ? 200 : 202, from: latest)
         }
     }
 

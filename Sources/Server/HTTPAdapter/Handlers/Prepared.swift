@@ -1,5 +1,6 @@
-// Reads must cost the same in a large cluster. So what grows with the cluster is rendered once for
-// each content of the view, and then reused.
+// Reads must not delay changes, and must cost the same however many clients send them. So a reply
+// is prepared once, on a thread for reads, and goes to all clients that have asked for the same.
+// See "Readers cannot block changes" in DESIGN.md.
 
 import ClusterEngine
 import ClusterService
@@ -50,53 +51,107 @@ extension ClusterView {
     }
 }
 
-/// The replies of one read that clients poll.
+/// The replies of one operation that reads.
+///
+/// A request joins an equal one that has not begun yet, never one that runs. So its reply shows
+/// everything that had happened when it came. Only a reply that follows from the content of the
+/// view is reused later, because the node knows when that content changes.
 final class PreparedRead: Sendable {
-    private struct Plain {
+    /// Clients choose the queries. Replies to further ones are not kept.
+    private static let keptLimit = 16
+
+    /// The time and the content of the view for which a reply holds.
+    private struct Validity {
         /// Of ``PublishedState/content``.
-        let generation: UInt64
-        let validity: Range<Int64>
-        let response: HTTPResponse
+        var generation: UInt64 = 0
+        var times: Range<Int64> = 0..<0
+    }
+
+    private struct Kept {
+        var validity = Validity()
+        var responses: [[HTTPRequest.QueryItem]: HTTPResponse] = [:]
     }
 
     private let service: ClusterService
-    private let path: String
-    private let read: ControlHandlers.Read
-    private let replies = Prepared<[HTTPRequest.QueryItem], HTTPResponse>()
-    private let plain = Mutex<Plain?>(nil)
+    private let queue: ReadQueue
+    private let kept = Mutex(Kept())
 
-    /// - Parameter read: Its reply may depend on nothing of the request but the query.
-    init(_ path: String, of service: ClusterService, _ read: @escaping ControlHandlers.Read) {
+    /// - Parameter executor: Runs the handlers; nil for the threads of all other tasks.
+    init(of service: ClusterService, on executor: (any TaskExecutor)?) {
         self.service = service
-        self.path = path
-        self.read = read
+        queue = ReadQueue(on: executor)
     }
 
-    func response(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        try replies.value(for: request.queryItems, in: reading.view, at: service.wallMilliseconds())
-        { () throws(Problem) in try read(request, reading).versioned(by: reading.view) }
+    /// Makes equal requests share one run of the handler.
+    ///
+    /// - Parameters:
+    ///   - locate: Finds the node that has the answer; nil for the requests of other nodes.
+    ///   - keeps: Whether a local reply depends only on the query and the content of the view.
+    ///   - handler: Its reply may depend on the path, the query and the client's role.
+    func sharing(
+        at locate: Forwarder.Locator?, keeps: Bool = false, _ handler: @escaping Route.Choosing
+    ) -> Route.Choosing {
+        { [self] request throws(Problem) in
+            let query = request.queryItems
+            let consistency = try QueryParameters(query).choice("consistency", of: Consistency.self)
+            let group = ReadQueue.Group(
+                node: try locate?(request), consistency: consistency ?? .local)
+            let isKept = keeps && group.consistency == .local && group.node == service.view.selfID
+            if isKept, let known = keptResponse(to: query) { return .ready(known) }
+            return .later { () async throws(Problem) in
+                try await self.queue.response(to: request, in: group) { () async throws(Problem) in
+                    guard isKept else { return try await handler(request).response }
+                    let validity = self.validity
+                    let response = try await handler(request).response
+                    self.keep(response, to: query, validity)
+                    return response
+                }
+            }
+        }
     }
 
-    /// The reply to a request without a query. It does not touch the view while that has the same
-    /// content. After an error it is nil, and ``response(_:_:)`` reports the error.
-    func plainResponse() -> HTTPResponse? {
+    /// The reply to a request without a query, on the server's thread. It does not touch the view
+    /// while that has the same content. After an error it is nil, and the handler reports it.
+    func plainResponse(at path: String, _ read: ControlHandlers.Read) -> HTTPResponse? {
+        if let known = keptResponse(to: []) { return known }
+        let validity = validity
+        guard let id = RequestID("prepared"),
+            let response = try? read(
+                HTTPRequest(method: .get, path: path, requestID: id), service.localReading)
+        else { return nil }
+        keep(response, to: [], validity)
+        return response
+    }
+
+    /// To be read before the view that the reply shows.
+    private var validity: Validity {
+        Validity(
+            generation: service.published.content.generation,
+            times: service.localReading.view.validity(from: service.wallMilliseconds()))
+    }
+
+    private func keptResponse(to query: [HTTPRequest.QueryItem]) -> HTTPResponse? {
         let generation = service.published.content.generation
         let now = service.wallMilliseconds()
-        let known = plain.withLock { plain -> HTTPResponse? in
-            guard plain?.generation == generation, plain?.validity.contains(now) == true
+        return kept.withLock { kept in
+            guard kept.validity.generation == generation, kept.validity.times.contains(now)
             else { return nil }
-            return plain?.response
+            return kept.responses[query]
         }
-        if let known { return known }
-        let reading = service.localReading
-        guard let id = RequestID("prepared"),
-            let response = try? read(HTTPRequest(method: .get, path: path, requestID: id), reading)
-                .versioned(by: reading.view)
-        else { return nil }
-        let validity = reading.view.validity(from: now)
-        plain.withLock {
-            $0 = Plain(generation: generation, validity: validity, response: response)
+    }
+
+    private func keep(
+        _ response: HTTPResponse, to query: [HTTPRequest.QueryItem], _ validity: Validity
+    ) {
+        kept.withLock { kept in
+            guard validity.generation >= kept.validity.generation else { return }
+            if validity.generation > kept.validity.generation
+                || !kept.validity.times.contains(validity.times.lowerBound)
+            {
+                kept = Kept(validity: validity)
+            }
+            guard query.isEmpty || kept.responses.count < Self.keptLimit else { return }
+            kept.responses[query] = response
         }
-        return response
     }
 }

@@ -44,7 +44,7 @@ extension SnapshotDocument {
             }
             guard bytes.count == byte_count else {
                 throw Problem(
-                    fault: "is \(bytes.count) bytes long, but byte_count is \(byte_count)",
+                    fault: "is \(bytes.count) bytes long, which differs from byte_count",
                     at: "/snapshot/state")
             }
             return ClusterBackup(

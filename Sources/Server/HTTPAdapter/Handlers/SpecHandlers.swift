@@ -37,6 +37,8 @@ extension ControlHandlers {
     /// It does not see `wait`; see ``LongPolls/waitingForShape(_:)``.
     func getSpecPlan(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
+        // The plan names hot keys only to an admin.
+        let service = service.acting(for: try caller(of: request))
         guard let found = try await result(of: await service.specPlan()) else { throw noSpec }
         return try reply(
             SpecPlanDocument(found.plan, OperatorHold.all(in: found.view)),

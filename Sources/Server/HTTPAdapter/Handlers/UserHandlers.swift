@@ -114,10 +114,25 @@ extension UserRequestDocument {
             try RuleSet.checkDatabases(of: (rules ?? []).map { Array($0.utf8) }, in: state)
             if let rules { fields.rules = try RuleSet(parsing: rules).rules }
         } catch {
-            let fault = "contains the invalid rule '\(error.rule)': \(error.reason.rawValue)"
-            throw Problem(fault: fault, at: "/rules")
+            throw problem(error)
         }
         return fields
+    }
+
+    /// It names the position of the rule, and not its text, which may be a password.
+    private func problem(_ error: RuleError) -> Problem {
+        let rules = rules ?? []
+        let marks: [Character?] = [">", "<", "#", "!"]
+        if let position = rules.firstIndex(where: { marks.contains($0.first) }) {
+            return Problem(
+                fault: "must not be a password; use the field passwords or password_hashes",
+                at: "/rules/\(position)")
+        }
+        guard let position = rules.firstIndex(of: error.rule) else {
+            return Problem(
+                fault: "contains an invalid rule: \(error.reason.rawValue)", at: "/rules")
+        }
+        return Problem(fault: "is invalid: \(error.reason.rawValue)", at: "/rules/\(position)")
     }
 
     private var hashes: [SecretHash] {

@@ -41,6 +41,9 @@ extension HTTPRequest {
     /// Nil for a client without valid credentials, at an operation that answers anybody.
     var login: Login? { (identity as? AdmittedClient)?.login }
 
+    /// The role of the client, also if another node has forwarded its request.
+    var role: AccessRole? { ((identity as? ForwardedClient)?.principal ?? login?.principal)?.role }
+
     /// A request without an identity comes from another node, which has checked its client.
     var seesMetrics: Bool { (identity as? AdmittedClient)?.seesMetrics ?? true }
 }

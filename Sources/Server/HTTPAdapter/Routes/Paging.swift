@@ -12,7 +12,10 @@ struct PageKey: Comparable, Sendable {
 
     /// The first number counts most.
     init(_ numbers: UInt64...) {
-        bytes = numbers.flatMap { withUnsafeBytes(of: $0.bigEndian) { Array($0) } }
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(8 * numbers.count)
+        for number in numbers { withUnsafeBytes(of: number.bigEndian) { bytes += $0 } }
+        self.bytes = bytes
     }
 
     fileprivate init(bytes: [UInt8]) { self.bytes = bytes }
@@ -50,7 +53,7 @@ extension HTTPRequest {
         return Page(items: page.items.map { all[$0] }, nextToken: page.nextToken)
     }
 
-    /// The indices of the page. This is not generic, so that the program has one copy of the sort.
+    /// The indices of the page. This is not generic, so that the program has only one copy.
     @inline(never)
     private func page(ofKeys keys: [PageKey], descending: Bool) throws(Problem) -> Page<Int> {
         let size = try pageSize
@@ -59,7 +62,7 @@ extension HTTPRequest {
             descending ? second < first : first < second
         }
         let rest = keys.indices.filter { index in start.map { precedes($0, keys[index]) } ?? true }
-            .sorted { precedes(keys[$0], keys[$1]) }
+            .first(size + 1) { precedes(keys[$0], keys[$1]) }
         return Page(
             items: Array(rest.prefix(size)),
             nextToken: rest.count > size ? pageToken(keys[rest[size - 1]]) : nil)
@@ -100,6 +103,22 @@ extension HTTPRequest {
         let digits = key.bytes.flatMap { [Hexadecimal.digit($0 >> 4), Hexadecimal.digit($0 & 15)] }
         return String(decoding: digits, as: UTF8.self)
             + EntityTag.digest(Array(path.utf8) + order + key.bytes).hexadecimal
+    }
+}
+
+extension [Int] {
+    /// The first elements in this order. The others are not sorted, and most of them take only
+    /// one comparison.
+    func first(_ count: Int, by precedes: (Int, Int) -> Bool) -> [Int] {
+        var best: [Int] = []
+        for element in self {
+            if best.count == count {
+                guard let last = best.last, precedes(element, last) else { continue }
+                best.removeLast()
+            }
+            best.insert(element, at: best.partitioningIndex { precedes(element, $0) })
+        }
+        return best
     }
 }
 

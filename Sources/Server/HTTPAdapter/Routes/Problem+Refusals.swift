@@ -38,7 +38,7 @@ extension Problem {
         case .unsupportedMediaType: self.init(.unsupportedMediaType, detail)
         case .payloadTooLarge: self.init(.payloadTooLarge, detail)
         case .tooManyConnections: self.init(.notReady, detail)
-        case .tooManyStreams:
+        case .tooManyWaiting:
             self.init(.rateLimited, detail)
             retryAfter = .seconds(1)
         case .deadlineExpired(isRead: true): self.init(.deadlineExceeded, detail)
@@ -87,8 +87,8 @@ extension Problem {
             "The Content-Type must be \(expected), but it is \(received ?? "missing")."
         case .payloadTooLarge(let limit): "The request body exceeds the limit of \(limit) bytes."
         case .tooManyConnections: "This node has reached its HTTP connection limit. Retry shortly."
-        case .tooManyStreams:
-            "This node has reached its limit of streaming responses. Try another node."
+        case .tooManyWaiting:
+            "Too many requests are waiting at this node. Retry later, or try another node."
         case .deadlineExpired(isRead: true): "The request timed out."
         case .deadlineExpired(isRead: false):
             "The change was not confirmed in time and may still take effect. "

@@ -17,6 +17,9 @@ struct RouteRow: Sendable {
         static let standalone = Traits(rawValue: 1 << 2)
         /// With `wait`, the read is repeated until it shows a converged cluster.
         static let waitsForShape = Traits(rawValue: 1 << 3)
+        /// The read is answered on the server's thread, and for each request by itself: it is a
+        /// stream, or monitoring must get it at once. The same holds for reads that need no role.
+        static let direct = Traits(rawValue: 1 << 4)
     }
 
     /// The node that has the answer. Any other one forwards the request to it (DESIGN D8).
@@ -49,7 +52,7 @@ struct RouteRow: Sendable {
     }
 
     enum Handler: Sendable {
-        /// Answers at once, on the server's own thread.
+        /// Answers without waiting.
         case now(Route.Immediate)
         /// Always has to wait.
         case later(Route.Deferred)
@@ -60,7 +63,7 @@ struct RouteRow: Sendable {
         /// The same, but it may have to wait for more than its view.
         case waitingRead(ControlHandlers.WaitingRead)
         /// A read that grows with the cluster, and shows only the content of the view. Its reply
-        /// is reused; see ``PreparedRead``.
+        /// is kept; see ``PreparedRead``.
         case prepared(ControlHandlers.Read)
         /// Lists the operations of one kind.
         case operations(OperationKind)
@@ -79,6 +82,11 @@ struct RouteRow: Sendable {
     let node: Node
     let handler: Handler
 
+    /// Whether it reads something that its path names by an ID or a name.
+    var readsOneResource: Bool {
+        method.isRead && path.hasPrefix("/v1/") && path.hasSuffix("}")
+    }
+
     init(
         _ method: HTTPMethod, _ path: String, _ id: String, _ access: AccessRequirement,
         _ handler: Handler, _ traits: Traits = [], at node: Node = .local
@@ -93,4 +101,14 @@ struct RouteRow: Sendable {
         self.node = node
         self.handler = handler
     }
+
+    /// Whether the handler runs on the thread for reads, where it cannot delay a change.
+    var isBackgroundRead: Bool {
+        guard case .role = access else { return false }
+        return method.isRead && !traits.contains(.direct)
+    }
+
+    /// Whether equal requests share their work; see ``PreparedRead``. A handler that waits would
+    /// keep the other requests from their turn.
+    var isShared: Bool { isBackgroundRead && !traits.contains(.waits) }
 }

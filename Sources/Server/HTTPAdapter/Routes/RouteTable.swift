@@ -62,7 +62,9 @@ extension ControlHandlers {
             Row(
                 .get, "/v1/topology", "getTopology", .viewer, .prepared(getTopology),
                 [.polls, .standalone]),
-            Row(.get, "/v1/events", "watchEvents", .viewer, .now(watchEvents), .standalone),
+            Row(
+                .get, "/v1/events", "watchEvents", .viewer, .now(watchEvents),
+                [.standalone, .direct]),
         ]
     }
 
@@ -143,7 +145,7 @@ extension ControlHandlers {
                 .get, "/v1/shards", "listShards", .viewer, .prepared(listShards),
                 [.polls, .standalone]),
             Row(.get, "/v1/shards/{id}", "getShard", .viewer, .read(getShard)),
-            Row(.get, "/v1/shards/{id}/rdb", "getShardRDB", .admin, .later(getShardRDB)),
+            Row(.get, "/v1/shards/{id}/rdb", "getShardRDB", .admin, .later(getShardRDB), .direct),
             Row(
                 .get, "/v1/shards/{id}/replication", "getShardReplication", .viewer,
                 .now(getShardReplication), at: .primaryOfShard()),
@@ -321,8 +323,8 @@ extension ControlHandlers {
             Row(
                 .post, "/v1/restores", "startRestore", .admin,
                 .change(Self.startRestore, of: .topology, body: .slotRanges), .waits),
-            Row(.get, "/v1/restores", "listRestores", .admin, .operations(.restore), .polls),
-            Row(.get, "/v1/restores/{id}", "getRestore", .admin, .operation(.restore), .waits),
+            Row(.get, "/v1/restores", "listRestores", .viewer, .operations(.restore), .polls),
+            Row(.get, "/v1/restores/{id}", "getRestore", .viewer, .operation(.restore), .waits),
         ]
     }
 
@@ -394,7 +396,9 @@ extension ControlHandlers {
             Row(.get, "/role/replica", "getReplicaRole", .none, .now(getReplicaRole), .standalone),
             Row(.get, "/role/leader", "getLeaderRole", .none, .now(getLeaderRole), .standalone),
             Row(.get, "/version", "getVersion", .none, .now(getVersion), .standalone),
-            Row(.get, "/metrics", "getMetrics", metricsAccess, .now(getMetrics), .standalone),
+            Row(
+                .get, "/metrics", "getMetrics", metricsAccess, .now(getMetrics),
+                [.standalone, .direct]),
             Row(.get, "/openapi.json", "getOpenAPI", .none, .now(getOpenAPI), .standalone),
             Row(.get, "/", "getIndex", .none, .now(getIndex), .standalone),
             Row(

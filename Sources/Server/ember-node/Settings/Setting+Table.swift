@@ -224,7 +224,7 @@ extension Setting {
                     """),
             Setting(
                 "max-http-connections", \.http.connectionLimit, .number(8...100_000),
-                help: "maximum number of HTTP connections"),
+                help: "maximum number of HTTP connections; one client address can use up to 512"),
             Setting(
                 "http-hosts", \.httpHosts, .hosts, default: "none",
                 help: """

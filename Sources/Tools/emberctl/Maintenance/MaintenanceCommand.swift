@@ -224,7 +224,9 @@ struct MaintenanceCommand: ParsableCommand {
                         )
                     }
                     try session.waitForNodes(of: granted, after: boots.boots(of: granted))
-                    try options.output.print(session.end(granted)) {
+                    try session.end(granted)
+                    let ended: MaintenanceWindowDocument = try client.get(granted.path)
+                    try options.output.print(ended) {
                         ["The nodes are in sync, and the maintenance window has ended."]
                     }
                 }
@@ -288,9 +290,9 @@ struct MaintenanceCommand: ParsableCommand {
             end.whenEmpty = "Nothing to do: the maintenance window has already ended."
             // Its grant and its renewals change it. The request holds all the same.
             end.bind = { _, _ in }
-            guard let reply = try end.apply(with: client, change, output: options.output)
-            else { return }
-            try options.output.print(reply.decode(ChangeResultDocument.self)) {
+            guard try end.apply(with: client, change, output: options.output) != nil else { return }
+            let ended: MaintenanceWindowDocument = try client.get(maintenance.path)
+            try options.output.print(ended) {
                 ["The maintenance window has ended."]
             }
         }

@@ -129,13 +129,11 @@ final class MaintenanceSession {
     }
 
     /// Ends a maintenance whose work is done. Throws if it was lost before.
-    @discardableResult
-    func end(_ maintenance: MaintenanceWindowDocument) throws -> ChangeResultDocument {
+    func end(_ maintenance: MaintenanceWindowDocument) throws {
         try refresh(by: \.renewal)
         try checkHeld(maintenance)
-        let reply = try client.send(APIRequest("DELETE", maintenance.path))
+        try client.send(APIRequest("DELETE", maintenance.path))
         held.removeAll { $0.id == maintenance.id }
-        return try reply.decode()
     }
 
     /// Cancels the maintenances, so that none counts as done. One that it cannot cancel expires.

@@ -31,6 +31,8 @@ struct Baseline {
         let statuses = contract.statuses(of: operation).sorted()
         locations[location] = [
             "id": .string(operation.id), "role": definition["x-ember-role"] ?? .string("anybody"),
+            // Generators name a class or a module after the tag.
+            "tag": definition["tags"]?[0] ?? .null,
             "statuses": .array(statuses.map { .integer(Int64($0)) }),
         ]
         let shared = contract.document["paths"]?[operation.path]?["parameters"]?.array ?? []
@@ -90,6 +92,11 @@ struct Baseline {
         if own["nullable"] == .bool(false) { own["nullable"] = nil }
         if isRequired { own["required"] = .bool(true) }
         if isInput, facts["additionalProperties"] == .bool(false) { own["closed"] = .bool(true) }
+        if let choices = facts["oneOf"]?.array {
+            own["type"] = name.map(JSONValue.string)
+            // An old client cannot decode a reply with a new alternative.
+            if !isInput { own["alternatives"] = .integer(Int64(choices.count)) }
+        }
         for choice in facts["oneOf"]?.array ?? [] {
             let (inner, name) = Self.flattened(choice, in: contract)
             let label = name ?? inner["type"]?.string ?? "any"
@@ -167,7 +174,7 @@ struct Baseline {
         func rank(_ facts: Facts) -> Int {
             roles.firstIndex(of: facts["role"]?.string ?? "anybody") ?? roles.count
         }
-        var changed = ["id", "type", "format"].filter { old[$0] != new[$0] }
+        var changed = ["id", "tag", "type", "format", "alternatives"].filter { old[$0] != new[$0] }
         if rank(new) > rank(old) { changed.append("role") }
         if isInput {
             changed += ["required", "enum", "closed"].filter(gained) + ["nullable"].filter(lost)

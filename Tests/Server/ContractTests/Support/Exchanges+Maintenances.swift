@@ -39,7 +39,17 @@ extension Exchanges {
             _ = Provocation(cluster)
             grantMaintenance(cluster)
         }
-        return without.map { Exchange($0, $1, $2) { _ = Provocation($0) } }
+        let waits = [
+            Exchange("getMaintenanceWindow", 202, .get(own + "?wait=10ms")) { cluster in
+                _ = Provocation(cluster)
+                askForMaintenance(cluster)
+            },
+            Exchange("getMaintenanceWindow", 409, .get(own + "?wait=10ms")) { cluster in
+                grant(cluster)
+                cluster.apply(.endJob(job, .succeeded, at: StubCluster.created + 2_000))
+            },
+        ]
+        return waits + without.map { Exchange($0, $1, $2) { _ = Provocation($0) } }
             + granted.map { Exchange($0, $1, $2, setUp: grant) }
             + raced.map { operation, status, request in
                 Exchange(operation, status, request) { cluster in

@@ -26,6 +26,7 @@ struct RunningAPI: Sendable {
     static func run(
         over cluster: StubCluster = StubCluster(), imports: (any KeyImports)? = nil,
         hasPublicMetrics: Bool = false, hasLocation: Bool = true,
+        configure: (inout ControlAPI.Settings) -> Void = { _ in },
         _ body: (RunningAPI) async throws -> Void
     ) async throws {
         let persistence = cluster.persistence
@@ -40,6 +41,7 @@ struct RunningAPI: Sendable {
         settings.ownHosts = ["node-1.internal"]
         settings.hasPublicMetrics = hasPublicMetrics
         for line in ["node started", "leader elected"] { settings.log.append(line.utf8) }
+        configure(&settings)
         let api = ControlAPI(settings)
         let port = try api.start()
         api.open(service)

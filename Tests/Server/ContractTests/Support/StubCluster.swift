@@ -12,6 +12,8 @@ final class StubCluster: ControlPlane {
     struct Script: Sendable {
         /// Answers every change.
         var refusal: ClusterError?
+        /// The leader has committed this, and the node applies it when it next catches up.
+        var unapplied: ClusterCommand?
         /// Jobs run for ever.
         var holdsJobs = false
         /// Jobs end with this.
@@ -92,6 +94,7 @@ final class StubCluster: ControlPlane {
         switch call {
         case .propose(let command): return apply(command)
         case .readIndex:
+            if let command = state.withLock({ $0.script.unapplied.take() }) { apply(command) }
             return .readable(state.withLock { $0.view.raft.applied.rawValue })
         case .setReport: return .reports([])
         case .collectReports(let addresses):

@@ -49,8 +49,18 @@ struct StubInspection: InspectedKeyspace, Sendable {
         Self.keyspace.advance(&scan, opening: opening, body)
     }
 
+    /// A client reads `{hello}0` during each measurement.
     func beginSampling(_ id: UInt64, in database: Database?) -> Bool {
-        Self.keyspace.beginSampling(id, in: database)
+        guard Self.keyspace.beginSampling(id, in: database) else { return false }
+        var reply = ReplyWriter(capacity: 64)
+        withCommandFrame(["GET", "{hello}0"].map { Array($0.utf8) }) { frame in
+            guard let get = CommandTable.standard.command(named: frame[0]) else { return }
+            for _ in 0..<100 {
+                let call = KeyspaceCall(get, frame, slot: keySlot(frame[1]), now: 0)
+                Self.keyspace.execute(call, into: &reply)
+            }
+        }
+        return true
     }
 
     func endSampling(_ id: UInt64, limit: Int) -> HotKeys {
