@@ -220,7 +220,7 @@ extension JSONIssue {
     /// A name with other characters than those of fields is not repeated. A slip such as
     /// `{"password:secret": null}` turns a value into a name.
     fileprivate static func unknown(_ name: String, in pointer: String) -> JSONIssue {
-        guard name.allSatisfy({ $0.isLetter || $0 == "_" || $0 == "-" }) else {
+        guard name.allSatisfy({ $0.isLetter || $0.isNumber || "_-.".contains($0) }) else {
             return JSONIssue(
                 pointer: pointer, code: .unknownField,
                 message: "Unknown field. Its name is not shown, because it could contain a secret.")

@@ -109,8 +109,8 @@ private final class HeldExecutor: TaskExecutor {
         #expect([3, 1, 2].first(10, by: >) == [3, 2, 1])
     }
 
-    /// One address may have 16 connections. So 8 long requests of viewers fit, 10 with those of
-    /// operators, and 12 with those of admins.
+    /// One address may have 16 connections. So 8 long requests of viewers fit, 9 with those of
+    /// operators, and 10 with those of admins.
     @Test func `all waits count against one limit, which leaves room for higher roles`()
         async throws
     {
@@ -125,7 +125,7 @@ private final class HeldExecutor: TaskExecutor {
                 "/v1/maintenance_windows/\(Exchanges.job)?wait=60s", "/v1/events",
             ].map { Request.get($0) }
             var count = 0
-            for (role, limit) in [("viewer", 8), ("operator", 10), ("admin", 12)] {
+            for (role, limit) in [("viewer", 8), ("operator", 9), ("admin", 10)] {
                 while count < limit {
                     let request = waits[count % waits.count]
                     Task { _ = try? await api.status(request, as: role) }
@@ -142,7 +142,8 @@ private final class HeldExecutor: TaskExecutor {
                 let short = role == "viewer" ? Request.get("/v1/slots") : Self.change
                 #expect(try await api.status(short, as: role) == 200, "\(role)")
             }
-            #expect(try await api.status(.get("/v1/slots"), as: "viewer") == 429)
+            #expect(try await api.status(.get("/v1/slots"), as: "viewer") == 200)
+            #expect(try await api.status(Self.change, as: "operator") == 200)
             #expect(try await api.status(.delete("/v1/tokens/viewer"), as: "admin") == 200)
         }
     }

@@ -152,7 +152,7 @@ import Testing
     }
 
     @Test func `a prepared value follows the clock within a second`() {
-        let prepared = Prepared<Bool, Int64>()
+        let prepared = ViewCache<Bool, Int64>()
         let view = StubCluster.view(StubCluster.initialState)
         let times: [Int64] = [5_000, 5_999, 6_000, 4_000]
         let values = times.map { time in prepared.value(for: true, in: view, at: time) { time } }

@@ -56,7 +56,7 @@ import Testing
             func acceptsLoss(_ line: String) -> Bool {
                 line.contains("-X DELETE") || line.contains("/reset") || code == .archiveDamaged
             }
-            let isChoice = commands.count > 1 && commands.contains(where: acceptsLoss)
+            let isChoice = commands.count == 1 || commands.contains(where: acceptsLoss)
             #expect(finding["commands_kind"]?.string == (isChoice ? "alternatives" : "steps"))
             // A script that sends the requests in order must not skip a step.
             #expect(isChoice || [0, commands.count].contains(finding["requests"]?.array?.count))

@@ -63,10 +63,11 @@ import Testing
         }
     }
 
-    @Test func `a URL is refused as the file of an import, which viewers would see`() async throws {
+    @Test(arguments: ["https://app:Hunter@files/dump.rdb", "app:Hunter@files"])
+    func `a URL is refused as the file of an import, which viewers would see`(file: String) async throws {
         try await RunningAPI.run { api in
             Exchanges.prepare(api.cluster)
-            let body = #"{"file":"https://app:Hunter@files/dump.rdb"}"#
+            let body = #"{"file":"\#(file)"}"#
             let reply = try await api.send(.post("/v1/imports", body))
             #expect(reply.status == 400 && !reply.text.contains(Self.word))
         }

@@ -6,7 +6,7 @@ extension Finding {
         package enum Kind: String, CaseIterable, Sendable {
             /// Run all commands in their order, and stop if one fails.
             case steps
-            /// Choose one command. For example, either restore flushed keys or accept their loss.
+            /// Run at most one command, and only if the remedy says that it applies to your case.
             case alternatives
         }
 
@@ -20,7 +20,9 @@ extension Finding {
 
         static let empty = Self(.steps, [])
 
-        static func only(_ command: Command) -> Self { Self(.steps, [command]) }
+        /// A single command is an alternative to the rest of the remedy. It is often the last
+        /// resort, such as removing a node that may come back, so no script should just run it.
+        static func only(_ command: Command) -> Self { Self(.alternatives, [command]) }
 
         /// Do not mix requests with shell commands here. The API also lists the requests alone, and
         /// that list would lack a step.

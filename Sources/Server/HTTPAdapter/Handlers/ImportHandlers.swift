@@ -79,9 +79,9 @@ extension ImportRequestDocument {
         case (nil, let sentinel?, nil, nil): return .sentinels(try sentinel.checked)
         case (nil, nil, let file?, nil):
             // The operation shows the name to viewers, and a URL may contain a password.
-            guard file.utf8.count <= 255, !file.utf8.contains(UInt8(ascii: "/")) else {
+            guard file.utf8.count <= 255, !file.utf8.contains(where: "/@".utf8.contains) else {
                 throw Problem(
-                    fault: "must be a file name of at most 255 bytes, without a directory",
+                    fault: "must be a file name of at most 255 bytes, without / or @",
                     at: "/file")
             }
             guard tls != true else {

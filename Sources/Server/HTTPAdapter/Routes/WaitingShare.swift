@@ -6,11 +6,12 @@ enum WaitingShare {
     /// The share of the connections that may be waiting when this request begins to wait.
     @Sendable static func of(_ request: HTTPRequest, isStream: Bool) -> Double {
         let isLong = isStream || request.queryItems.contains { $0.name == "wait" }
-        // A short request gets a little more, so that long polls do not lock out their own role.
+        // Every share for short requests is above every share for long ones, so that a watcher
+        // that leaks streams locks out no role, whatever its own role is.
         switch request.role {
-        case nil, .viewer: return isLong ? 8 / 16 : 9 / 16
-        case .operator: return isLong ? 10 / 16 : 11 / 16
-        case .admin: return isLong ? 12 / 16 : .infinity
+        case nil, .viewer: return isLong ? 8 / 16 : 12 / 16
+        case .operator: return isLong ? 9 / 16 : 14 / 16
+        case .admin: return isLong ? 10 / 16 : .infinity
         }
     }
 }

@@ -279,7 +279,7 @@ struct NodeCommand: ParsableCommand {
             do {
                 member = try client.node(named: node)
             } catch let error as CommandError where error.status != .unavailable {
-                guard let id = try missingNode(client) else { throw error }
+                guard let id = try? missingNode(client) else { throw error }
                 return try remove(formerMember: id, with: client)
             }
             client.avoid(nodeID: member.id)

@@ -3,7 +3,7 @@ import ArgumentParser
 
 struct WaitCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "wait", abstract: "(beta) Waits until the cluster is stable.",
+        commandName: "wait", abstract: "Waits until the cluster is stable.",
         discussion: """
             A cluster is stable when all members are alive and have applied all changes, the set \
             of Raft voters is complete, the replicas are in sync, the primaries hold their leases, \

@@ -13,7 +13,7 @@ final class MetricsCollector: Sendable {
     /// These two count from view to view. An older view after a newer one would count twice.
     private let counting = Mutex(())
     /// The series that grow with the nodes and shards of the cluster, or take a walk over them.
-    private let cluster = Prepared<Bool, MetricsText>()
+    private let cluster = ViewCache<Bool, MetricsText>()
     private let sources = Mutex<[MetricsSource]>([])
 
     func add(_ more: [MetricsSource]) {
