@@ -55,6 +55,12 @@ def with_tls():
     return {"tls_cert_file": credentials() / "node.crt", "tls_key_file": credentials() / "node.key"}
 
 
+def with_archive(directory):
+    """The settings of nodes whose archive is in the directory."""
+    (location := directory / "archive").mkdir()
+    return {"archive_url": location}
+
+
 class Server(Process):
     """Serves RESP. A setting `some_name=1` becomes the option `--some-name 1`."""
 

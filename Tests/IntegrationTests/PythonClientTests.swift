@@ -221,10 +221,10 @@ extension RealProcesses {
                 body = NodeAdditionRequest(address=sys.argv[2])
                 assert add_node.sync(client=client, body=body, wait="30s").state == "succeeded"
                 plan = start_rebalance.sync(client=client, body=RebalanceRequest(), dry_run=True)
-                body = RebalanceRequest(plan=plan.plan, based_on_revision=plan.based_on_revision)
+                body = RebalanceRequest(steps=plan.steps, based_on_revision=plan.based_on_revision)
                 done = start_rebalance.sync(client=client, body=body, wait="60s")
                 assert (done.kind, done.state) == ("rebalance", "succeeded"), done
-                assert done.request.rebalance.plan == plan.plan, done
+                assert done.request.rebalance.steps == plan.steps, done
                 assert get_node.sync("self", client=client).slot_count == 8192
                 print(f"{len(nodes)} node, {slots.slots_assigned} slots")
             """

@@ -21,6 +21,8 @@ import TestKit
 ///     <!-- varies: A | B -->      The numbers in these fragments of the output block on the next
 ///                                 line differ from run to run. See ``ShownOutput``.
 ///     <!-- not run: REASON -->    The block on the next line cannot be run.
+///     <!-- long tier: TEST -->    The block on the next line needs more than CI has, such as a
+///                                 compiler. This test of the long tier runs it.
 ///     <!-- run by: SCRIPT -->     The page needs more than CI has. This script runs its commands.
 struct ManualPage {
     /// The tool that the reader uses to operate the cluster.
@@ -64,6 +66,8 @@ struct ManualPage {
                 let end = lines[index...].firstIndex(of: "```") ?? lines.count
                 if let reason = Self.comment("not run", in: previous) {
                     skipped.append(reason)
+                    isAfterStep = false
+                } else if Self.comment("long tier", in: previous) != nil {
                     isAfterStep = false
                 } else {
                     addBlock(Array(lines[(index - 1)..<end]), at: index, after: previous)

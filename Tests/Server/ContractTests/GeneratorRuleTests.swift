@@ -60,6 +60,14 @@ struct GeneratorRuleTests {
         #expect(reals.filter { $0["format"] != .string("double") } == [])
     }
 
+    /// The Go client sends `null` for an optional body that is not set, and the node rejects that.
+    @Test func `a request body is never optional`() {
+        for operation in contract.operations {
+            guard let body = operation.definition["requestBody"] else { continue }
+            #expect(body["required"] == .bool(true), "\(operation.id)")
+        }
+    }
+
     /// A generator calls a union without a name after the first operation that has it.
     @Test func `every union has a name`() {
         let named = Set(unions.values)

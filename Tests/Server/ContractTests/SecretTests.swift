@@ -64,7 +64,9 @@ import Testing
     }
 
     @Test(arguments: ["https://app:Hunter@files/dump.rdb", "app:Hunter@files"])
-    func `a URL is refused as the file of an import, which viewers would see`(file: String) async throws {
+    func `a URL is refused as the file of an import, which viewers would see`(file: String)
+        async throws
+    {
         try await RunningAPI.run { api in
             Exchanges.prepare(api.cluster)
             let body = #"{"file":"\#(file)"}"#

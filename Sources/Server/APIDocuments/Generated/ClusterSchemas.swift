@@ -643,7 +643,9 @@ public struct FindingDocument: Codable, Hashable, Sendable {
     /// add your credentials.
     public var commands: [String]
     /// How the entries of `commands`, and those of `requests`, belong together. `steps`: run all of
-    /// them in order, and stop if one fails. `alternatives`: choose one of them.
+    /// them in order, and stop if one fails. `alternatives`: run at most one, and only if `remedy`
+    /// says that it applies to your case. A single command is always of this kind, because it may
+    /// be a last resort.
     public var commands_kind: String
     /// The API requests among `commands`, in machine-readable form.
     public var requests: [RemedyRequestDocument]?

@@ -1,4 +1,4 @@
-"""An operator's week with the generated client; test_contract.py runs it.
+"""An operator's week with the generated client; test_generated_clients.py runs it.
 
 Every API request goes through that client. The harness only starts and stops the processes, and
 sends the application's Redis commands.
@@ -7,10 +7,15 @@ sends the application's Redis commands.
 from ember_client import AuthenticatedClient, models
 from ember_client.api.access import create_token, set_user
 from ember_client.api.backups import (
-    get_archive, get_backup, set_backup_schedule, start_backup, start_restore, verify_backup)
+    create_restore_point, delete_backup, delete_backup_schedule, get_archive, get_backup,
+    list_backups, list_restore_points, set_backup_schedule, start_backup, start_restore,
+    verify_backup)
 from ember_client.api.cluster import (
-    bootstrap_cluster, get_cluster, get_spec_plan, list_findings, update_spec)
-from ember_client.api.maintenance_windows import get_maintenance_window, start_maintenance_window
+    bootstrap_cluster, get_cluster, get_spec, get_spec_plan, list_findings, set_spec, update_spec)
+from ember_client.api.keys import start_key_operation
+from ember_client.api.maintenance_windows import (
+    get_maintenance_window, list_maintenance_windows, renew_maintenance_window,
+    start_maintenance_window)
 from ember_client.api.nodes import add_node, list_nodes, remove_node
 from ember_client.api.operations import get_operation
 from ember_client.api.shards import list_shards
@@ -33,6 +38,7 @@ class Week:
     def __init__(self, cluster):
         self.cluster = cluster
         self.token = cluster.nodes[0].token
+        self.backup_id = None
 
     def run(self):
         self.form()
@@ -40,7 +46,7 @@ class Week:
         for key, connection in self.keys():
             connection("SET", key, key)
         for task in (self.grow, self.shrink, self.lose_a_node, self.restart_each_zone,
-                     self.back_up, self.undo_flushall):
+                     self.back_up, self.undo_flushall, self.restore_in_every_way, self.clean_up):
             task()
             lost = [key for key, connection in self.keys()
                     if connection("GET", key) != key.encode()]
@@ -81,29 +87,33 @@ class Week:
 
     def resize(self, shards):
         body = models.SpecChange(shards=shards)
-        plan = expect(models.Plan, self.call(update_spec, body=body, dry_run=True))
+        plan = expect(models.DryRun, self.call(update_spec, body=body, dry_run=True))
         assert [field.name for field in plan.changed_fields] == ["shards"], plan
         assert expect(models.Spec, self.call(update_spec, body=body)).shards == shards
         self.converge(shards)
 
     def form(self):
         addresses = [node.address for node in self.cluster.nodes]
-        body = models.BootstrapRequest(nodes=addresses, replicas_per_shard=1)
+        body = models.BootstrapRequest(addresses=addresses, replicas_per_shard=1)
         self.operate(bootstrap_cluster, body=body)
 
     def configure(self):
         user = models.UserRequest(role="admin")
-        expect(models.UserResult, self.call(set_user, "ann", body=user))
+        expect(models.User, self.call(set_user, "ann", body=user))
         token = models.TokenRequest(name="laptop", user="ann")
-        self.token = expect(models.TokenResult, self.call(create_token, body=token)).secret
+        self.token = expect(models.Token, self.call(create_token, body=token)).secret
         spec = models.SpecChange(shards=3, repair_wait_ms=5_000)
         expect(models.Spec, self.call(update_spec, body=spec))
+        spec = self.call(get_spec)
+        assert self.call(set_spec, body=models.SpecChange.from_dict(spec.to_dict())) == spec
         schedule = models.BackupScheduleRequest(cron="@daily", keep_count=3)
         expect(models.BackupSchedule, self.call(set_backup_schedule, "nightly", body=schedule))
         self.converge(3)
 
     def grow(self):
         for node in self.cluster.add_blank(2):
+            body = models.NodeAdditionRequest(address=node.address, replica_of="self")
+            assert self.call(add_node, body=body).blockers[0].code == "contradicts_spec"
             self.operate(add_node, body=models.NodeAdditionRequest(address=node.address))
         self.resize(4)
 
@@ -113,7 +123,7 @@ class Week:
         spare, _ = self.members(role="spare")
         node = self.cluster.at(spare.address)
         self.cluster.nodes.remove(node)
-        assert self.call(remove_node, spare.id) is None
+        expect(models.ChangeResult, self.call(remove_node, spare.id))
         node.stop()
 
     def lose_a_node(self):
@@ -130,6 +140,8 @@ class Week:
             body = models.MaintenanceWindowRequest(zone=zone, owner="ann")
             window = self.call(start_maintenance_window, body=body, wait="60s")
             assert expect(models.MaintenanceWindow, window).state == "granted", window
+            renewed = self.call(renew_maintenance_window, window.id)
+            assert self.call(list_maintenance_windows, open_=True).maintenance_windows == [renewed]
             nodes = [node for node in self.cluster.nodes if zone_of(node) == zone]
             for node in nodes:
                 node.stop()
@@ -138,12 +150,24 @@ class Week:
                 node.await_start()
             self.operate(get_operation, window.id)
             assert self.call(get_maintenance_window, window.id).state == "ended"
+            assert self.call(renew_maintenance_window, window.id).code == "operation_ended"
         self.converge(3)
 
     def back_up(self):
-        backup_id = self.operate(start_backup, body=models.BackupRequest()).id
-        self.operate(verify_backup, backup_id)
-        assert expect(models.Backup, self.call(get_backup, backup_id)).key_count == len(KEYS)
+        self.backup_id = self.operate(start_backup, body=models.BackupRequest()).id
+        assert self.operate(verify_backup, self.backup_id).archive.key_count == len(KEYS)
+        backup = expect(models.Backup, self.call(get_backup, self.backup_id))
+        assert backup.key_count == len(KEYS) and backup.verified_at >= backup.ended_at, backup
+
+    def restore(self, **fields):
+        """Returns how many keys were created, replaced and kept, which the dry run must predict."""
+        body = models.RestoreRequest(**fields)
+        plan = expect(models.DryRun, self.call(start_restore, body=body, dry_run=True))
+        assert plan.restore.is_complete and not plan.blockers, plan
+        predicted, done = ((each.keys_created, each.keys_replaced, each.keys_kept) for each in
+                           (plan.restore, self.operate(start_restore, body=body).archive))
+        assert predicted == done
+        return done
 
     def undo_flushall(self):
         primaries = self.cluster.primaries()
@@ -154,7 +178,25 @@ class Week:
         wait_until(lambda: len(self.call(get_archive).flushes) == len(primaries),
                    "the archive lists the flush of each shard", 60)
         before = self.call(get_archive).flushes[0].occurred_at
-        body = models.RestoreRequest(at=before.isoformat(), on_conflict="keep")
-        plan = expect(models.Plan, self.call(start_restore, body=body, dry_run=True))
-        assert not plan.blockers, plan
-        assert self.operate(start_restore, body=body).archive.keys_created == len(KEYS)
+        assert self.restore(at=before.isoformat(), on_conflict="keep") == (len(KEYS), 0, 0)
+
+    def restore_in_every_way(self):
+        point = self.call(create_restore_point, body=models.RestorePointRequest(name="before"))
+        assert self.call(list_restore_points).restore_points == [point], point
+        window = self.call(get_archive).windows[-1]
+        assert window.start_at <= point.at <= window.end_at
+        refusal = self.call(start_restore, body=models.RestoreRequest(point="before"))
+        assert refusal.blockers[0].code == "holds_keys", refusal
+
+        deletion = models.KeyOperationRequest(action="delete", pattern="*", all_keys=True)
+        for moment in {"backup_id": self.backup_id}, {"point": "before"}:
+            deleted = self.operate(start_key_operation, body=deletion).key_operation
+            assert deleted.keys_changed == len(KEYS)
+            assert self.restore(**moment) == (len(KEYS), 0, 0), moment
+        assert self.restore(point="before", on_conflict="keep") == (0, 0, len(KEYS))
+        assert self.restore(point="before", on_conflict="replace") == (0, len(KEYS), 0)
+
+    def clean_up(self):
+        expect(models.ChangeResult, self.call(delete_backup_schedule, "nightly"))
+        expect(models.ChangeResult, self.call(delete_backup, self.backup_id, override="loses_keys"))
+        assert self.backup_id not in [backup.id for backup in self.call(list_backups).backups]
