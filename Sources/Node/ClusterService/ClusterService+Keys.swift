@@ -180,6 +180,11 @@ extension ClusterError {
         .notReady("the node is busy running a slow script")
     }
 
+    /// A read of the store has given up; see ``SlotKeys/unlessStalled(_:)``.
+    static var slowCommand: ClusterError {
+        .notReady("the node is busy running a slow command or script")
+    }
+
     /// The matcher has given up on the pattern of a scan.
     package static var slowPattern: ClusterError {
         .invalidArgument(

@@ -153,7 +153,7 @@ extension ClusterService {
         case .usage: return .usage(try ownUsage(from: source))
         case .usageHistory: return .usageHistory(responder.history.samples(at: now()))
         case .memory:
-            guard let usage = keys.unlessStalled(source) else { throw .slowScript }
+            guard let usage = keys.unlessStalled(source) else { throw .slowCommand }
             return .memory(usage.memory)
         case .boot: return .boot(localReading.view.boot)
         case .hotKeys(let window, let database):
@@ -183,7 +183,7 @@ extension ClusterService {
 
     private func ownUsage(from source: @escaping NodeUsage.Source) throws(ClusterError) -> NodeUsage
     {
-        guard var usage = keys.unlessStalled(countingKeys(source)) else { throw .slowScript }
+        guard var usage = keys.unlessStalled(countingKeys(source)) else { throw .slowCommand }
         let view = localReading.view
         if let id = view.selfNode?.shard, let (shard, status) = try? replication(of: id, in: view) {
             usage.replicas = shard.replicas.map { LinkedReplica($0, seenBy: status) }

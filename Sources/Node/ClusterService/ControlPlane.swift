@@ -69,7 +69,8 @@ package protocol SlotKeys: Sendable {
     func perform<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value
     /// The same for a short read, which does not wait behind scans and backups.
     func read<Value: Sendable>(_ body: @escaping @Sendable () -> Value) async -> Value
-    /// Runs a short read of the store, and waits for it. Nil if a slow script is in its way.
+    /// Runs a short read of the store, and waits for it. Nil if a slow script is in its way, or
+    /// a command that takes over a second.
     func unlessStalled<Value: Sendable>(_ read: @escaping @Sendable () -> Value) -> Value?
 }
 

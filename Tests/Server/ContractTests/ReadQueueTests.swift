@@ -8,9 +8,13 @@ import Testing
 
 /// A queue whose runs end when the test says so. Each reply has the number of its run as status.
 private final class Runs: Sendable {
-    let queue = ReadQueue(on: nil)
+    let queue: ReadQueue
     private let started = Mutex<[String]>([])
     private let endedCount = Atomic<Int>(0)
+
+    init(turnLength: Duration = .seconds(3_600)) {
+        queue = ReadQueue(on: nil, turnLength: turnLength)
+    }
 
     /// The names of the requests whose work has begun, in this order.
     var names: [String] { started.withLock { $0 } }
@@ -66,6 +70,14 @@ private final class Runs: Sendable {
         runs.end(.max)
         for reply in replies { #expect(try await reply.value == 3) }
         #expect(runs.names == ["a", "b", "a"])
+    }
+
+    @Test func `a run that waits for long does not keep the others from starting`() async throws {
+        let runs = Runs(turnLength: .milliseconds(10))
+        defer { runs.end(.max) }
+        for name in ["a", "b", "c", "d", "e"] { try await runs.send(name) }
+        try await eventually { runs.names.count == 5 }
+        #expect(runs.queue.requestCount == 5)
     }
 
     @Test func `roles share nothing, and the higher one goes first`() async throws {

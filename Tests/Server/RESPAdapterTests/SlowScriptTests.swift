@@ -294,6 +294,20 @@ import TransportSecurity
         }
     }
 
+    /// The callers share the thread for reads, so each wait delays all reads of the REST API.
+    @Test func `a read of the store gives up behind a long command, and works again after it`()
+        async throws
+    {
+        try await withNode { node, _ in
+            let keys = KeyspaceSlotKeys(node.keyspace, following: node.control.published)
+            _ = node.keyspace.partitions.lock(0)
+            #expect(keys.unlessStalled { keys.totalKeyCount } == nil)
+            #expect(keys.unlessStalled { keys.totalKeyCount } == nil)
+            node.keyspace.partitions.unlock(0)
+            try await eventually { keys.unlessStalled { keys.totalKeyCount } == 0 }
+        }
+    }
+
     @Test func `a new client kills a script over TLS`() async throws {
         let ca = try CertificateAuthority()
         let server = try TLSContext(TLSSettings(showing: ca.issue("node")))

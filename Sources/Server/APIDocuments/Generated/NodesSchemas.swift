@@ -284,7 +284,7 @@ public struct NodeStatisticsDocument: Codable, Hashable, Sendable {
     /// A node ID: 40 hexadecimal digits.
     public var node_id: String
     /// The node's current usage. Null if the node is down, did not respond within a second, or is
-    /// busy with a slow script.
+    /// busy with a slow command or script.
     @Nullable public var usage: NodeUsageDocument?
     /// The node's samples, oldest first. A node takes a sample every 10 seconds and keeps the last
     /// 31 in memory, so a restart clears them. Present only with `include_history`, and only if the

@@ -6,6 +6,7 @@ import Synchronization
 /// The requests of one ``PreparedRead`` that run or wait for their turn. Any thread may call it.
 ///
 ///     waiting --(turn)--> started --(reply)--> removed
+///                            '--(end of the turn)--> overdue --(reply)--> removed
 ///
 /// Requests join a run only while it waits. A run whose requests have all ended is cancelled.
 final class ReadQueue: Sendable {
@@ -38,6 +39,7 @@ final class ReadQueue: Sendable {
         let number: UInt64
         var requestCount = 1
         var isStarted = false
+        var isOverdue = false
 
         var isWaiting: Bool { !isStarted && requestCount > 0 }
     }
@@ -49,9 +51,16 @@ final class ReadQueue: Sendable {
     }
 
     private let executor: (any TaskExecutor)?
+    private let turnLength: Duration
     private let state = Mutex(State())
 
-    init(on executor: (any TaskExecutor)?) { self.executor = executor }
+    /// - Parameter turnLength: After this time, a run that has no reply yet makes room for the
+    ///   next. Otherwise, without a quorum, each request would wait for the timeouts of all
+    ///   requests before it.
+    init(on executor: (any TaskExecutor)?, turnLength: Duration = .milliseconds(500)) {
+        self.executor = executor
+        self.turnLength = turnLength
+    }
 
     /// The requests that have no reply yet.
     var requestCount: Int {
@@ -99,6 +108,11 @@ final class ReadQueue: Sendable {
             defer { self.remove(number, from: group) }
             for await _ in turn.stream {}
             if Task.isCancelled { return .failure(Problem(.deadlineExpired(isRead: true))) }
+            let timer = Task(executorPreference: self.executor) {
+                try await Task.sleep(for: self.turnLength)
+                self.endTurn(of: number, in: group)
+            }
+            defer { timer.cancel() }
             do throws(Problem) { return .success(try await work()) } catch {
                 return .failure(error)
             }
@@ -112,13 +126,22 @@ final class ReadQueue: Sendable {
             let runs = state.groups[group] ?? []
             let waiting = runs.indices.filter { runs[$0].isWaiting }
             let highest = waiting.compactMap { runs[$0].key.role }.max()
-            guard runs.count(where: \.isStarted) < Self.width,
+            guard runs.count(where: { $0.isStarted && !$0.isOverdue }) < Self.width,
                 let next = waiting.first(where: { runs[$0].key.role == highest })
             else { return nil }
             state.groups[group]?[next].isStarted = true
             return runs[next].turn
         }
         turn?.finish()
+    }
+
+    private func endTurn(of number: UInt64, in group: Group) {
+        state.withLock { state in
+            guard let index = state.groups[group]?.firstIndex(where: { $0.number == number })
+            else { return }
+            state.groups[group]?[index].isOverdue = true
+        }
+        startNextRun(in: group)
     }
 
     private func leave(_ number: UInt64, in group: Group) {

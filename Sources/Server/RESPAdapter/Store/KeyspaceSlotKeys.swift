@@ -14,6 +14,16 @@ package struct KeyspaceSlotKeys: SlotKeys {
     /// Each queue has a thread of its own while it has work. Short reads do not wait behind scans.
     private let work = DispatchQueue(label: "keys.work")
     private let reads = DispatchQueue(label: "keys.reads")
+    private let stall = Stall()
+
+    /// Whether a read has waited too long and is still waiting.
+    private final class Stall: Sendable {
+        let isOngoing = Atomic(false)
+    }
+
+    /// A caller waits this often for 100 ms. It counts its waits and not the time, so that a
+    /// stall of the whole machine does not look like a long command.
+    private static let waitLimit = 10
 
     /// - Parameter published: Defines which keys are served.
     package init(_ keyspace: NodeKeyspace, following published: PublishedState) {
@@ -52,21 +62,27 @@ package struct KeyspaceSlotKeys: SlotKeys {
         }
     }
 
-    /// A script can begin at any moment, so the caller never locks a partition by itself.
+    /// A script or a long command can begin at any moment, so the caller never locks a partition
+    /// by itself. Only the first caller waits for a long command, because callers share a thread.
     package func unlessStalled<Value: Sendable>(_ read: @escaping @Sendable () -> Value) -> Value? {
         let scripts = published.serving.scripts.slow
-        guard !scripts.isStalling(at: NodeClock.now()) else { return nil }
+        guard !scripts.isStalling(at: NodeClock.now()), !stall.isOngoing.load(ordering: .relaxed)
+        else { return nil }
         let result = Mutex<Value?>(nil)
         let item = DispatchWorkItem {
             let value = read()
             result.withLock { $0 = value }
         }
         reads.async(execute: item)
-        while item.wait(timeout: .now() + .milliseconds(100)) == .timedOut {
-            guard scripts.oldest != nil else { continue }
-            item.cancel()
-            return nil
+        defer { item.cancel() }
+        for _ in 0..<Self.waitLimit {
+            if item.wait(timeout: .now() + .milliseconds(100)) == .success {
+                return result.withLock { $0 }
+            }
+            if scripts.oldest != nil { return nil }
         }
-        return result.withLock { $0 }
+        stall.isOngoing.store(true, ordering: .relaxed)
+        reads.async { [stall] in stall.isOngoing.store(false, ordering: .relaxed) }
+        return nil
     }
 }
