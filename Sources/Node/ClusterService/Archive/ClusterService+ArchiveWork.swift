@@ -230,9 +230,10 @@ extension ClusterService {
 
     // MARK: Restores
 
+    /// It waits for a long command, because a restore without these limits could fill the node.
     private func ownMemory() async -> NodeMemory? {
-        let view = view
-        return await memory(of: [view.selfID], in: view)[view.selfID]
+        guard let usage = try? published.responder.usage else { return nil }
+        return await keys.read(usage).memory
     }
 
     private func target(
