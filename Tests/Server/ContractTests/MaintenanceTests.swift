@@ -43,6 +43,20 @@ import Testing
         }
     }
 
+    @Test func `a wait succeeds only for a grant that the leader confirms`() async throws {
+        try await RunningAPI.run { [own] api in
+            _ = Provocation(api.cluster)
+            Exchanges.askForMaintenance(api.cluster)
+            let early = try await api.send(.get(own + "?wait=0s"))
+            #expect(early.status == 202)
+            Exchanges.grantMaintenance(api.cluster)
+            #expect(try await api.send(.get(own + "?wait=0s")).status == 200)
+            let end = ClusterCommand.endJob(Exchanges.job, .succeeded, at: StubCluster.created)
+            api.cluster.follow { $0.unapplied = end }
+            #expect(try await api.send(.get(own + "?wait=1s")).status == 409)
+        }
+    }
+
     @Test func `an end can be repeated, and no request succeeds on it afterwards`() async throws {
         try await RunningAPI.run { [path, own, body] api in
             _ = Provocation(api.cluster)

@@ -38,7 +38,7 @@ extension ControlHandlers {
         if let known = state.jobs[id], known.kindName == .backup, cluster.admits(state.id) {
             let job = try await result(of: await service.follow(known, for: wait))
             if job.status != .succeeded {
-                let status = wait > .zero ? try outcome(of: job, for: request) : 200
+                let status = request.asksForOutcome ? try outcome(of: job, for: request) : 200
                 return try reply(document(ofUnfinished: job), status: status, from: localReading)
             }
         }

@@ -8,9 +8,6 @@ import HTTPServer
 import RaftConsensus
 
 extension ControlHandlers {
-    /// A node that is cut off from the leader answers 404 after this time.
-    private static let catchUpTimeout = Duration.seconds(2)
-
     /// A router with these routes, in their order.
     func router(of rows: [RouteRow]) -> Router {
         var router = Router()
@@ -83,16 +80,14 @@ extension ControlHandlers {
 
     /// Behind a load balancer, a client reads what it has just created at another node, which may
     /// not have applied the change yet. A 404 would make the client create it again. So the node
-    /// first catches up with the leader, if it can do that soon.
+    /// first catches up with the leader, if it can reach one.
     private func catchingUpIfNotFound(_ handler: @escaping Route.Choosing) -> Route.Choosing {
         { request in
             .later { () async throws(Problem) in
                 let applied = service.view.raft.applied
                 do throws(Problem) { return try await handler(request).response } catch {
                     guard error.code == .notFound, service.view.leader != nil else { throw error }
-                    _ = await withTimeout(Self.catchUpTimeout) { [service] in
-                        try? await service.linearizableReading()
-                    }
+                    _ = try? await service.linearizableReading()
                     guard service.view.raft.applied > applied else { throw error }
                     return try await handler(request).response
                 }

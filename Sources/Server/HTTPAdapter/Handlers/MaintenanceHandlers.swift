@@ -53,12 +53,16 @@ extension ControlHandlers {
     {
         let wait = try wait(request.query("consistency", "wait"))
         let id = try job(.maintenance, in: request, reading).id
-        if wait == .zero, let known = reading.view.state.maintenance(id) {
+        if !request.asksForOutcome, let known = reading.view.state.maintenance(id) {
             return .ready(try reply(known, from: reading))
         }
         return .later { () async throws(Problem) in
-            let found = try await result(of: await service.waitForGrant(of: id, within: wait))
-            let latest = Reading(view: service.view, consistency: reading.consistency)
+            _ = try await result(of: await service.waitForGrant(of: id, within: wait))
+            // A node that is cut off would still show a grant that has ended.
+            let latest = try await result(of: await service.linearizableReading())
+            guard let found = latest.view.state.maintenance(id) else {
+                throw problem(.unknownJob(id.description))
+            }
             return try reply(found, status: isGranted(found) ? 200 : 202, from: latest)
         }
     }

@@ -56,7 +56,7 @@ extension ControlHandlers {
         @Sendable func answer(
             _ job: Job, _ document: OperationDocument, _ reading: Reading
         ) throws(Problem) -> HTTPResponse {
-            let status = wait > .zero ? try outcome(of: job, for: request) : 200
+            let status = request.asksForOutcome ? try outcome(of: job, for: request) : 200
             if let text = picture(document.picture, for: request, status: status, from: reading) {
                 return text
             }
@@ -147,4 +147,10 @@ extension ControlHandlers {
             taggedBy: job.revision,
             headers: [("Location", job.resultLocation(in: reading.view.state))])
     }
+}
+
+extension HTTPRequest {
+    /// Whether the status of a read must tell the outcome. This also holds for `wait=0s`, which a
+    /// loop sends when its time is up.
+    var asksForOutcome: Bool { queryItems.contains { $0.name == "wait" } }
 }
