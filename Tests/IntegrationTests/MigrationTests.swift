@@ -135,7 +135,7 @@ extension RealProcesses {
                 let dry = try await clients[0].send(
                     "POST", "/v1/migrations?dry_run",
                     #"{"slots":["3300-3309"],"target_shard_id":"\#(target)"}"#)
-                let request = try await run(["jq", "{plan, based_on_revision}"], input: dry.text)
+                let request = try await run(["jq", "{steps, based_on_revision}"], input: dry.text)
                     .text
 
                 let job = try await clients[0].send("POST", "/v1/rebalances?wait=60s", request).json

@@ -12,9 +12,10 @@ import Testing
         "getScrapeTargets", "getOpenAPI", "getIndex", "getConsoleFile", "getDocs", "getDocsFile",
         // emberctl reads operations of all kinds from `/v1/operations`.
         "listDrains", "listFailovers", "listImports", "listKeyOperations", "listMigrations",
-        "listRebalances", "listRestores",
+        "listRebalances", "listRestores", "getDrain", "getFailover", "getImport", "getKeyOperation",
+        "getMigration", "getRebalance", "getRestore",
         // emberctl takes these items from their lists.
-        "getToken", "getBackup", "getBackupSchedule", "getPause",
+        "getToken", "getBackup", "getBackupSchedule", "getPause", "getRestorePoint",
         // emberctl has the same facts from the topology, or from the operation.
         "listShards", "getSlot", "listOperationSlots",
         // emberctl asks for these by the id of a node.
