@@ -155,6 +155,8 @@ def test_overview(page, cluster):
         for slot in shard["slots"][0].values():
             assert page.painted(slot) == [color], (slot, shard)
     page.portraits("overview")
+    # A node knows the traffic of a slot only after its second sample.
+    until(lambda: any(cluster.get("/v1/slots/weights?measure=traffic")["weights"]))
     for measure in ("keys", "memory", "traffic"):
         page.click(measure.capitalize(), ".choice")
         page.wait(f"$('[name={measure}]').ariaPressed === 'true' && !!$('.scale')")
