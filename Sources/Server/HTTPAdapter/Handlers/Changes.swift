@@ -76,7 +76,7 @@ extension ControlHandlers {
     private func overrides(of request: HTTPRequest) throws(Problem) -> Set<Blocker.Code> {
         let names = try QueryParameters(request.queryItems).text("override") ?? ""
         var codes: Set<Blocker.Code> = []
-        for name in names.split(separator: ",") {
+        for name in names.split(separator: ",", omittingEmptySubsequences: names.isEmpty) {
             guard let code = Blocker.Code.overrides.first(where: { $0.rawValue == name }) else {
                 let known = Blocker.Code.overrides.map(\.rawValue).joined(separator: ", ")
                 throw Problem(parameter: "override", "accepts only these values: \(known)")
