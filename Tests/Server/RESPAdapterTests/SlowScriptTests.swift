@@ -210,13 +210,24 @@ import TransportSecurity
                 isFunction: false, command: [], startedAt: .zero, hasWritten: false)
             var next = ClusterFixture.alone()
             next.revision += 1
+            // The thread publishes the topology itself, so it follows it before its next poll.
+            // A connection that it has only half accepted would wait for the lock too. The test
+            // awaits no future, because a thread that waits for the lock completes none.
+            let loop = node.server.context.acceptors.withLock { $0.loops[0] }
+            let isLocked = DispatchSemaphore(value: 0)
+            let stepCount = Mutex(0)
+            loop.execute { [next] in
+                stepCount.withLock { $0 += 1 }
+                _ = isLocked.wait(timeout: .now() + .seconds(60))
+                node.publish(next)
+                stepCount.withLock { $0 += 1 }
+            }
+            try await eventually { stepCount.withLock { $0 == 1 } }
             let late = try await withLock(ofPartition: 0, at: node) {
                 slow.add(script)
                 defer { slow.remove(script) }
-                // The thread publishes the topology itself, so it follows it before its next poll.
-                // A connection that it has only half accepted would wait for the lock too.
-                let loop = node.server.context.acceptors.withLock { $0.loops[0] }
-                try await loop.submit { [next] in node.publish(next) }.get()
+                isLocked.signal()
+                try await eventually { stepCount.withLock { $0 == 2 } }
                 let late = try await node.client()
                 try await late.expect("PING", begins: "-BUSY")
                 return late
