@@ -3,7 +3,7 @@
 import EmberCluster
 import Testing
 
-/// What each role may do with the operations of others, and what it sees of them.
+/// These tests check which operations of other users each role may see and change.
 @Suite(.serialized) struct OperationRoleTests {
     private static let path = "/v1/operations/\(Exchanges.job)"
 

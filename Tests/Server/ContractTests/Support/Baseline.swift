@@ -1,6 +1,6 @@
 import Foundation
 
-/// What a contract promises to clients of its stable operations, without its prose and examples.
+/// A baseline lists the promises of the stable operations, without prose and examples.
 ///
 /// A *location* is an operation, a parameter, a body, a reply or a field. An object with a name in
 /// the contract stands once for requests (`in Name`) and once for replies (`out Name`), because
