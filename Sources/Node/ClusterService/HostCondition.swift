@@ -19,6 +19,8 @@ package struct HostCondition: Hashable, Sendable {
         case memory
         /// Whether the certificates last, and are those of their files. Only with TLS.
         case certificate
+        /// Whether a client that verifies certificates can connect. Only with TLS.
+        case certificateAccepted = "certificate_accepted"
         /// Whether `CONFIG GET` shows the cluster's parameters. Only if the cluster has had some.
         case parameters
     }
