@@ -17,6 +17,9 @@ package struct HostCondition: Hashable, Sendable {
         case witness
         /// Room for keys below `--max-memory`. Not reported without that limit.
         case memory
+        /// Whether new Redis clients get a connection: the node is below `maxclients`, and has
+        /// file descriptors.
+        case connections
         /// Whether the certificates last, and are those of their files. Only with TLS.
         case certificate
         /// Whether a client that verifies certificates can connect. Only with TLS.
