@@ -31,3 +31,10 @@ package struct Caller: Sendable {
     package static let node = Caller(
         principal: Principal(name: "node", role: .admin), address: "", action: "")
 }
+
+extension Principal {
+    /// The one rule for who sees key names, key patterns and arguments over HTTP. Only the role
+    /// counts there. The user's ACL rules apply to the Redis port alone, because a token may be
+    /// restricted to a lower role than its user has.
+    package var mayReadKeys: Bool { role == .admin }
+}

@@ -63,6 +63,12 @@ extension ClusterService {
         }
     }
 
+    /// Whether a reply may show the caller the names of keys and the arguments of commands.
+    ///
+    /// It is false unless the service is ``acting(for:)`` a client, so that a handler which forgets
+    /// to name its caller reveals nothing.
+    package var mayReadKeys: Bool { !caller.isNode && caller.principal.mayReadKeys }
+
     /// The table drops an expired token only with the next view.
     private func login(token hash: SecretHash) -> Login? {
         let table = published.access.table

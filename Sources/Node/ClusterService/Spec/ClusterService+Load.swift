@@ -86,7 +86,7 @@ extension ClusterService {
     /// must not be shared with other readers.
     func namingHotKeys(in reading: SpecReading?) async -> SpecReading? {
         guard var plan = reading?.plan, let view = reading?.view, !plan.hotSlots.isEmpty,
-            caller.principal.role == .admin
+            mayReadKeys
         else { return reading }
         let slots = plan.hotSlots
         let owners = slots.compactMap(view.state.slots.owner)

@@ -161,7 +161,7 @@ extension KeyJobRequest: DocumentedJob {
     func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
         let state = reader.view.state
         document.request?.key_operation = KeyOperationRequestDocument(
-            self, showing: reader.role == .admin ? KeyPattern(pattern) : .redacted)
+            self, showing: reader.mayReadKeys ? KeyPattern(pattern) : .redacted)
         document.key_operation = state.jobRecords.keyJobs[job.id].map {
             KeyOperationDocument($0, of: job, in: state)
         }

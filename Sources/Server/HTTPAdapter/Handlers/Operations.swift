@@ -50,8 +50,8 @@ extension Job.Kind {
 struct OperationReader {
     let service: ClusterService
     let view: ClusterView
-    /// Nil if the client is not known.
-    let role: AccessRole?
+    /// False if the client is not known.
+    let mayReadKeys: Bool
     /// Only what the log has, so that a list is the same at every node.
     let isListed: Bool
 }
@@ -95,7 +95,9 @@ extension ControlHandlers {
         _ request: HTTPRequest?, of view: ClusterView, isListed: Bool = false
     ) -> OperationReader {
         let client = service.caller.isNode ? request?.login?.principal : service.caller.principal
-        return OperationReader(service: service, view: view, role: client?.role, isListed: isListed)
+        return OperationReader(
+            service: service, view: view, mayReadKeys: client?.mayReadKeys ?? false,
+            isListed: isListed)
     }
 }
 

@@ -118,7 +118,7 @@ extension RestoreRequestDocument {
                 request.isPerShard ? "latest-per-shard" : RFC3339.string(milliseconds: reading.time)
         }
         if reading.cluster != reader.view.state.id { cluster_id = "\(reading.cluster)" }
-        let shown = request.pattern.map { reader.role == .admin ? KeyPattern($0) : .redacted }
+        let shown = request.pattern.map { reader.mayReadKeys ? KeyPattern($0) : .redacted }
         pattern = shown?.text
         pattern_encoding = shown?.encoding
         database = request.database?.index
