@@ -16,7 +16,7 @@ from Tests.Harness.tools import Failure, on_termination
 
 NAMES = """archive backups cache control datatypes endurance failovers fairness impairments
     imports instructions large-database large-values memory messages moves ports measurements
-    readers reads replication scripts simulated stalls""".split()
+    readers reads replication scripts simulated slowness stalls""".split()
 
 
 def positive(text):

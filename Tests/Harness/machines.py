@@ -39,40 +39,16 @@ def fault_library():
         return library.read_bytes()
 
 
-class Machine(Host):
-    """Its disk is ext4 on a loop device, mounted at `disk`."""
+class LibraryFaults:
+    """The faults of faults.c, for a program whose command line begins with `preload`. They need no
+    root."""
 
-    def __init__(self, network, number):
-        super().__init__(network, number)
-        with needing("loop devices"):
-            run("losetup", "--find")
-        directory = pathlib.Path(tempfile.mkdtemp(prefix=f"{self.name}-"))
-        network.enter_context(clean_up(REMOVE_DIRECTORY, directory))
-        self.disk = directory / "disk"
-        self.data = self.disk / "data"
-        self.image = directory / "disk.img"
-        self.boot_id = directory / "boot_id"
+    def __init__(self, directory):
         self.faults = directory / "faults"
         self.faults.write_bytes(bytes(8 * len(FAULTS)))
         library = directory / "faults.so"
         library.write_bytes(fault_library())
-        self.prefix += ("sh", "-c", WITH_BOOT_ID, self.boot_id,
-                        "env", f"LD_PRELOAD={library}", f"HOST_FAULTS={self.faults}")
-        self.disk.mkdir()
-        # Nodes run as root, so blocks that are reserved for root would keep a full disk writable.
-        run("mkfs.ext4", "-q", "-m", 0, "-E", "lazy_journal_init", self.image,
-            f"{DISK_BYTES >> 10}k")
-
-    def boot(self):
-        self.boot_id.write_text(f"{uuid.uuid4()}\n")
-        run("mount", "-o", "loop,noinit_itable", self.image, self.disk)
-        super().boot()
-
-    def mounted_disk(self):
-        """Without the mount, a fault would hit the file system of the developer's machine."""
-        if not self.disk.is_mount():
-            raise Failure(f"{self.disk} is not mounted")
-        return self.disk
+        self.preload = "env", f"LD_PRELOAD={library}", f"HOST_FAULTS={self.faults}"
 
     def slow_disk(self, milliseconds):
         """Each `pwrite`, `fsync` and `fdatasync` takes so much longer."""
@@ -94,6 +70,38 @@ class Machine(Host):
                 yield
             finally:
                 os.pwrite(file.fileno(), bytes(8), offset)
+
+
+class Machine(Host, LibraryFaults):
+    """Its disk is ext4 on a loop device, mounted at `disk`."""
+
+    def __init__(self, network, number):
+        Host.__init__(self, network, number)
+        with needing("loop devices"):
+            run("losetup", "--find")
+        directory = pathlib.Path(tempfile.mkdtemp(prefix=f"{self.name}-"))
+        network.enter_context(clean_up(REMOVE_DIRECTORY, directory))
+        self.disk = directory / "disk"
+        self.data = self.disk / "data"
+        self.image = directory / "disk.img"
+        self.boot_id = directory / "boot_id"
+        LibraryFaults.__init__(self, directory)
+        self.prefix += ("sh", "-c", WITH_BOOT_ID, self.boot_id, *self.preload)
+        self.disk.mkdir()
+        # Nodes run as root, so blocks that are reserved for root would keep a full disk writable.
+        run("mkfs.ext4", "-q", "-m", 0, "-E", "lazy_journal_init", self.image,
+            f"{DISK_BYTES >> 10}k")
+
+    def boot(self):
+        self.boot_id.write_text(f"{uuid.uuid4()}\n")
+        run("mount", "-o", "loop,noinit_itable", self.image, self.disk)
+        super().boot()
+
+    def mounted_disk(self):
+        """Without the mount, a fault would hit the file system of the developer's machine."""
+        if not self.disk.is_mount():
+            raise Failure(f"{self.disk} is not mounted")
+        return self.disk
 
     @contextlib.contextmanager
     def stalled_disk(self):
