@@ -385,7 +385,7 @@ let tools: [Target] = [
             "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CurlClient",
             argumentParser,
             "RDBFormat", "KeyBackup", "CGnuTLS", "CYAML", "KeyArchive", "ObjectStorage",
-            "WireCodec",
+            "WireCodec", "TransportSecurity",
         ], settings: [unoptimized]),
 
     Layer.tools.tests(

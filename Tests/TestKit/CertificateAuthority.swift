@@ -14,11 +14,13 @@ package final class CertificateAuthority: Sendable {
     /// The path of the certificate that peers must trust.
     package var file: String { root.certificate }
 
-    /// - Parameter parent: Makes this an intermediate CA.
-    package init(below parent: CertificateAuthority? = nil) throws {
+    /// - Parameters:
+    ///   - parent: Makes this an intermediate CA.
+    ///   - seconds: When it is valid, counted from now. By default for a year.
+    package init(below parent: CertificateAuthority? = nil, seconds: Range<Int>? = nil) throws {
         directory = try TemporaryDirectory()
         root = try Self.make(
-            UUID().uuidString, in: directory.path, by: parent?.root, days: 365,
+            UUID().uuidString, in: directory.path, by: parent?.root, days: 365, seconds: seconds,
             ["basicConstraints=critical,CA:TRUE", "keyUsage=critical,keyCertSign"])
     }
 
@@ -26,13 +28,16 @@ package final class CertificateAuthority: Sendable {
     ///   - name: The common name.
     ///   - names: The alternative names, as `openssl` writes them.
     ///   - days: -1 for a certificate that has expired.
+    ///   - seconds: When it is valid, counted from now. It replaces `days`.
     package func issue(
         _ name: String, names: String = "DNS:localhost,IP:127.0.0.1",
-        purposes: String = "serverAuth,clientAuth", days: Int = 90
+        purposes: String = "serverAuth,clientAuth", days: Int = 90, seconds: Range<Int>? = nil,
+        keyUsage: String? = nil
     ) throws -> Pair {
         try Self.make(
-            name, in: folder, by: root, days: days,
-            ["subjectAltName=\(names)", "extendedKeyUsage=\(purposes)"])
+            name, in: folder, by: root, days: days, seconds: seconds,
+            ["subjectAltName=\(names)", "extendedKeyUsage=\(purposes)"]
+                + (keyUsage.map { ["keyUsage=critical,\($0)"] } ?? []))
     }
 
     /// Writes a file of this folder that has the texts of the sources, and returns its path.
@@ -44,7 +49,8 @@ package final class CertificateAuthority: Sendable {
     }
 
     private static func make(
-        _ name: String, in folder: String, by issuer: Pair?, days: Int, _ extensions: [String]
+        _ name: String, in folder: String, by issuer: Pair?, days: Int, seconds: Range<Int>?,
+        _ extensions: [String]
     ) throws -> Pair {
         let stem = "\(folder)/\(UUID().uuidString)"
         let pair = Pair(certificate: stem + ".crt", key: stem + ".key")
@@ -54,6 +60,10 @@ package final class CertificateAuthority: Sendable {
             "req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
             "-subj", "/CN=\(name)", "-keyout", pair.key, "-out", stem + ".csr",
         ])
+        if let seconds {
+            try sign(stem, by: issuer, seconds: seconds)
+            return pair
+        }
         let signer =
             issuer.map { ["-CA", $0.certificate, "-CAkey", $0.key] } ?? ["-key", pair.key]
         try openssl(
@@ -62,6 +72,35 @@ package final class CertificateAuthority: Sendable {
                 "-out", pair.certificate,
             ] + signer)
         return pair
+    }
+
+    /// Only `openssl ca` takes exact times, and it needs a database.
+    private static func sign(_ stem: String, by issuer: Pair?, seconds: Range<Int>) throws {
+        let configuration = """
+            [own]
+            database = \(stem).db
+            new_certs_dir = \(URL(filePath: stem).deletingLastPathComponent().path)
+            rand_serial = yes
+            policy = names
+            [names]
+            commonName = supplied
+            """
+        try configuration.write(toFile: stem + ".cnf", atomically: true, encoding: .utf8)
+        try Data().write(to: URL(filePath: stem + ".db"))
+        func time(_ offset: Int) -> String {
+            Date(timeIntervalSinceNow: Double(offset)).ISO8601Format().filter(\.isNumber) + "Z"
+        }
+        let signer =
+            issuer.map { ["-cert", $0.certificate, "-keyfile", $0.key] }
+            ?? ["-selfsign", "-keyfile", stem + ".key"]
+        try openssl(
+            [
+                "ca", "-batch", "-notext", "-config", stem + ".cnf", "-name", "own", "-md",
+                "sha256",
+                "-in", stem + ".csr", "-extfile", stem + ".ext",
+                "-out", stem + ".crt", "-startdate", time(seconds.lowerBound),
+                "-enddate", time(seconds.upperBound),
+            ] + signer)
     }
 
     private static func openssl(_ arguments: [String]) throws {

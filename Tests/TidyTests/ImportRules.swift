@@ -121,7 +121,7 @@ enum ImportRules {
             "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CurlClient",
             "ArgumentParser",
             "FoundationEssentials", "Glibc", "Synchronization", "RDBFormat", "KeyBackup", "CGnuTLS",
-            "CYAML", "KeyArchive", "ObjectStorage", "WireCodec", "Dispatch",
+            "CYAML", "KeyArchive", "ObjectStorage", "WireCodec", "Dispatch", "TransportSecurity",
         ],
 
         "CCurl": [],

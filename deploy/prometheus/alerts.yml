@@ -142,6 +142,19 @@ groups:
             days
           action: >-
             Renew the certificate files. GET /readyz?verbose reports files that cannot be loaded.
+      # Prometheus rejects an expired certificate too, so the second part uses the last scrape.
+      - alert: CertificateRejected
+        expr: >
+          group by (job, instance) (ember_node_check_ok{check="certificate_accepted"} == 0)
+          or group by (job, instance) (up == 0 and on (job, instance) last_over_time((
+          ember_tls_certificate_expires_in_seconds{certificate="server"}
+          + timestamp(ember_tls_certificate_expires_in_seconds{certificate="server"})
+          )[1h:1m]) < time())
+        labels: { severity: page }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#certificaterejected
+          summary: "Clients cannot connect to {{ $labels.instance }} because of a certificate"
+          action: "Replace the certificate files without a restart. The node's log has the cause."
       - alert: TopologyOutdated
         expr: >
           max by (job) (ember_cluster_revision offset 1m)

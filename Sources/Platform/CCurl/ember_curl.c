@@ -84,3 +84,9 @@ long ember_curl_get_long(CURL *curl, CURLINFO info) {
     library.easy_getinfo(curl, info, &value);
     return value;
 }
+
+const struct curl_certinfo *ember_curl_get_certificates(CURL *curl) {
+    struct curl_certinfo *chain = NULL;
+    library.easy_getinfo(curl, CURLINFO_CERTINFO, &chain);
+    return chain;
+}

@@ -11,6 +11,10 @@ package struct HTTPRequest {
     package var certFile: String?
     /// The path of the certificate's private key; nil if ``certFile`` contains the key.
     package var keyFile: String?
+    /// Without verification, anybody on the network can pose as the server.
+    package var verifiesServer = true
+    /// Whether the reply gets ``HTTPReply/serverChain``. Only a new connection has one.
+    package var recordsServerChain = false
     /// Whether `https_proxy` and similar environment variables apply. By default they do not, so
     /// that a node reaches only the servers that its settings name.
     package var allowsProxy = false
@@ -48,6 +52,8 @@ package struct HTTPReply: Sendable {
     package var body: [UInt8] = []
     /// Whether an earlier attempt may have had its effect.
     package var isRepeat = false
+    /// The server's certificates in PEM; empty unless the request has asked for them.
+    package var serverChain = ""
 
     package var isSuccess: Bool { (200..<300).contains(status) }
 }

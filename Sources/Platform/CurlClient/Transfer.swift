@@ -54,7 +54,19 @@ final class Transfer {
         }
         // libcurl itself repeats a request on a new connection, if a kept one closes.
         reply.isRepeat = sendCount > 1
+        if request.recordsServerChain { reply.serverChain = serverChain }
         return reply
+    }
+
+    /// libcurl describes each certificate as a list of `name:value`.
+    private var serverChain: String {
+        guard let chain = ember_curl_get_certificates(curl)?.pointee else { return "" }
+        return UnsafeBufferPointer(start: chain.certinfo, count: Int(chain.num_of_certs))
+            .compactMap { $0 }
+            .flatMap { sequence(first: $0) { $0.pointee.next } }
+            .map { String(cString: $0.pointee.data) }
+            .filter { $0.hasPrefix("Cert:") }
+            .map { $0.dropFirst("Cert:".count) }.joined(separator: "\n")
     }
 
     private func send() -> CURLcode {
@@ -102,6 +114,11 @@ final class Transfer {
     }
 
     private func setCredentials() {
+        if !request.verifiesServer {
+            ember_curl_set_long(curl, CURLOPT_SSL_VERIFYPEER, 0)
+            ember_curl_set_long(curl, CURLOPT_SSL_VERIFYHOST, 0)
+        }
+        if request.recordsServerChain { ember_curl_set_long(curl, CURLOPT_CERTINFO, 1) }
         if let file = request.caFile {
             ember_curl_set_string(curl, CURLOPT_CAINFO, file)
             // The system's CAs must not be trusted as well, and reading them takes long.

@@ -1,19 +1,60 @@
 internal import CGnuTLS
 
+/// One certificate of a list, which it keeps alive.
+struct Certificate {
+    fileprivate let list: Certificates
+    fileprivate let handle: gnutls_x509_crt_t?
+
+    /// Unix seconds.
+    var validFrom: Int64 { Int64(gnutls_x509_crt_get_activation_time(handle)) }
+    var validUntil: Int64 { Int64(gnutls_x509_crt_get_expiration_time(handle)) }
+
+    /// The distinguished name, as in `CN=ca`.
+    var subject: String {
+        let name = Certificates.field {
+            gnutls_x509_crt_get_dn(handle, $0.assumingMemoryBound(to: CChar.self), $1)
+        }
+        return String(decoding: name ?? [], as: UTF8.self)
+    }
+
+    func isValid(at now: Int64) -> Bool { validFrom <= now && now < validUntil }
+
+    /// Compares names and key identifiers. It does not check the signature.
+    func isIssued(by issuer: Certificate) -> Bool {
+        gnutls_x509_crt_check_issuer(handle, issuer.handle) != 0
+    }
+}
+
 /// Parsed X.509 certificates, at least one: a chain that begins with its subject, or CAs.
-final class Certificates {
+final class Certificates: @unchecked Sendable {
+    // `@unchecked`: GnuTLS only reads the certificates after the initialiser.
     private(set) var handles: [gnutls_x509_crt_t?] = []
 
     init(_ file: PEMFile) throws(TLSError) {
+        handles = try file.withDatum { Self.parse($0, from: file.path) }.get()
+    }
+
+    init(pem: String) throws(TLSError) {
+        var bytes = Array(pem.utf8)
+        handles = try bytes.withUnsafeMutableBufferPointer {
+            var datum = gnutls_datum_t(data: $0.baseAddress, size: UInt32($0.count))
+            return Self.parse(&datum, from: "the chain")
+        }.get()
+    }
+
+    private static func parse(
+        _ pem: UnsafePointer<gnutls_datum_t>, from source: String
+    ) -> Result<[gnutls_x509_crt_t?], TLSError> {
         var list: UnsafeMutablePointer<gnutls_x509_crt_t?>?
         var count: UInt32 = 0
-        let code = file.withDatum {
-            gnutls_x509_crt_list_import2(&list, &count, $0, GNUTLS_X509_FMT_PEM, 0)
+        let code = gnutls_x509_crt_list_import2(&list, &count, pem, GNUTLS_X509_FMT_PEM, 0)
+        guard code >= 0 else {
+            return .failure(
+                TLSError("\(source) contains no certificate that can be read", code: code))
         }
-        try TLSError.check(code, "\(file.path) contains no certificate that can be read")
-        handles = Array(UnsafeBufferPointer(start: list, count: Int(count)))
-        ember_tls_free(list)
-        guard count > 0 else { throw TLSError("\(file.path) contains no certificate") }
+        defer { ember_tls_free(list) }
+        guard count > 0 else { return .failure(TLSError("\(source) contains no certificate")) }
+        return .success(Array(UnsafeBufferPointer(start: list, count: Int(count))))
     }
 
     /// - Parameter chain: Not empty; each certificate in DER.
@@ -32,6 +73,13 @@ final class Certificates {
 
     deinit { for handle in handles { gnutls_x509_crt_deinit(handle) } }
 
+    var all: [Certificate] { handles.map { Certificate(list: self, handle: $0) } }
+    var leaf: Certificate { Certificate(list: self, handle: handles[0]) }
+
+    func isSame(as other: Certificates) -> Bool {
+        handles.elementsEqual(other.handles) { gnutls_x509_crt_equals($0, $1) != 0 }
+    }
+
     /// The certificate that expires first.
     func validity(as use: TLSCertificate.Use) -> TLSCertificate {
         let first = handles.min {
@@ -47,7 +95,19 @@ final class Certificates {
     }
 
     /// Whether the subject is this DNS name or address (RFC 6125).
-    func isFor(host: String) -> Bool { gnutls_x509_crt_check_hostname(handles[0], host) != 0 }
+    func isFor(host: String) -> Bool {
+        // Certificates omit the dot that ends a fully qualified name.
+        let name = host.hasSuffix(".") ? String(host.dropLast()) : host
+        return gnutls_x509_crt_check_hostname(handles[0], name) != 0
+    }
+
+    /// Whether a server may show it, and sign handshakes with its key.
+    var isForServers: Bool {
+        var usage: UInt32 = 0
+        let isRestricted = gnutls_x509_crt_get_key_usage(handles[0], &usage, nil) >= 0
+        return (!isRestricted || usage & UInt32(GNUTLS_KEY_DIGITAL_SIGNATURE) != 0)
+            && gnutls_x509_crt_check_key_purpose(handles[0], GNUTLS_KP_TLS_WWW_SERVER, 0) != 0
+    }
 
     /// Whether a client may show it. A certificate that names no purpose has them all.
     var isForClients: Bool {
@@ -84,7 +144,7 @@ final class Certificates {
     private static let alternativeNameLimit: UInt32 = 100
     private static let fieldByteLimit = 2_048
 
-    private static func field(
+    fileprivate static func field(
         _ read: (UnsafeMutableRawPointer, UnsafeMutablePointer<Int>) -> Int32
     ) -> [UInt8]? {
         var bytes = [UInt8](repeating: 0, count: fieldByteLimit)
@@ -98,6 +158,9 @@ final class Certificates {
 final class TrustList: @unchecked Sendable {
     // `@unchecked`: GnuTLS only reads the list after the initialiser.
     private var handle: gnutls_x509_trust_list_t?
+
+    /// The system's CAs take megabytes, so they are read when they are first needed.
+    static let system = try? TrustList([], withSystem: true)
 
     init(_ files: [PEMFile], withSystem: Bool = false) throws(TLSError) {
         try TLSError.check(
@@ -113,6 +176,8 @@ final class TrustList: @unchecked Sendable {
     }
 
     deinit { gnutls_x509_trust_list_deinit(handle, 1) }
+
+    func trusts(server chain: Certificates) -> Bool { refusal(of: chain, asClient: false) == nil }
 
     /// - Returns: Why the chain is not trusted; nil if it is.
     func refusal(of chain: Certificates, asClient: Bool, checksTime: Bool = true) -> TLSError? {

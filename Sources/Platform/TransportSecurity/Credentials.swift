@@ -39,28 +39,27 @@ final class Credentials: Sendable {
     let certificates: [TLSCertificate]
     let digest: [UInt8]
     private let serverCAs: TrustList
-    private let trustsSystem: Bool
+    /// The certificates of each CA file. The file for clients is the first, if there is one.
+    private let caFiles: [Certificates]
+    private let settings: TLSSettings
 
-    /// They take megabytes, so they are read when the first server is verified.
-    private static let systemCAs = try? TrustList([], withSystem: true)
-
-    /// - Parameter now: Unix seconds. The node's own certificates must be valid then.
-    init(_ files: CredentialFiles, now: Int64) throws(TLSError) {
+    /// Takes certificates that are not valid too, because a node must be able to start with them.
+    init(_ files: CredentialFiles, _ settings: TLSSettings) throws(TLSError) {
+        self.settings = settings
         let server = try files.server.map { (pair) throws(TLSError) in
-            try Identity(pair, as: .server, now: now)
+            try Identity(pair, as: .server)
         }
         let client = try files.client.map { (pair) throws(TLSError) in
-            try Identity(pair, as: .client, now: now)
+            try Identity(pair, as: .client)
         }
         let named = [files.trustedCAs, files.outgoingCAs].compactMap { $0 }
-        var trustedCAs: [TLSCertificate] = []
-        for file in named { trustedCAs.append(try Certificates(file).validity(as: .ca)) }
+        caFiles = try named.map(Certificates.init)
         certificates = [
             server?.certificate, client?.certificate,
-            trustedCAs.min { $0.validUntil < $1.validUntil },
+            caFiles.map { $0.validity(as: .ca) }.min { $0.validUntil < $1.validUntil },
         ].compactMap { $0 }
         self.server = server
-        if let usable = client ?? (server?.isForClients == true ? server : nil) {
+        if let usable = client ?? (server?.chain?.isForClients == true ? server : nil) {
             self.client = usable
         } else {
             self.client = try Identity()
@@ -69,18 +68,67 @@ final class Credentials: Sendable {
         // Without a CA, members can still share one self-signed certificate.
         let own = files.trustedCAs == nil ? files.server?.certificate : nil
         serverCAs = try TrustList(named + [own].compactMap { $0 })
-        trustsSystem = named.isEmpty
         digest = files.digest
     }
 
     /// - Returns: Why this is not the chain of one of the hosts; nil if it is.
     func refusal(ofServer chain: Certificates, hosts: [String]) -> TLSError? {
         var refusal = serverCAs.refusal(of: chain, asClient: false)
-        if refusal != nil, trustsSystem, let system = Self.systemCAs {
+        if refusal != nil, caFiles.isEmpty, let system = TrustList.system {
             refusal = system.refusal(of: chain, asClient: false)
         }
         guard refusal == nil, !hosts.contains(where: chain.isFor) else { return refusal }
         return TLSError("the certificate is not valid for \(hosts.joined(separator: " or "))")
+    }
+
+    // MARK: Faults
+
+    /// Why clients cannot connect to the node at this time, in Unix seconds.
+    func faults(at now: Int64) -> [CertificateFault] {
+        guard let chain = server?.chain else { return [] }
+        let faults = chain.faults(asServer: settings.announcedHost, cas: caFiles, at: now)
+        guard settings.clientAuthentication != .off, settings.caFile != nil else { return faults }
+        let ofCAs = CertificateFault.unlessValid(caFiles[0].all, at: now, kind: .clientCA) {
+            "the CA for client certificates '\($0.subject)'"
+        }
+        return faults + [ofCAs].compactMap { $0 }
+    }
+
+    /// Why these credentials must not replace the current ones; nil if they may.
+    ///
+    /// An expired certificate serves nobody, so anything may replace it. With another fault, some
+    /// clients may still connect, for example those that do not check the name. Then only a new
+    /// kind of fault is refused.
+    func regression(from current: Credentials, at now: Int64) -> CertificateFault? {
+        let known = current.faults(at: now).map(\.kind)
+        guard !known.contains(.validity) else { return nil }
+        if let fault = faults(at: now).first(where: { !known.contains($0.kind) }) { return fault }
+        if known.isEmpty, let fault = lostTrust(since: current) { return fault }
+        return current.faultAsClient(at: now) == nil ? faultAsClient(at: now) : nil
+    }
+
+    /// If the node can verify its current chain, its CAs are probably those of its clients. A new
+    /// chain that it cannot verify then lacks an intermediate, or comes from the wrong CA.
+    private func lostTrust(since current: Credentials) -> CertificateFault? {
+        guard let old = current.server?.chain, let new = server?.chain, !new.isSame(as: old),
+            !verifies(new), current.verifies(old)
+        else { return nil }
+        return CertificateFault(
+            kind: .issuer,
+            description: """
+                no trusted CA verifies the certificate; add its intermediate certificates to the \
+                file, or add its CA to the node's CA file first
+                """)
+    }
+
+    private func verifies(_ chain: Certificates) -> Bool {
+        // Without a CA file, `serverCAs` holds the chain itself.
+        !caFiles.isEmpty && serverCAs.trusts(server: chain)
+            || TrustList.system?.trusts(server: chain) == true
+    }
+
+    private func faultAsClient(at now: Int64) -> CertificateFault? {
+        settings.clientCertificateFile == nil ? nil : client.chain?.faultAsClient(at: now)
     }
 }
 
@@ -89,7 +137,7 @@ final class Identity: @unchecked Sendable {
     // `@unchecked`: nothing changes after the initialiser, and GnuTLS only reads the credentials.
     private(set) var handle: gnutls_certificate_credentials_t?
     private(set) var certificate: TLSCertificate?
-    private(set) var isForClients = false
+    private(set) var chain: Certificates?
 
     /// Of a client that shows no certificate.
     init() throws(TLSError) {
@@ -97,15 +145,10 @@ final class Identity: @unchecked Sendable {
             gnutls_certificate_allocate_credentials(&handle), "cannot allocate TLS credentials")
     }
 
-    convenience init(
-        _ files: CredentialFiles.Pair, as use: TLSCertificate.Use, now: Int64
-    ) throws(TLSError) {
+    convenience init(_ files: CredentialFiles.Pair, as use: TLSCertificate.Use) throws(TLSError) {
         try self.init()
         let chain = try Certificates(files.certificate)
-        let validity = chain.validity(as: use)
         let path = files.certificate.path
-        guard now < validity.validUntil else { throw TLSError("\(path) has expired") }
-        guard now >= validity.validFrom else { throw TLSError("\(path) is not valid yet") }
         let code = files.certificate.withDatum { certificate in
             files.key.withDatum {
                 gnutls_certificate_set_x509_key_mem(handle, certificate, $0, GNUTLS_X509_FMT_PEM)
@@ -117,8 +160,8 @@ final class Identity: @unchecked Sendable {
         }
         try TLSError.check(
             code, "\(files.key.path) contains no private key that can be read without a password")
-        certificate = validity
-        isForClients = chain.isForClients
+        certificate = chain.validity(as: use)
+        self.chain = chain
     }
 
     deinit { if let handle { gnutls_certificate_free_credentials(handle) } }

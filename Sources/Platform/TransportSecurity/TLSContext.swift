@@ -40,11 +40,10 @@ package final class TLSContext: Sendable {
 
     /// Reads the files.
     ///
-    /// - Throws: If one cannot be read, a key does not fit, or a certificate of the node is not
-    ///   valid now.
+    /// - Throws: If one cannot be read, or a key does not fit.
     package init(_ settings: TLSSettings) throws(TLSError) {
         self.settings = settings
-        let credentials = try Credentials(CredentialFiles(settings), now: Self.now)
+        let credentials = try Credentials(CredentialFiles(settings), settings)
         state = Mutex(State(credentials: credentials))
     }
 
@@ -59,28 +58,41 @@ package final class TLSContext: Sendable {
         }
     }
 
+    /// Why clients cannot connect at this time, in Unix seconds; empty if no reason is known.
+    package func faults(at now: Int64) -> [CertificateFault] { credentials.faults(at: now) }
+
     package func onHandshakeFailure(_ observer: @escaping Observer) {
         state.withLock { $0.observer = observer }
     }
 
     // MARK: Reloading
 
-    /// Reads the files again, and takes all of them or none. It blocks while it reads.
+    /// Reads the files again, and takes all of them or none. It takes none if they would lock out
+    /// clients that can connect now. It blocks while it reads.
     @discardableResult
     package func reload() -> Reload {
         reloading.withLock { _ in
-            let result: Reload
             do throws(TLSError) {
                 let files = try CredentialFiles(settings)
-                let isSame = files.digest == credentials.digest
-                result = isSame ? .unchanged : replace(by: try Credentials(files, now: Self.now))
-                state.withLock { $0.status.reloadFailure = nil }
+                guard files.digest != credentials.digest else { return record(.unchanged) }
+                let new = try Credentials(files, settings)
+                guard let fault = new.regression(from: credentials, at: Self.now) else {
+                    return record(replace(by: new))
+                }
+                let error = TLSError("the new files would be rejected: \(fault)")
+                return record(.failed(error), retryAt: fault.end)
             } catch {
-                state.withLock { $0.status.reloadFailure = error }
-                return .failed(error)
+                return record(.failed(error))
             }
-            return result
         }
+    }
+
+    private func record(_ result: Reload, retryAt: Int64? = nil) -> Reload {
+        state.withLock { state in
+            state.status.reloadFailure = if case .failed(let error) = result { error } else { nil }
+            state.status.renewalValidFrom = retryAt
+        }
+        return result
     }
 
     private func replace(by credentials: Credentials) -> Reload {

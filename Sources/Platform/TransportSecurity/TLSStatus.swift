@@ -28,6 +28,8 @@ package struct TLSStatus: Sendable {
     package var certificates: [TLSCertificate] = []
     /// Why the files on disk are not the ones in use; nil if they are.
     package var reloadFailure: TLSError?
+    /// Unix seconds at which the files on disk become valid; nil unless they were refused for that.
+    package var renewalValidFrom: Int64?
     /// Readings that have replaced the certificates.
     package var reloads = 0
     /// Clients that have sent something and have not completed their handshake.

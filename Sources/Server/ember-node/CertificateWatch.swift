@@ -6,10 +6,10 @@ import Logging
 import Synchronization
 import TransportSecurity
 
-/// The certificates of a running node: reloads, log lines, the check of `/readyz`, and metrics.
+/// The certificates of a running node: reloads, log lines, the checks of `/readyz`, and metrics.
 final class CertificateWatch: Sendable {
-    /// How often expiry is checked where the files are not polled.
-    private static let checkInterval = Duration.seconds(60)
+    /// How often expiry is checked. That reads no files.
+    private static let checkInterval = Duration.seconds(1)
 
     private let context: TLSContext
     private let published: PublishedState
@@ -33,9 +33,16 @@ final class CertificateWatch: Sendable {
     ///
     /// - Parameter interval: Between two readings of the files; zero for none.
     func run(reloadingEvery interval: Duration) async throws {
+        var lastReload = ContinuousClock.now
         while true {
-            try await Task.sleep(for: interval == .zero ? Self.checkInterval : interval)
-            if interval == .zero { report() } else { reload(isRequested: false) }
+            try await Task.sleep(for: Self.checkInterval)
+            let isDue = interval != .zero && lastReload.duration(to: .now) >= interval
+            if isDue || context.status.renewalValidFrom ?? .max <= TLSContext.now {
+                lastReload = .now
+                reload(isRequested: false)
+            } else {
+                report()
+            }
         }
     }
 
@@ -56,13 +63,35 @@ final class CertificateWatch: Sendable {
     }
 
     private func report() {
-        let status = context.status
-        guard !status.certificates.isEmpty else { return }
-        let condition = Self.condition(status, at: TLSContext.now)
+        // SIGHUP and the timer both report. Under the lock, an older result cannot win.
+        trouble.withLock { trouble in
+            let status = context.status
+            guard !status.certificates.isEmpty else { return }
+            if context.settings.certificateFile != nil { reportAcceptance(status) }
+            let condition = Self.condition(status, at: TLSContext.now)
+            published.report(condition)
+            let current = condition.isWell ? nil : condition.message
+            guard exchange(&trouble, with: current) != current else { return }
+            log.log(level: condition.isWell ? .notice : .warning, "TLS: \(condition.message)")
+        }
+    }
+
+    private func reportAcceptance(_ status: TLSStatus) {
+        let faults = context.faults(at: TLSContext.now)
+        var causes = faults.map(\.description)
+        if let failure = status.reloadFailure {
+            causes.append("cannot reload the files: \(failure)")
+        }
+        let condition = HostCondition(
+            .certificateAccepted, isWell: faults.isEmpty,
+            faults.isEmpty
+                ? "the certificate is valid for new connections"
+                : "clients cannot connect with TLS: \(causes.joined(separator: "; "))")
+        let previous = published.condition(.certificateAccepted)
+        guard condition != previous else { return }
         published.report(condition)
-        let current = condition.isWell ? nil : condition.message
-        guard trouble.withLock({ exchange(&$0, with: current) }) != current else { return }
-        log.log(level: condition.isWell ? .notice : .warning, "TLS: \(condition.message)")
+        guard previous != nil || !condition.isWell else { return }
+        log.log(level: condition.isWell ? .notice : .error, "TLS: \(condition.message)")
     }
 
     /// - Parameter now: Unix seconds.
@@ -80,7 +109,7 @@ final class CertificateWatch: Sendable {
         }
         return HostCondition(
             .certificate, isWell: troubles.isEmpty,
-            troubles.isEmpty ? "the certificates are valid" : troubles.joined(separator: "; "))
+            troubles.isEmpty ? "no certificate expires soon" : troubles.joined(separator: "; "))
     }
 
     func write(to page: inout MetricsText) {

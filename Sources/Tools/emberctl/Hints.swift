@@ -1,6 +1,7 @@
 // What to do about a refusal, as a command of emberctl. The nodes' own texts name REST requests.
 
 import APIDocuments
+import TransportSecurity
 
 extension ProblemCode {
     var hint: String? {
@@ -19,6 +20,29 @@ extension ProblemCode {
             "the change may have been made; check with 'emberctl status' before you retry"
         default: nil
         }
+    }
+}
+
+extension CertificateFault.Kind {
+    var hint: String {
+        let remedy =
+            switch self {
+            case .validity:
+                """
+                check this machine's clock, and replace the certificate; nodes reload their \
+                files without a restart
+                """
+            case .name:
+                "connect by a name that the certificate covers, or add this host to the certificate"
+            case .usage:
+                "give the node a server certificate; it reloads the files without a restart"
+            case .issuer, .clientCA:
+                """
+                pass the cluster's CA with --ca-file, and check that the node's certificate file \
+                includes its intermediate certificates
+                """
+            }
+        return "\(remedy). On a network that you trust, --insecure connects without verification"
     }
 }
 

@@ -285,6 +285,25 @@ tests:
         eval_time: 8m
         exp_samples:
           - { labels: '{alertname="CertificateExpiring"}', value: 1 }
+  - name: a certificate is rejected, one expires and ends the scrapes, and one node is just down
+    interval: 1m
+    input_series:
+      - series: 'ember_node_check_ok{check="certificate_accepted",job="c",instance="a"}'
+        values: '0x10'
+      - series: 'ember_tls_certificate_expires_in_seconds{certificate="server",job="c",instance="b"}'
+        values: '150 90 30 stale'
+      - series: 'up{job="c",instance="b"}'
+        values: '1 1 1 0x7'
+      - series: 'ember_tls_certificate_expires_in_seconds{certificate="server",job="c",instance="c"}'
+        values: '9000 8940 8880 stale'
+      - series: 'up{job="c",instance="c"}'
+        values: '1 1 1 0x7'
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="CertificateRejected"})
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{instance="a"}', value: 1 }
+          - { labels: '{instance="b"}', value: 1 }
   - name: a shard has one of two replicas, and another one has none
     interval: 1m
     input_series:

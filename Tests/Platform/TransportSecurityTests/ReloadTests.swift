@@ -9,7 +9,9 @@ import TransportSecurity
 
     init() throws {
         ca = try CertificateAuthority()
-        context = try TLSContext(ca.nodeSettings())
+        var settings = try ca.nodeSettings(clients: .required)
+        settings.announcedHost = "127.0.0.1"
+        context = try TLSContext(settings)
     }
 
     /// The reload fails for this reason, and leaves the certificates as they are.
@@ -50,7 +52,76 @@ import TransportSecurity
 
     @Test func `an expired certificate is refused`() throws {
         try ca.install(ca.issue("node", days: -1))
-        expectRefusal("node.crt has expired")
+        expectRefusal("the certificate expired at 20")
+    }
+
+    @Test func `a certificate for another name or another use is refused`() throws {
+        try ca.install(ca.issue("node", names: "DNS:other"))
+        expectRefusal("the certificate is not valid for 127.0.0.1")
+        try ca.install(ca.issue("node", purposes: "clientAuth"))
+        expectRefusal("not valid for use by servers")
+    }
+
+    @Test func `a certificate is refused until its intermediate follows`() throws {
+        let intermediate = try CertificateAuthority(below: ca)
+        let pair = try intermediate.issue("node")
+        try ca.install(pair)
+        expectRefusal("no trusted CA verifies the certificate")
+        try ca.write("node.crt", from: pair.certificate, intermediate.file)
+        #expect(context.reload() == .replaced(closed: 0))
+    }
+
+    @Test func `a certificate of another CA is refused until the node knows that CA`() throws {
+        let other = try CertificateAuthority()
+        try ca.install(other.issue("node"))
+        expectRefusal("no trusted CA verifies the certificate")
+        try ca.write("ca.crt", from: ca.file, other.file)
+        #expect(context.reload() == .replaced(closed: 0))
+    }
+
+    @Test func `a CA file that is only for clients does not restrict renewals`() throws {
+        let clients = try CertificateAuthority()
+        let other = try CertificateAuthority()
+        try ca.write("ca.crt", from: clients.file)
+        #expect(context.reload() == .replaced(closed: 0))
+        try ca.install(other.issue("node"))
+        #expect(context.reload() == .replaced(closed: 0))
+    }
+
+    @Test func `a CA file that would lock out all clients is refused`() throws {
+        let expired = try CertificateAuthority(seconds: -100 ..< -10)
+        try ca.write("ca.crt", from: expired.file)
+        expectRefusal("the CA for client certificates")
+    }
+
+    @Test func `a renewal that is not valid yet says when it will be`() throws {
+        try ca.install(ca.issue("node", seconds: 3_600..<7_200))
+        expectRefusal("the certificate is not valid until 20")
+        let wait = try #require(context.status.renewalValidFrom) - TLSContext.now
+        #expect((3_000...3_600).contains(wait))
+    }
+
+    @Test func `anything replaces an expired certificate, but no fault is added to another`() throws
+    {
+        try ca.install(ca.issue("node", days: -1))
+        let expired = try TLSContext(context.settings)
+        try ca.install(ca.issue("node", names: "DNS:other"))
+        #expect(expired.reload() == .replaced(closed: 0))
+        try ca.install(ca.issue("node", names: "DNS:other"))
+        #expect(expired.reload() == .replaced(closed: 0))
+        try ca.install(ca.issue("node", days: -1))
+        #expect("\(expired.reload())".contains("the certificate expired at"))
+    }
+
+    @Test func `an expired client certificate of the node does not replace a valid one`() throws {
+        let other = try CertificateAuthority()
+        let pair = try other.install(other.issue("node"))
+        var settings = TLSSettings()
+        settings.clientCertificateFile = pair.certificate
+        settings.clientKeyFile = pair.key
+        let context = try TLSContext(settings)
+        try other.install(other.issue("node", days: -1))
+        #expect("\(context.reload())".contains("the client certificate expired at"))
     }
 
     @Test(arguments: ["node.crt", "node.key", "ca.crt"])

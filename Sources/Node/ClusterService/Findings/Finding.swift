@@ -116,8 +116,12 @@ package struct Finding: Hashable, Sendable {
         case diskNearlyFull = "disk_nearly_full"
         /// The check `memory` of a node fails: its keys take 98 % of `--max-memory`.
         case memoryNearlyFull = "memory_nearly_full"
-        /// The check `certificate` of a node fails: a certificate expires soon or has expired, or
-        /// its renewal cannot be loaded.
+        /// The check `certificate_accepted` of a node fails, so new TLS connections to it fail. Its
+        /// certificate or an issuer has expired or is not valid yet, the certificate does not cover
+        /// the announced host or is not for servers, or no CA for client certificates is valid.
+        case certificateRejected = "certificate_rejected"
+        /// The check `certificate` of a node fails: a certificate expires soon, one that clients do
+        /// not need has expired, or the node has refused a renewal.
         case certificateExpiring = "certificate_expiring"
         /// Some nodes lack a kind of port, plain or with TLS, that others have. Clients that are
         /// redirected to them cannot connect.
@@ -148,7 +152,7 @@ package struct Finding: Hashable, Sendable {
             [
                 .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .noCredentials,
                 .nodeCheckFailed, .mixedVersions, .reportsMissing, .leaseTooShort, .leaseAtRisk,
-                .dataSetAside,
+                .dataSetAside, .certificateRejected,
             ].contains(self)
         }
 
@@ -162,7 +166,7 @@ package struct Finding: Hashable, Sendable {
         package var severity: Severity {
             switch self {
             case .noLeader, .secondLeader, .slotsUnassigned, .slotsUnserved, .writesRefused,
-                .failoverBlocked, .notFormed, .archiveDiverged:
+                .failoverBlocked, .notFormed, .certificateRejected, .archiveDiverged:
                 .critical
             case .nodeDown, .restoreUnfinished, .lowFailureTolerance, .noPromotableReplica,
                 .replicaBehind, .replicasMissing, .mixedTLS, .nodeImpaired, .specBlocked,

@@ -17,6 +17,9 @@ extension FindingRules {
     private static let checksOfServing = [ReadinessCheck.Name.keysLoaded, .threads, .lease, .disk]
         .map(\.rawValue)
 
+    private static let replaceCertificate = Finding.Command.shell(
+        "cp NEW_KEY KEY_FILE && cp NEW_CERTIFICATE CERTIFICATE_FILE")
+
     func failedChecks(_ code: Finding.Code) -> [Finding] {
         (answers ?? []).flatMap { answer in
             answer.report.failures.compactMap { finding(for: $0, in: answer) }
@@ -67,7 +70,17 @@ extension FindingRules {
                     replace the certificate and key files; the node reloads them without a \
                     restart
                     """,
-                .only(.shell("cp NEW_KEY KEY_FILE && cp NEW_CERTIFICATE CERTIFICATE_FILE")))
+                .only(Self.replaceCertificate)
+            ).part(of: [(.certificateRejected, subject)])
+        case .certificateAccepted:
+            return Finding(
+                .certificateRejected, of: subject, since: since, evidence,
+                remedy: """
+                    replace the certificate or CA file on the node's machine, or in its Kubernetes \
+                    Secret; do not restart the node, because it reloads the files, and a restart \
+                    closes the connections that still work
+                    """,
+                .only(Self.replaceCertificate))
         default:
             guard age >= Self.checkGrace, !isFoundElsewhere(failure.check) else { return nil }
             var finding = Finding(

@@ -94,7 +94,7 @@ package struct FindingRules: Sendable {
         case .failoverDisabled: failoverDisabled
         case .keysFlushed: keysFlushed
         case .slotsEmptied: slotsEmptied
-        case .dataSetAside: failedChecks(code)
+        case .dataSetAside, .certificateRejected: failedChecks(code)
         case .failoverPaused: failoverPaused
         case .joining: joining
         case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed:

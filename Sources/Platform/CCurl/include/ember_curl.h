@@ -27,5 +27,7 @@ void ember_curl_set_progress(CURL *curl, curl_xferinfo_callback callback);
 /// libcurl calls it before each time that it sends the request.
 void ember_curl_set_sending(CURL *curl, curl_prereq_callback callback);
 long ember_curl_get_long(CURL *curl, CURLINFO info);
+/// The server's chain, if CURLOPT_CERTINFO was set. It is valid until the handle is reset.
+const struct curl_certinfo *ember_curl_get_certificates(CURL *curl);
 
 #endif

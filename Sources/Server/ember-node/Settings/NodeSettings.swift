@@ -110,6 +110,7 @@ struct SettingsReader {
         if settings.resp.totalHeldInputLimit < settings.resp.heldInputLimit {
             problems.append("--max-memory-clients must be at least --client-buffer-limit")
         }
+        if settings.announceHost.isEmpty { settings.announceHost = settings.bind }
         readCertificates()
         completePorts()
         checkSentinel()
@@ -134,7 +135,6 @@ struct SettingsReader {
                 plaintext port; on a trusted network, you can use --insecure-bind yes instead
                 """)
         }
-        if settings.announceHost.isEmpty { settings.announceHost = settings.bind }
         if ["0.0.0.0", "::"].contains(settings.announceHost) {
             problems.append(
                 """
@@ -291,6 +291,7 @@ struct SettingsReader {
                 """)
         }
         guard problems.count == earlier else { return }
+        settings.tls.announcedHost = settings.announceHost
         do throws(TLSError) {
             settings.tlsContext = try TLSContext(settings.tls)
         } catch {

@@ -100,6 +100,7 @@ struct RetryState {
                 new ID
                 """
         }
+        if let hint = failures.compactMap(\.error.certificateHint).first { return hint }
         if failures.contains(where: \.error.isAboutTLS) {
             return """
                 check that the port uses TLS, and that the node's certificate is signed by the CA \

@@ -1,5 +1,6 @@
 import CurlClient
 import Synchronization
+import TransportSecurity
 
 /// Who the client is, and whom it trusts.
 struct Credentials: Hashable, Sendable {
@@ -8,6 +9,8 @@ struct Credentials: Hashable, Sendable {
     var caFile: String?
     var certFile: String?
     var keyFile: String?
+    /// False with `--insecure`.
+    var verifiesNodes = true
 }
 
 /// A request that has got no complete reply.
@@ -17,6 +20,8 @@ struct TransportError: Error {
     var wasSent: Bool
     /// TLS has failed. Another attempt would fail in the same way.
     var isAboutTLS: Bool
+    /// What to do about a certificate that was, or may have been, rejected.
+    var certificateHint: String?
     /// The time was over before the host name had an address.
     var isAboutLookup = false
     /// The node has not got the request, because it is no member of the cluster.
@@ -75,7 +80,54 @@ final class Transport: Sendable {
         try Interrupt.check()
         switch result {
         case .success(let reply): return reply.response(from: endpoint)
-        case .failure(let failure): throw failure.clientError(at: endpoint)
+        case .failure(let failure):
+            let error = failure.clientError(at: endpoint)
+            guard var error = error as? TransportError else { throw error }
+            explain(&error, cause: failure.cause, of: request, at: endpoint)
+            throw error
+        }
+    }
+
+    /// Adds what the certificates of both sides reveal about the error.
+    private func explain(
+        _ error: inout TransportError, cause: HTTPFailure.Cause, of request: HTTPRequest,
+        at endpoint: Endpoint
+    ) {
+        switch cause {
+        case .untrustedServer:
+            guard let fault = certificateFault(at: endpoint, after: request) else { return }
+            error.reason = fault.description
+            error.certificateHint = fault.kind.hint
+        case .connection where error.wasSent && endpoint.usesTLS:
+            // A node that rejects a client certificate closes the connection without a reason.
+            guard let file = request.certFile else { return }
+            if let fault = CertificateFault.ofClient(file: file) {
+                error.reason = fault.description
+                error.certificateHint = "pass a valid client certificate with --cert-file"
+            } else {
+                error.certificateHint = """
+                    check that this is the HTTP port, and that the node's CA for client \
+                    certificates is valid and has signed --cert-file; the node logs the reason
+                    """
+            }
+        default: break
+        }
+    }
+
+    /// libcurl does not say why a verification has failed, so this fetches the certificate and
+    /// examines it. The server is not trusted, so it gets no credentials.
+    private func certificateFault(
+        at endpoint: Endpoint, after failed: HTTPRequest
+    ) -> CertificateFault? {
+        var probe = HTTPRequest(url: "\(endpoint)/livez")
+        probe.verifiesServer = false
+        probe.recordsServerChain = true
+        probe.allowsProxy = failed.allowsProxy
+        probe.timeout = failed.connectTimeout
+        // A client of its own, so that no other request can use the unverified connection.
+        let reply = try? HTTPClient().perform(probe, isCancelled: { Interrupt.isPending })
+        return reply.flatMap {
+            CertificateFault.ofServer($0.serverChain, host: endpoint.host, caFile: failed.caFile)
         }
     }
 }
@@ -97,6 +149,7 @@ extension HTTPRequest {
         caFile = credentials.caFile
         certFile = credentials.certFile
         keyFile = credentials.keyFile
+        verifiesServer = credentials.verifiesNodes
         allowsProxy = !endpoint.isLoopback
         replyByteLimit = APIResponse.sizeLimit
     }

@@ -51,6 +51,9 @@ struct ContextCommand: ParsableCommand {
 
         func validate() throws {
             guard !name.isEmpty else { throw ValidationError("The name must not be empty.") }
+            guard !options.insecure else {
+                throw ValidationError("A context cannot save --insecure. Add it to each command.")
+            }
         }
 
         func run() throws {

@@ -56,16 +56,19 @@ struct Context: Codable, Hashable, Sendable {
     }
 
     /// Checks the addresses and reads the token. It does not connect.
-    func client(retryTimeout: Duration) throws -> APIClient {
+    ///
+    /// - Parameter isInsecure: Use TLS without verifying the nodes. No context can save that.
+    func client(retryTimeout: Duration, isInsecure: Bool = false) throws -> APIClient {
         for path in [ca_file, cert_file, key_file].compactMap({ $0 }) where access(path, R_OK) != 0
         {
             throw TextFile.error("read", path)
         }
         let credentials = Credentials(
             token: try token ?? token_file.map(TextFile.secret), caFile: ca_file,
-            certFile: cert_file, keyFile: key_file)
+            certFile: cert_file, keyFile: key_file, verifiesNodes: !isInsecure)
         return APIClient(
-            endpoints: try parsedEndpoints(), credentials: credentials, retryTimeout: retryTimeout)
+            endpoints: try parsedEndpoints(prefersTLS: isInsecure), credentials: credentials,
+            retryTimeout: retryTimeout)
     }
 
     /// Then endpoints without a scheme use TLS too.
@@ -75,9 +78,9 @@ struct Context: Codable, Hashable, Sendable {
         text.hasPrefix("http://") || text.hasPrefix("https://")
     }
 
-    private func parsedEndpoints() throws -> [Endpoint] {
+    private func parsedEndpoints(prefersTLS: Bool) throws -> [Endpoint] {
         let texts = endpoints ?? Self.defaultEndpoints
-        let usesTLS = ca_file != nil || cert_file != nil || namesHTTPS
+        let usesTLS = prefersTLS || ca_file != nil || cert_file != nil || namesHTTPS
         return try (texts.isEmpty ? [""] : texts).map { text in
             guard let endpoint = Endpoint(text, usesTLS: usesTLS) else {
                 throw CommandError(

@@ -40,6 +40,9 @@ struct GlobalOptions: ParsableArguments {
         completion: .file())
     var keyFile: String?
 
+    @Flag(help: "Use TLS without verifying the nodes. An impostor could steal your token.")
+    var insecure = false
+
     @Option(
         help: ArgumentHelp(
             "How long to keep retrying a failed request.", valueName: "duration"))
@@ -62,7 +65,14 @@ struct GlobalOptions: ParsableArguments {
         var resolved = try Context.resolve(
             given, named: context, variables: Environment.variable, file: ContextFile.load)
         resolved.endpoints = resolved.endpoints ?? fallback.map { [$0] }
-        let client = try resolved.client(retryTimeout: retryTimeout.duration)
+        let client = try resolved.client(retryTimeout: retryTimeout.duration, isInsecure: insecure)
+        if insecure {
+            Terminal.note(
+                """
+                \("warning:", .yellow) --insecure does not verify the nodes, so an impostor could \
+                steal your token
+                """)
+        }
         if let id = resolved.cluster_id {
             client.require(clusterID: id)
             client.preferEndpointWithLeader()
@@ -78,7 +88,7 @@ struct GlobalOptions: ParsableArguments {
         guard isSaved || resolved.endpoints?.count ?? 0 > 1 else { return nil }
         guard let id = try client.identifyCluster() else { return nil }
         // A file that cannot be written does not stop the command.
-        if isSaved { try? ContextFile.pin(resolved, to: id) }
+        if isSaved, !insecure { try? ContextFile.pin(resolved, to: id) }
         return id
     }
 }

@@ -83,6 +83,9 @@ struct Provocation {
         case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed:
             fail(["disk_space", "memory", "certificate", "witness"], for: 60_000)
             return (peer, false)
+        case .certificateRejected:
+            fail(["certificate", "certificate_accepted"], for: 0)
+            return (peer, false)
         case .leaseTooShort, .leaseAtRisk: fail([code.rawValue], for: 0)
         case .leaseRaised: cluster.apply(.automate(.adaptLease(.seconds(5))))
         case .noCredentials: break  // The stub is open from its start.
