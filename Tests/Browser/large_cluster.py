@@ -41,7 +41,7 @@ def usage(number, age_ms=0):
     return {
         "key_count": 1_000_000 + number, "memory_bytes": 2**30, "connected_clients": 40,
         "commands_total": int(then * 9_000), "errors_total": 0,
-        "duration_counts": [int(then * rate) for rate in (8_000, 900, 100)],
+        "latency_counts": [int(then * rate) for rate in (8_000, 900, 100)],
         "memory_limit_bytes": 2**30 + number * 2**23, "replicas": [link] * (number < SHARDS)}
 
 

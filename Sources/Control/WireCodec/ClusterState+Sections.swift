@@ -34,7 +34,8 @@
 //   28 maintenances list; missing when there are none
 //   29 archive    archive state; missing before its first entry
 //   30 archive jobs list; missing when there are none
-//   31 health     list of impairments, list of clock skews; missing when there are none
+//   31 health     lists of impairments, clock skews, cut links and client problems; missing when
+//                 all are empty
 //   32 planner    planner memory; missing when it is empty
 
 private enum Section {
@@ -118,11 +119,12 @@ extension ClusterState {
             }
         }
         sections.add(Section.outages, table: outages)
-        if !impairments.isEmpty || !clockSkews.isEmpty || !cutLinks.isEmpty {
+        if hasDiagnoses {
             sections.add(Section.health) { writer in
                 writer.records(impairments)
                 writer.records(clockSkews)
                 writer.records(cutLinks)
+                writer.records(clientProblems)
             }
         }
         sections.add(Section.estimates, table: failoverEstimates)
@@ -345,10 +347,12 @@ extension WireReader {
         let impairments: [Impairment] = try table("impairments", limit: ClusterState.nodeLimit)
         let clocks: [ClockSkew] = try table("clocks", limit: ClusterState.nodeLimit)
         let links: [CutLink] = try table("cut links", limit: CutLink.countLimit)
-        try refuseDefaults("health", impairments.isEmpty && clocks.isEmpty && links.isEmpty)
+        let clients: [ClientProblem] = try table("client problems", limit: ClusterState.nodeLimit)
         state.impairments = OrderedTable(impairments)
         state.clockSkews = OrderedTable(clocks)
         state.cutLinks = OrderedTable(links)
+        state.clientProblems = OrderedTable(clients)
+        try refuseDefaults("health", !state.hasDiagnoses)
     }
 
     private mutating func migration(of state: inout ClusterState) throws(WireError) {

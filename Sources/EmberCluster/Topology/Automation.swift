@@ -118,8 +118,9 @@ public enum AutomationChange: Hashable, Sendable {
     case acknowledge(Revision)
     /// Replaces the list of outages.
     case report([Outage])
-    /// Replaces the lists of impaired members, of wrong clocks and of cut links.
-    case diagnose([Impairment], clocks: [ClockSkew], links: [CutLink] = [])
+    /// Replaces the lists of impaired members, wrong clocks, cut links and clients' problems.
+    case diagnose(
+        [Impairment], clocks: [ClockSkew], links: [CutLink] = [], clients: [ClientProblem] = [])
     /// Replaces the spec; nil removes it.
     case specify(ClusterSpec?)
     /// These members are down or impaired, and no others. The `stopped` ones show no sign of a
@@ -166,10 +167,11 @@ extension ClusterState {
                 return .refused(
                     .invalidArgument(pointer: "", message: "there is no failover \(id)"))
             }
-        case .diagnose(let impaired, let clocks, let links):
+        case .diagnose(let impaired, let clocks, let links, let clients):
             impairments = OrderedTable(impaired)
             clockSkews = OrderedTable(clocks)
             cutLinks = OrderedTable(links)
+            clientProblems = OrderedTable(clients)
             dropOutdatedObservations()
         case .report(let reported):
             outages = OrderedTable(

@@ -79,6 +79,10 @@ public struct ClusterSettings: Hashable, Sendable {
     /// Between two segments of a shard that takes writes. Default 1 s. Higher: fewer requests to
     /// the location, and the loss of a whole shard loses the writes of as much more time.
     public var archiveInterval = ClusterSettings.defaultArchiveInterval
+    /// A node is slow while more than 1 % of the requests keep waiting longer than this (DESIGN
+    /// D38); zero means never. Default 100 ms. Lower: ordinary peaks make the cluster `degraded`.
+    /// Higher: applications time out while it is `healthy`.
+    public var slowLatency = Duration.milliseconds(100)
     /// Parameters of Redis' `CONFIG SET` that hold for every node, by name. The log does not know
     /// their meaning: a node checks them before it proposes them.
     public var parameters: [String: String] = [:]
@@ -126,6 +130,8 @@ extension ClusterSetting {
         ClusterSetting(
             15, "max_lease_ms", .milliseconds(\.leaseLengthMax, ClusterSettings.leaseLengthRange),
             role: .operator, isRestored: false),
+        ClusterSetting(
+            16, "slow_latency_ms", .milliseconds(\.slowLatency, 0...60_000), role: .operator),
         // The archive is the remedy for an operator's mistakes, so only an admin changes it, and
         // never by omission. Its settings belong to the location of a cluster, not to its data.
         ClusterSetting(

@@ -44,7 +44,7 @@ public struct ClusterState: Hashable, Sendable {
     public package(set) var skippedFailovers: OrderedTable<SkippedFailover> = OrderedTable()
     /// For those of ``failovers`` that have one. No decision depends on them.
     public package(set) var failoverEstimates: OrderedTable<FailoverEstimate> = OrderedTable()
-    /// ``outages``, ``impairments``, ``clockSkews`` and ``cutLinks``.
+    /// ``outages``, ``impairments``, ``clockSkews``, ``cutLinks`` and ``clientProblems``.
     var observations = LeaderObservations()
     /// Slots that are changing hands, by the index of their entries.
     public package(set) var pausedSlots: OrderedTable<SlotPause> = OrderedTable()

@@ -38,6 +38,8 @@ package struct HealthReport: Hashable, Sendable {
     package var neededLease = 0
     /// Whether the last of these stalls was only seconds ago.
     package var isStalling = false
+    /// What the node's clients experience.
+    package var clientSymptoms: ClientProblem.Symptoms = []
 
     package init() {}
 

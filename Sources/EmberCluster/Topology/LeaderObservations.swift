@@ -4,6 +4,7 @@ struct LeaderObservations: Hashable, Sendable {
     var impairments = OrderedTable<Impairment>()
     var clockSkews = OrderedTable<ClockSkew>()
     var cutLinks = OrderedTable<CutLink>()
+    var clientProblems = OrderedTable<ClientProblem>()
 }
 
 extension ClusterState {
@@ -32,6 +33,17 @@ extension ClusterState {
         set { observations.cutLinks = newValue }
     }
 
+    /// Members that clients cannot use properly.
+    public package(set) var clientProblems: OrderedTable<ClientProblem> {
+        get { observations.clientProblems }
+        set { observations.clientProblems = newValue }
+    }
+
+    /// Whether any of the lists besides ``outages`` has an entry.
+    package var hasDiagnoses: Bool {
+        !impairments.isEmpty || !clockSkews.isEmpty || !cutLinks.isEmpty || !clientProblems.isEmpty
+    }
+
     /// Whether ``cutLinks`` has the link between these members.
     package func isCut(_ one: NodeID, from other: NodeID) -> Bool {
         cutLinks[CutLink(one, other)] != nil
@@ -57,7 +69,8 @@ extension ClusterState {
 
     /// Forgets removed members, and that a node could not follow a primary which it no longer has.
     mutating func dropOutdatedObservations() {
-        guard !impairments.isEmpty || !clockSkews.isEmpty || !cutLinks.isEmpty else { return }
+        guard hasDiagnoses else { return }
+        clientProblems = OrderedTable(clientProblems.filter { nodes[$0.id] != nil })
         cutLinks = OrderedTable(cutLinks.filter { $0.ends.allSatisfy { nodes[$0] != nil } })
         clockSkews = OrderedTable(clockSkews.filter { nodes[$0.id] != nil })
         impairments = OrderedTable(impairments.filter(isCurrent))

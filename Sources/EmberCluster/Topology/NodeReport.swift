@@ -25,6 +25,8 @@ package struct NodeReport: Hashable, Sendable {
     /// The node's clock when it answered, in milliseconds since 1970.
     package var wallTime: Int64 = 0
     package var failures: [Failure] = []
+    /// Nil while the node's stalls and round trips fit the lease.
+    package var leaseRisk: LeaseRisk?
 
     /// A node has about 20 checks.
     package static let failureLimit = 64

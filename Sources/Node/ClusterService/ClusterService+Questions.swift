@@ -152,6 +152,7 @@ extension ClusterService {
         switch question {
         case .usage: return .usage(try ownUsage(from: source))
         case .usageHistory: return .usageHistory(responder.history.samples(at: now()))
+        case .latency: return .latency(published.latency)
         case .memory:
             guard let usage = keys.unlessStalled(source) else { throw .slowCommand }
             return .memory(usage.memory)

@@ -7,8 +7,8 @@ package enum ClusterHealth: String, Hashable, Sendable, CaseIterable {
     /// Nothing of the following is the case.
     case healthy
     /// Not failing, but a node is not alive or is impaired, a shard lacks a replica or one is not
-    /// in sync, a shard is on one of several hosts, a link is cut, or a node is joining or waits
-    /// for its role.
+    /// in sync, a shard is on one of several hosts, a link is cut, a node is slow or locks clients
+    /// out, or a node is joining or waits for its role.
     case degraded
     /// No leader is known, or there are two, or some slot has no owner, is not served or takes no
     /// writes.
@@ -87,6 +87,7 @@ package struct ClusterSummary: Hashable, Sendable {
             || view.state.seal != nil || !replicasBehind.isEmpty || !view.impairments.isEmpty
             || view.condition.notFormed != nil || !view.state.waitingNewcomers.isEmpty
             || !view.state.cutLinks.isEmpty || !shardsOnOneHost.isEmpty
+            || !view.state.clientProblems.isEmpty
         {
             health = .degraded
         } else {

@@ -26,6 +26,10 @@ package struct HostCondition: Hashable, Sendable {
         case certificateAccepted = "certificate_accepted"
         /// Whether `CONFIG GET` shows the cluster's parameters. Only if the cluster has had some.
         case parameters
+
+        /// Whether new clients cannot connect while the check fails, so that the cluster is not
+        /// healthy.
+        var locksClientsOut: Bool { self == .certificateAccepted || self == .connections }
     }
 
     package let name: Name

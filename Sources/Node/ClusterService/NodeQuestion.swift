@@ -9,6 +9,7 @@ package import Keyspace
 package enum NodeQuestion: Hashable, Sendable {
     case usage
     case usageHistory
+    case latency
     case memory
     /// The process of the node that runs now.
     case boot
@@ -25,7 +26,7 @@ package enum NodeQuestion: Hashable, Sendable {
     /// How long another node may take.
     var timeout: Duration {
         switch self {
-        case .usage, .usageHistory, .memory, .boot, .streamEnd: .seconds(1)
+        case .usage, .usageHistory, .latency, .memory, .boot, .streamEnd: .seconds(1)
         case .hotKeys(let window, _): window + .seconds(3)
         case .keys: .seconds(2)
         case .importStatus: .milliseconds(500)
@@ -38,6 +39,7 @@ package enum NodeQuestion: Hashable, Sendable {
 package enum NodeAnswer: Equatable, Sendable {
     case usage(NodeUsage)
     case usageHistory([UsageSample])
+    case latency(NodeLatency)
     case memory(NodeMemory)
     case boot(Boot)
     case hotKeys(KeyRates)
@@ -57,9 +59,9 @@ package struct NodeUsage: Equatable, Sendable {
     package var commandCount: UInt64 = 0
     /// Error replies since then, without redirects.
     package var errorCount: UInt64 = 0
-    /// Executions since then by their time: below 1,024 ns, and then below each further power of
-    /// two.
-    package var durationCounts: [UInt64] = []
+    /// Samples of the clients' latency since then: below 1,024 ns, and then below each further
+    /// power of two.
+    package var latencyCounts: [UInt64] = []
     package var clientCount = 0
     /// A replica counts its copies.
     package var keyCount = 0

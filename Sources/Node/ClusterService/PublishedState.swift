@@ -36,6 +36,8 @@ package final class PublishedState: Sendable {
 
     private let state: Mutex<State>
     private let memoryFull = Atomic<Bool>(false)
+    private let symptoms = Atomic<UInt8>(0)
+    private let lastLatency = Mutex(NodeLatency())
     private let loopbackOnly = Atomic<Bool>(false)
     private let parameterParser = Mutex<Parser?>(nil)
     private let host = Mutex<[HostCondition.Name: HostCondition]>([:])
@@ -143,6 +145,30 @@ package final class PublishedState: Sendable {
         set { memoryFull.store(newValue, ordering: .relaxed) }
     }
 
+    // MARK: Clients
+
+    /// What the clients of this node experience, for the control thread to report.
+    package var clientSymptoms: ClientProblem.Symptoms {
+        ClientProblem.Symptoms(rawValue: symptoms.load(ordering: .relaxed))
+    }
+
+    /// The latest measurement of the RESP server.
+    package var latency: NodeLatency {
+        get { lastLatency.withLock { $0 } }
+        set {
+            lastLatency.withLock { $0 = newValue }
+            note(.slow, isPresent: newValue.isSlow)
+        }
+    }
+
+    private func note(_ symptom: ClientProblem.Symptoms, isPresent: Bool) {
+        if isPresent {
+            symptoms.bitwiseOr(symptom.rawValue, ordering: .relaxed)
+        } else {
+            symptoms.bitwiseAnd(~symptom.rawValue, ordering: .relaxed)
+        }
+    }
+
     // MARK: Parameters
 
     package func parseParameters(with parser: @escaping ParameterParser) {
@@ -237,7 +263,11 @@ package final class PublishedState: Sendable {
 
     /// Reports a changed condition. Any thread may call this.
     package func report(_ condition: HostCondition) {
-        host.withLock { $0[condition.name] = condition }
+        host.withLock { host in
+            host[condition.name] = condition
+            let isLockedOut = host.values.contains { !$0.isWell && $0.name.locksClientsOut }
+            note(.lockedOut, isPresent: isLockedOut)
+        }
     }
 
     /// The control thread has stopped, so there is nothing left to wait for.

@@ -40,9 +40,14 @@ package struct HeldReplies<Reply> {
 
     package var isEmpty: Bool { first == entries.count }
 
+    /// The reply that has waited longest.
+    package var oldest: (reply: Reply, condition: ReplyCondition)? {
+        isEmpty ? nil : entries[first].map { ($0.reply, $0.condition) }
+    }
+
     /// The first reply, if no other one waits.
     package var only: (reply: Reply, condition: ReplyCondition)? {
-        entries.count == first + 1 ? entries[first].map { ($0.reply, $0.condition) } : nil
+        entries.count == first + 1 ? oldest : nil
     }
 
     /// Adds a reply behind all others.

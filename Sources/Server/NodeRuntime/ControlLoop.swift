@@ -331,6 +331,7 @@ final class ControlLoop: BusReceiver {
         engine.replication(isStalled: published.effects.isReplicationStalled)
         engine.primary(hasLostKeys: published.effects.hasPrimaryLostKeys)
         engine.memory(isFull: published.isMemoryFull)
+        engine.clients(have: published.clientSymptoms)
         engine.takeTurn(whileThreadsUse: version, offset: offset, at: NodeClock.now())
             .carryOut(through: self)
     }

@@ -27,9 +27,7 @@ extension Node {
             usage.commandCount = totals.commands
             usage.clientCount = resp.connections
             usage.errorCount = totals.errors.totalWithoutRedirects
-            var durations = LatencyHistogram()
-            for command in resp.commands { durations.add(command.histogram) }
-            usage.durationCounts = durations.countsByPowerOfTwo
+            usage.latencyCounts = resp.latencySamples.histogram.countsByPowerOfTwo
             return usage
         }
     }
@@ -54,6 +52,7 @@ extension Node {
         }
         return [
             unlessStalled { page in RESPMetrics.write(resp, to: &page) },
+            { page in RESPMetrics.writeLatency(of: resp, runtime.published, to: &page) },
             { page in RESPMetrics.write(runtime.published.serving.messages.totals, resp, to: &page)
             },
             { page in

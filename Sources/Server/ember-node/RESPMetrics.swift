@@ -1,7 +1,9 @@
 // The clients and their commands in `/metrics`. A command has series only when it was used, and
 // the commands share three histograms, so that the series stay few.
 
+import ClusterService
 import DataPath
+import EmberCluster
 import HTTPAdapter
 import Keyspace
 import RESPAdapter
@@ -9,6 +11,8 @@ import RESPAdapter
 enum RESPMetrics {
     /// Bounds of the histograms, as powers of two of nanoseconds: from 4 microseconds to a second.
     private static let exponents = Array(stride(from: 12, through: 30, by: 2))
+    /// The same for the clients' latency: from 131 microseconds to 17 seconds.
+    private static let latencyExponents = Array(17...34)
 
     static func write(_ resp: RESPServer, to page: inout MetricsText) {
         let totals = resp.totals
@@ -92,6 +96,28 @@ enum RESPMetrics {
             messages.queuedBytes)
     }
 
+    /// Locks no partition, because these series matter most while a slow command holds one.
+    static func writeLatency(
+        of resp: RESPServer, _ published: PublishedState, to page: inout MetricsText
+    ) {
+        let samples = resp.latencySamples
+        page.family(
+            "ember_client_latency_seconds", .histogram,
+            "Latency of a request that arrives at a random moment, including its wait for a busy "
+                + "thread, a replica or the disk. It counts probes, not requests.")
+        write(samples.histogram, [:], by: latencyExponents, sum: samples.sum, to: &page)
+        page.gauge(
+            "ember_node_slow",
+            "1 while the 99th percentile of the clients' latency stays above slow_latency_ms.",
+            published.latency.isSlow ? 1 : 0)
+        page.family(
+            "ember_thread_cpu_seconds_total", .counter,
+            "CPU time of each I/O thread and of the data thread. A rate near 1 means saturation.")
+        for (name, time) in published.serving.threads.processorTimes {
+            page.sample(["thread": name], time / .seconds(1))
+        }
+    }
+
     private static func writeMemory(of resp: RESPServer, to page: inout MetricsText) {
         let usage = resp.allocatorUsage
         page.gauge(
@@ -143,10 +169,19 @@ enum RESPMetrics {
                 histogram.add(command.histogram)
                 nanoseconds &+= command.nanoseconds
             }
-            let totals = exponents.map(histogram.count(belowPowerOfTwo:)) + [histogram.total]
-            page.histogram(
-                ["kind": kind.rawValue], bounds: exponents.map { Double(1 << $0) / 1e9 },
-                counts: zip(totals, [0] + totals).map { $0 - $1 }, sum: Double(nanoseconds) / 1e9)
+            write(
+                histogram, ["kind": kind.rawValue], by: exponents, sum: .nanoseconds(nanoseconds),
+                to: &page)
         }
+    }
+
+    private static func write(
+        _ histogram: LatencyHistogram, _ labels: MetricsText.Labels, by exponents: [Int],
+        sum: Duration, to page: inout MetricsText
+    ) {
+        let totals = exponents.map(histogram.count(belowPowerOfTwo:)) + [histogram.total]
+        page.histogram(
+            labels, bounds: exponents.map { Double(1 << $0) / 1e9 },
+            counts: zip(totals, [0] + totals).map { $0 - $1 }, sum: sum / .seconds(1))
     }
 }

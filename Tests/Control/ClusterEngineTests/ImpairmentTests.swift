@@ -56,6 +56,34 @@ import WireCodec
         #expect(history(cluster).map(\.cause) == [.fsyncOverdue])
     }
 
+    @Test(arguments: [ClientProblem.Symptoms.slow, .lockedOut, .all])
+    func `a problem of clients reaches every node, and moves no role`(
+        _ symptoms: ClientProblem.Symptoms
+    ) throws {
+        let cluster = try replicated()
+        let before = (leaders: cluster.leaders, shards: cluster.state(2)?.shards)
+        func isListed(_ expected: [ClientProblem.Symptoms]) -> Bool {
+            (0..<4).allSatisfy { cluster.state($0)?.clientProblems.map(\.symptoms) == expected }
+        }
+        cluster.nodes[0].engine?.clients(have: symptoms)
+        #expect(cluster.run(for: .seconds(3)) { isListed([symptoms]) })
+        #expect(!cluster.run(for: .seconds(30)) { !isListed([symptoms]) })
+        #expect(history(cluster) == [] && cluster.leaders == before.leaders)
+        #expect(cluster.state(2)?.shards == before.shards)
+        cluster.nodes[0].engine?.clients(have: [])
+        #expect(cluster.run(for: .seconds(3)) { isListed([]) })
+    }
+
+    @Test(arguments: [true, false])
+    func `a problem of clients ends with its process`(isRestarted: Bool) throws {
+        let cluster = try replicated()
+        cluster.nodes[3].engine?.clients(have: .slow)
+        #expect(cluster.run(for: .seconds(3)) { cluster.state(2)?.clientProblems.count == 1 })
+        cluster.kill(3)
+        if isRestarted { cluster.start(3) }
+        #expect(cluster.run(for: .seconds(15)) { cluster.state(2)?.clientProblems.isEmpty == true })
+    }
+
     @Test func `a leader with a wrong clock resigns if the cluster has a spec`() throws {
         let cluster = try replicated()
         let leader = try #require(cluster.leaders.first)

@@ -130,6 +130,7 @@ import WireSpecimens
         state.impairments = OrderedTable()
         state.clockSkews = OrderedTable()
         state.cutLinks = OrderedTable()
+        state.clientProblems = OrderedTable()
         state.failoverEstimates = OrderedTable()
         state.access = AccessState()
         state.audit = AuditLog()

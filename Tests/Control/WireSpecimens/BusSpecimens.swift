@@ -81,6 +81,9 @@ extension Draw {
         report.failures = list(0...2) {
             NodeReport.Failure(check: "memory", message: "full", since: Int64($0.counter()))
         }
+        report.leaseRisk = optional {
+            LeaseRisk(lease: .seconds(2), stall: .milliseconds($0.int(1...9_000)), roundTrip: nil)
+        }
         return report
     }
 

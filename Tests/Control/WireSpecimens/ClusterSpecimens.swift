@@ -263,7 +263,10 @@ extension Draw {
             .automate(.pause(pause())), .automate(.resume(.failover)),
             .automate(.skip(skippedFailover())), .automate(.acknowledge(counter())),
             .automate(.report(list(0...2) { $0.outage() })),
-            .automate(.diagnose([impairment()], clocks: [clockSkew()], links: [cutLink()])),
+            .automate(
+                .diagnose(
+                    [impairment()], clocks: [clockSkew()], links: [cutLink()],
+                    clients: [clientProblem()])),
             .pauseSlots(slotPause()), .moveSlots(counter()), .resumeSlots(counter()),
             .steerMigration(
                 jobID(),
@@ -466,6 +469,7 @@ extension Draw {
         if bool() { state.impairments = OrderedTable([impairment()]) }
         if bool() { state.clockSkews = OrderedTable([clockSkew()]) }
         if bool() { state.cutLinks = OrderedTable([cutLink()]) }
+        if bool() { state.clientProblems = OrderedTable([clientProblem()]) }
         if bool() {
             state.unknownSections = [UnknownSection(tag: 200, bytes: bytes(0...9))]
         }

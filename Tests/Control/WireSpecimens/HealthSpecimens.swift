@@ -17,6 +17,10 @@ extension Draw {
 
     mutating func cutLink() -> CutLink { CutLink(node(), node()) }
 
+    mutating func clientProblem() -> ClientProblem {
+        ClientProblem(of: node(), ClientProblem.Symptoms(rawValue: UInt8(int(1...3))))
+    }
+
     mutating func healthReport() -> HealthReport {
         var report = HealthReport()
         report.diskFullShare = int(0...100)
@@ -32,6 +36,7 @@ extension Draw {
         report.cutPeers = list(0...2) { $0.node() }
         report.neededLease = int(0...120_000)
         report.isStalling = bool()
+        report.clientSymptoms = report.isStalling ? [] : .all
         return report
     }
 }

@@ -27,7 +27,7 @@ extension Draw {
             .archive(.pause(counter())), .archive(.mark(counter())),
             .archive(.preview(RestoreRequest(reading))), .archive(.suspect("a/b")),
             .archive(.damage),
-            .usageHistory,
+            .usageHistory, .latency,
         ]
     }
 
@@ -43,6 +43,7 @@ extension Draw {
             .importStatus(importStatus()), .archive(.done), .archive(.run(nil, trouble: text())),
             .archive(.counts(fewSlots(), ArchiveCounts())), .archive(.failed(error())),
             .usageHistory([UsageSample(ageMilliseconds: amount(), usage: nodeUsage())]),
+            .latency(nodeLatency()),
         ]
     }
 
@@ -87,11 +88,24 @@ extension Draw {
         usage.memory = nodeMemory()
         usage.commandCount = counter()
         usage.errorCount = counter()
-        usage.durationCounts = list(0...3) { $0.counter() }
+        usage.latencyCounts = list(0...3) { $0.counter() }
         usage.clientCount = amount()
         usage.keyCount = amount()
         usage.replicas = [linked, LinkedReplica(node())]
         return usage
+    }
+
+    private mutating func nodeLatency() -> NodeLatency {
+        var latency = NodeLatency()
+        latency.median = .microseconds(amount())
+        latency.p99 = .microseconds(amount())
+        latency.longest = .microseconds(amount())
+        latency.isSlow = bool()
+        latency.threads = [NodeLatency.Thread("io-0", busy: 0.5)]
+        latency.commands = [NodeLatency.Command("get", callsPerSecond: 2.5, timeShare: 0.25)]
+        let causes = LatencyCause.Kind.allCases.map { LatencyCause($0, text(), share: 1.5) }
+        latency.slowness = optional { .init(p99: .microseconds($0.amount()), causes: causes) }
+        return latency
     }
 
     private mutating func importStatus() -> ImportStatus {

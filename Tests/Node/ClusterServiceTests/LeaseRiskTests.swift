@@ -8,7 +8,8 @@ import Testing
     private func answer(of id: NodeID, stall: Int) -> ReportAnswer {
         let risk = LeaseRisk(
             lease: .milliseconds(450), stall: .milliseconds(stall), roundTrip: .milliseconds(230))
-        let report = FindingHistory().report([risk.failure], release: "1.0", at: 0)
+        var report = NodeReport()
+        report.leaseRisk = risk
         return ReportAnswer(node: id, report: report, clockOffset: 0...0)
     }
 

@@ -50,6 +50,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "TokenRequest": TokenRequestDocument.self,
     "ChangeResult": ChangeResultDocument.self, "Identity": IdentityDocument.self,
     "SetAsideList": SetAsideListDocument.self,
+    "Latency": LatencyDocument.self,
     "NodeStatisticsList": NodeStatisticsListDocument.self, "SlotWeights": SlotWeightsDocument.self,
     "SlotStatisticsList": SlotStatisticsListDocument.self,
     "DatabaseList": DatabaseListDocument.self,

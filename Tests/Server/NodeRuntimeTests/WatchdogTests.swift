@@ -28,7 +28,7 @@ import Testing
         let meter = ThreadMeter()
         let threads = SampledThreads()
         let latch = Latch()
-        threads.add(reading: meter.read) { loop.next().execute($0) }
+        threads.add("io-0", reading: meter.read) { loop.next().execute($0) }
         loop.next().execute {
             meter.attach()
             while !latch.isOpen.load(ordering: .relaxed) {}

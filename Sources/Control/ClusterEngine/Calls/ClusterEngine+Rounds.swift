@@ -119,7 +119,10 @@ extension ClusterEngine {
         report.zone = settings.zone
         report.wallTime = clock.wallTime(at: now)
         // Another cluster plans a bootstrap, and needs only the zone.
-        if peer.cluster != local.cluster { report.failures = [] }
+        if peer.cluster != local.cluster {
+            report.failures = []
+            report.leaseRisk = nil
+        }
         outbox.reply(.report(report), as: id, to: peer)
     }
 

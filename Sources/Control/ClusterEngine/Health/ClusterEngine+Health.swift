@@ -1,6 +1,6 @@
 // Each node measures itself, and reports its symptoms to the leader (DESIGN D34).
 
-import EmberCluster
+package import EmberCluster
 import GossipProtocol
 import RaftConsensus
 import WireCodec
@@ -18,6 +18,11 @@ extension ClusterEngine {
 
     /// Says whether this node is a replica with keys that its primary has lost.
     package mutating func primary(hasLostKeys: Bool) { meter.hasPrimaryLostKeys = hasLostKeys }
+
+    /// Says what the Redis clients of this node experience (DESIGN D38).
+    package mutating func clients(have symptoms: ClientProblem.Symptoms) {
+        meter.clientSymptoms = symptoms
+    }
 
     /// Says how much processor time all threads of this process have used since its start.
     package mutating func processor(hasRunFor time: Duration) { meter.processorTime = time }
@@ -51,7 +56,9 @@ extension ClusterEngine {
         if !wasOverdue, let age = overdueFsync { outbox.log(.fsyncOverdue(for: age)) }
         announcePendingImpairments()
         let hasCutLink = state.cutLinks.contains { $0.ends.contains(local.id) }
-        let isListed = (state.impairments[local.id] != nil || hasCutLink) && meter.hasFullWindow
+        let isRecorded =
+            state.impairments[local.id] != nil || state.clientProblems[local.id] != nil
+        let isListed = (isRecorded || hasCutLink) && meter.hasFullWindow
         guard isListed || limits.hasSymptom(meter.report) || limits.hasSymptom(former), let leader
         else { return }
         if raft.isLeader { return healthReported(meter.report, by: peerIdentity, at: now) }

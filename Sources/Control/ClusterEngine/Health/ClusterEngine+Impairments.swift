@@ -1,5 +1,5 @@
-// The leader records in the log which members are impaired, whose clocks are wrong, and which
-// links are cut (DESIGN D34, D35).
+// The leader records in the log which members are impaired, whose clocks are wrong, which links
+// are cut, and which members clients cannot use (DESIGN D34, D35, D38).
 
 import EmberCluster
 import GossipProtocol
@@ -37,10 +37,12 @@ extension ClusterEngine {
     mutating func diagnoseMembers(at now: Instant) -> Bool {
         var impairments = state.impairments
         var links = state.cutLinks
-        if controllers.health.hasReports || !impairments.isEmpty || !links.isEmpty {
+        var clients = state.clientProblems
+        if controllers.health.hasReports || state.hasDiagnoses {
             let situation = healthSituation(at: now)
             impairments = controllers.health.judge(situation, at: now)
             links = controllers.health.cutLinks(situation, leader: local.id, at: now)
+            clients = controllers.health.clientProblems(situation)
         }
         controllers.pendingImpairments =
             impairments == state.impairments ? OrderedTable() : impairments
@@ -49,12 +51,12 @@ extension ClusterEngine {
         let clocks = controllers.clocks.judge(state)
         guard
             impairments != state.impairments || clocks != state.clockSkews
-                || links != state.cutLinks
+                || links != state.cutLinks || clients != state.clientProblems
         else { return false }
-        proposeInternally(
-            .automate(
-                .diagnose(impairments.elements, clocks: clocks.elements, links: links.elements)),
-            at: now)
+        let change = AutomationChange.diagnose(
+            impairments.elements, clocks: clocks.elements, links: links.elements,
+            clients: clients.elements)
+        proposeInternally(.automate(change), at: now)
         return true
     }
 

@@ -126,6 +126,18 @@ struct HealthJudge: Sendable {
         return OrderedTable(ordered.prefix(CutLink.countLimit).sorted())
     }
 
+    /// The problems of clients that the log should have (DESIGN D38). Only a node itself can judge
+    /// them, so its last report holds until it sends another one or is down.
+    func clientProblems(_ situation: Situation) -> OrderedTable<ClientProblem> {
+        var problems = situation.state.clientProblems
+        for member in members where situation.state.nodes[member.id] != nil {
+            let symptoms = member.report.clientSymptoms
+            problems[member.id] = symptoms.isEmpty ? nil : ClientProblem(of: member.id, symptoms)
+        }
+        problems.removeAll { situation.downSince[$0.id] != nil }
+        return problems
+    }
+
     /// A record changes only with its cause, so a value that varies makes no entries.
     private static func confirm(
         _ found: Impairment?, over known: Impairment?, of member: inout Member,

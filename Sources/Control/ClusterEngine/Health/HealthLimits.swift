@@ -48,6 +48,7 @@ struct HealthLimits: Sendable {
     func hasSymptom(_ report: HealthReport) -> Bool {
         Impairment.Cause.allCases.contains { isSymptom(report[$0], of: $0) }
             || !report.cutPeers.isEmpty || report.neededLease > 0
+            || !report.clientSymptoms.isEmpty
             || report.links.contains { isSymptom($0.loss, of: .packetLoss) }
     }
 }

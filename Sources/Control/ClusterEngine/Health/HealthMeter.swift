@@ -77,6 +77,8 @@ struct HealthMeter: Sendable {
     var processorTime = Duration.zero
     /// This is a fact and not a measurement, so the next report has it without smoothing.
     var hasPrimaryLostKeys = false
+    /// The parts of the node that serve clients have smoothed these already.
+    var clientSymptoms: ClientProblem.Symptoms = []
     /// As of the last interval.
     private(set) var report = HealthReport()
     private var full = Share()
@@ -154,6 +156,7 @@ struct HealthMeter: Sendable {
         report.stalledShare = stalled.endInterval(of: length)
         report.hasPrimaryLostKeys = hasPrimaryLostKeys && primarySince != 0
         report.primarySince = primarySince
+        report.clientSymptoms = clientSymptoms
         report.links = links.endInterval()
         return true
     }

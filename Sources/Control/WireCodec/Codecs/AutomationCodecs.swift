@@ -117,10 +117,11 @@ extension AutomationChange: WireCodable {
             writer.uint8(scope.rawValue)
         case .skip(let skipped): writer.kind(2, skipped)
         case .acknowledge(let id): writer.kind(3, varint: id)
-        case .diagnose(let impairments, let clocks, let links):
+        case .diagnose(let impairments, let clocks, let links, let clients):
             writer.kind(6, list: impairments)
             writer.list(clocks)
             writer.list(links)
+            writer.list(clients)
         case .report(let outages): writer.kind(4, list: outages)
         case .specify(let spec):
             writer.uint8(5)
@@ -147,7 +148,8 @@ extension AutomationChange: WireCodable {
             self = .diagnose(
                 try reader.list("impairments", limit: ClusterState.nodeLimit),
                 clocks: try reader.list("clocks", limit: ClusterState.nodeLimit),
-                links: try reader.list("cut links", limit: CutLink.countLimit))
+                links: try reader.list("cut links", limit: CutLink.countLimit),
+                clients: try reader.list("client problems", limit: ClusterState.nodeLimit))
         case 7:
             self = .noteFailures(
                 try reader.list("failing nodes", limit: ClusterState.nodeLimit),

@@ -3,10 +3,11 @@ package import EmberCluster
 // Impairment    node, u8 cause, signed varint time, bool is widespread, varint measured, list of
 //               peers
 // ClockSkew     node, signed varint milliseconds
+// ClientProblem node, u8 symptoms
 // CutLink       first node, second node
 // HealthReport  varints: disk full, fsync age, slow writes, starved, stalled, primary since; list
 //               of links (peer, varint loss); list of cut peers; whether the primary has lost keys;
-//               varint needed lease; whether the node is stalling
+//               varint needed lease; whether the node is stalling; u8 symptoms of clients
 
 extension Impairment: WireCodable {
     package func encode(into writer: inout WireWriter) {
@@ -36,6 +37,28 @@ extension ClockSkew: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(of: try reader.value(), milliseconds: try reader.signedVarint("skew"))
+    }
+}
+
+extension ClientProblem: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(id)
+        writer.value(symptoms)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(of: try reader.value(), try reader.value())
+    }
+}
+
+extension ClientProblem.Symptoms: WireCodable {
+    package func encode(into writer: inout WireWriter) { writer.uint8(rawValue) }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(rawValue: try reader.uint8("symptoms"))
+        guard isSubset(of: .all) else {
+            throw reader.error("symptoms", .unknownKind(UInt64(rawValue)))
+        }
     }
 }
 
@@ -69,6 +92,7 @@ extension HealthReport: WireCodable {
         writer.bool(hasPrimaryLostKeys)
         writer.varint(UInt64(clamping: neededLease))
         writer.bool(isStalling)
+        writer.value(clientSymptoms)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -85,6 +109,7 @@ extension HealthReport: WireCodable {
         neededLease = try reader.number(
             "needed lease", limit: Int(ClusterSettings.leaseLengthRange.upperBound))
         isStalling = try reader.bool("is stalling")
+        clientSymptoms = try reader.value()
     }
 }
 

@@ -1,6 +1,7 @@
 package import EmberCluster
 
-// NodeReport  text release, text zone, varint wall time, records of Failure
+// NodeReport  text release, text zone, varint wall time, records of Failure, optional LeaseRisk
+// LeaseRisk   varint milliseconds of the lease, the stall and the round trip; 0 if there is none
 // Failure     text check, text message, varint since
 
 extension NodeReport: WireCodable {
@@ -9,6 +10,7 @@ extension NodeReport: WireCodable {
         writer.text(zone)
         writer.varint(UInt64(clamping: wallTime))
         writer.records(failures)
+        writer.optional(leaseRisk)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -17,6 +19,28 @@ extension NodeReport: WireCodable {
         zone = try reader.zone()
         wallTime = Int64(try reader.counter("wall time"))
         failures = try reader.records("failures", limit: Self.failureLimit)
+        leaseRisk = try reader.optional("lease risk")
+    }
+}
+
+extension LeaseRisk: WireCodable {
+    /// A longer delay is reported as this many milliseconds, so that no calculation overflows.
+    private static var millisecondLimit: Int { Int(Int32.max) }
+
+    package func encode(into writer: inout WireWriter) {
+        for length in [lease, stall ?? .zero, roundTrip ?? .zero] {
+            writer.varint(UInt64(min(length.wholeMilliseconds, Int64(Self.millisecondLimit))))
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        func length(_ field: StaticString) throws(WireError) -> Duration? {
+            let milliseconds = try reader.number(field, limit: Self.millisecondLimit)
+            return milliseconds == 0 ? nil : .milliseconds(milliseconds)
+        }
+        self.init(
+            lease: try length("lease") ?? .zero, stall: try length("stall"),
+            roundTrip: try length("round trip"))
     }
 }
 

@@ -14,11 +14,14 @@ extension ClusterService {
         let others = view.state.nodes.filter {
             $0.id != view.selfID && $0.address != .none && view.health(of: $0.id) == .alive
         }
+        async let latencies = latency(of: view.state.nodes(with: .slow), in: view)
         // Another node may have taken the address of a member.
         let answers = zip(others, await reports(of: others.map(\.address))).compactMap {
             $1?.node == $0.id ? $1 : nil
         }
         var rules = rules(for: view)
+        rules.latencies = await latencies
+        rules.reader = caller.isNode ? nil : caller.principal
         var own = ownReport(release: release)
         own.wallTime = rules.wallTime
         rules.answers = answers + [ReportAnswer(node: view.selfID, report: own, clockOffset: 0...0)]
@@ -81,13 +84,14 @@ extension ClusterService {
                 ))
         }
         if let conflict = view.condition.timingConflict { failing.append(conflict.failure) }
-        if let risk = view.condition.leaseRisk { failing.append(risk.failure) }
         if view.condition.needsLongerLease { failing.append(FindingRules.stalling) }
         if let plan = published.plans.leaderPlan(in: view, at: now()) {
             failing += FindingRules.failures(of: plan, in: view.state)
         }
         failing += FindingRules.failures(of: persistence?.knownSetAside ?? [])
         if persistence?.hasUnsavedOrphans == true { failing.append(FindingRules.unsavedOrphans) }
-        return published.findings.report(failing, release: release, at: wallMilliseconds())
+        var report = published.findings.report(failing, release: release, at: wallMilliseconds())
+        report.leaseRisk = view.condition.leaseRisk
+        return report
     }
 }

@@ -38,6 +38,10 @@ package struct Finding: Hashable, Sendable {
         /// A member is alive but cannot do its job, because of its disk, its CPU or its network, or
         /// because it cannot stay in sync. The evidence has the cause and the measured value.
         case nodeImpaired = "node_impaired"
+        /// More than 1 % of the requests to a node have waited longer than `slow_latency_ms`, for
+        /// at least 15 seconds. The evidence names the causes that the node has measured. It ends
+        /// 30 seconds after the waits.
+        case nodeSlow = "node_slow"
         /// Two members are alive, but reach each other only through a third one. The evidence names
         /// the most important of these links, and what each of them prevents.
         case linkCut = "link_cut"
@@ -166,7 +170,7 @@ package struct Finding: Hashable, Sendable {
         package var severity: Severity {
             switch self {
             case .noLeader, .secondLeader, .slotsUnassigned, .slotsUnserved, .writesRefused,
-                .failoverBlocked, .notFormed, .certificateRejected, .archiveDiverged:
+                .failoverBlocked, .notFormed, .certificateRejected, .archiveDiverged, .nodeSlow:
                 .critical
             case .nodeDown, .restoreUnfinished, .lowFailureTolerance, .noPromotableReplica,
                 .replicaBehind, .replicasMissing, .mixedTLS, .nodeImpaired, .specBlocked,

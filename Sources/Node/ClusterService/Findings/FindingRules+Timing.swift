@@ -5,7 +5,7 @@ import ClusterEngine
 import EmberCluster
 
 extension FindingRules {
-    static let timingCodes: [Finding.Code] = [.leaseTooShort, .leaseAtRisk, .leaseRaised]
+    static let timingCodes: [Finding.Code] = [.leaseTooShort, .leaseRaised]
 
     /// The entry in the report of a node that asks for a longer lease.
     static let stalling = (
@@ -47,16 +47,19 @@ extension FindingRules {
 
     /// One finding for the cluster, with the delays of the node that needs the longest lease.
     var leaseAtRisk: [Finding] {
-        let risks = timingFailures(.leaseAtRisk)
-        func need(_ message: String) -> Int { LeaseRisk.fittingLease(in: message) ?? 0 }
-        guard let worst = risks.max(by: { need($0.message) < need($1.message) }) else { return [] }
-        var evidence = "\(name(worst.node)): \(worst.message)"
+        let risks = (answers ?? []).sorted { $0.node < $1.node }.compactMap { answer in
+            answer.report.leaseRisk.map { (node: answer.node, risk: $0) }
+        }
+        guard let worst = risks.max(by: { $0.risk.fittingLease < $1.risk.fittingLease }) else {
+            return []
+        }
+        var evidence = "\(name(worst.node)): \(worst.risk.evidence)"
         let others = risks.map { $0.node }.filter { $0 != worst.node }
         if !others.isEmpty { evidence += "; also affected: \(names(others))" }
         // A lease that outlasts the freezes of one machine would delay the failovers of all shards.
-        let stalling = risks.filter { LeaseRisk.hasStalls(in: $0.message) }.map { $0.node }
+        let stalling = risks.filter { $0.risk.stall != nil }.map { $0.node }
         let lease = state.settings.effectiveLease ?? ClusterSettings.defaultLeaseLength
-        let outlastsLease = .milliseconds(need(worst.message)) > lease * LeaseRisk.margin
+        let outlastsLease = worst.risk.fittingLease > lease * LeaseRisk.margin
         let isAlone = stalling == [worst.node] && outlastsLease && state.nodes.count > 1
         let isAtMaximum = state.settings.raisedLease == state.settings.leaseLengthMax
         // A raised lease grows further by itself if a second node needs that.
@@ -69,7 +72,7 @@ extension FindingRules {
             let checks = Self.showChecks(of: worst.node)
             return [Finding(.leaseAtRisk, of: cluster, evidence, remedy: remedy, .only(checks))]
         }
-        let length = LeaseRisk.fittingLease(in: worst.message).map { "\($0)" } ?? "MILLISECONDS"
+        let length = worst.risk.fittingLease.wholeMilliseconds
         let setting = isAtMaximum ? "max_lease_ms" : "lease_ms"
         let remedy = """
             fix the cause of the delays, such as a CPU limit or a slow network, or raise \(setting)
@@ -87,27 +90,15 @@ extension FindingRules {
 }
 
 extension LeaseRisk {
-    /// Its entry in the node's report. A report has only text, so the last word is the lease that
-    /// would fit.
-    var failure: (name: String, message: String) {
+    fileprivate var evidence: String {
         var kinds: [String] = []
         if let stall { kinds.append("stalls of \(stall.wholeMilliseconds) ms") }
         if let roundTrip { kinds.append("round trips of \(roundTrip.wholeMilliseconds) ms") }
-        let message = """
+        return """
             the node has had repeated \(kinds.joined(separator: " and ")) or more; the lease is \
             \(lease.wholeMilliseconds) ms, but to tolerate these delays it must be at least \
-            \(fittingLease.wholeMilliseconds)
+            \(fittingLease.wholeMilliseconds) ms
             """
-        return (Finding.Code.leaseAtRisk.rawValue, message)
-    }
-
-    fileprivate static func hasStalls(in message: String) -> Bool {
-        message.split(separator: " ").contains("stalls")
-    }
-
-    /// The milliseconds at the end of a message of ``failure``.
-    fileprivate static func fittingLease(in message: String) -> Int? {
-        message.split(separator: " ").last.flatMap { Int($0) }
     }
 }
 

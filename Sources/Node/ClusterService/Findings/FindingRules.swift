@@ -19,6 +19,10 @@ package struct FindingRules: Sendable {
     let downtimes: [ClusterView.Downtime]
     /// The reports of the members, this node's included. Nil if they were not asked.
     package var answers: [ReportAnswer]?
+    /// The measurements of the slow members that have answered.
+    package var latencies: [NodeID: NodeLatency] = [:]
+    /// Who reads the findings. Nil hides what a viewer may not see.
+    package var reader: Principal?
     /// The plan for the spec, from the view alone. Nil without a spec, or if it was not made.
     package var plan: ClusterPlan?
     /// Since when this node has seen an archive without a window; nil if it has one.
@@ -73,6 +77,7 @@ package struct FindingRules: Sendable {
         case .failoverBlocked: state.shards.compactMap(failoverBlocked)
         case .nodeDown: state.nodes.compactMap(nodeDown)
         case .nodeImpaired: view.impairments.map(nodeImpaired)
+        case .nodeSlow: state.nodes(with: .slow).map(nodeSlow)
         case .linkCut: linksCut
         case .nodeMissing: state.missingNodes.map(nodeMissing)
         case .domainDown: domainsDown

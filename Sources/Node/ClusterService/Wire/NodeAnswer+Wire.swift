@@ -11,6 +11,7 @@ extension NodeAnswer: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
         case .usage(let usage): writer.kind(0, usage)
+        case .latency(let latency): writer.kind(20, latency)
         case .memory(let memory): writer.kind(1, memory)
         case .boot(let boot): writer.kind(2, boot)
         case .hotKeys(let rates): writer.kind(3, rates)
@@ -27,6 +28,7 @@ extension NodeAnswer: WireCodable {
     package init(from reader: inout WireReader) throws(WireError) {
         switch try reader.uint8("answer") {
         case 0: self = .usage(try reader.value())
+        case 20: self = .latency(try reader.value())
         case 1: self = .memory(try reader.value())
         case 2: self = .boot(try reader.value())
         case 3: self = .hotKeys(try reader.value())
@@ -47,7 +49,7 @@ extension NodeUsage: WireCodable {
         writer.value(memory)
         writer.varint(commandCount)
         writer.varint(errorCount)
-        writer.list(durationCounts) { $0.varint($1) }
+        writer.list(latencyCounts) { $0.varint($1) }
         writer.amount(clientCount)
         writer.amount(keyCount)
         writer.list(replicas)
@@ -59,7 +61,7 @@ extension NodeUsage: WireCodable {
         commandCount = try reader.counter("commands")
         errorCount = try reader.counter("errors")
         for _ in 0..<(try reader.count("buckets", limit: AnswerLimit.bucketCount)) {
-            durationCounts.append(try reader.counter("bucket"))
+            latencyCounts.append(try reader.counter("bucket"))
         }
         clientCount = try reader.amount("clients")
         keyCount = try reader.amount("keys")

@@ -8,6 +8,7 @@
 //   6 import status  job
 //   7 archive        ArchiveQuestion
 //   8 usage history
+//  20 latency
 
 import ArchiveReplay
 import EmberCluster
@@ -18,6 +19,7 @@ extension NodeQuestion: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
         case .usage: writer.uint8(0)
+        case .latency: writer.uint8(20)
         case .memory: writer.uint8(1)
         case .boot: writer.uint8(2)
         case .hotKeys(let window, let database):
@@ -37,6 +39,7 @@ extension NodeQuestion: WireCodable {
     package init(from reader: inout WireReader) throws(WireError) {
         switch try reader.uint8("question") {
         case 0: self = .usage
+        case 20: self = .latency
         case 1: self = .memory
         case 2: self = .boot
         case 3:

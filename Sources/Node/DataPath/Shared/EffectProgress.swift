@@ -66,6 +66,9 @@ package final class EffectProgress: Sendable {
             flushed.load(ordering: .sequentiallyConsistent))
     }
 
+    /// The part of ``safeOffset`` that depends on this node's disk.
+    package var flushedOffset: UInt64 { flushed.load(ordering: .relaxed) }
+
     /// The writes that the disk has room for.
     package var diskAdmission: DiskAdmission {
         DiskAdmission(rawValue: admission.load(ordering: .relaxed))

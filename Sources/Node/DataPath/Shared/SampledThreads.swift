@@ -10,12 +10,14 @@ package final class SampledThreads: Sendable {
     package typealias Scheduler = @Sendable (@escaping @Sendable () -> Void) -> Void
 
     private final class Member: Sendable {
+        let name: String
         let read: Reader
         let schedule: Scheduler
         /// Whether the task of an earlier sample is still in its queue.
         let hasTask = Atomic(false)
 
-        init(read: @escaping Reader, schedule: @escaping Scheduler) {
+        init(name: String, read: @escaping Reader, schedule: @escaping Scheduler) {
+            self.name = name
             self.read = read
             self.schedule = schedule
         }
@@ -33,8 +35,15 @@ package final class SampledThreads: Sendable {
 
     package init() {}
 
-    package func add(reading read: @escaping Reader, schedule: @escaping Scheduler) {
-        members.withLock { $0.append(Member(read: read, schedule: schedule)) }
+    /// - Parameter name: As the metrics and the API show it, such as `io-0`.
+    package func add(_ name: String, reading read: @escaping Reader, schedule: @escaping Scheduler)
+    {
+        members.withLock { $0.append(Member(name: name, read: read, schedule: schedule)) }
+    }
+
+    /// The processor time of each thread since its start.
+    package var processorTimes: [(name: String, time: Duration)] {
+        members.withLock { $0.map { ($0.name, $0.read().processorTime) } }
     }
 
     /// The node stops. No thread gets a task after this returns.

@@ -265,10 +265,10 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
     /// The overall health. It is `failing` if the responding node sees no leader or two leaders
     /// (`single_leader`), or if some slots are unassigned (`slots_assigned`), unavailable
     /// (`slots_dead`) or refusing writes (`writes_accepted`). Otherwise it is `degraded` if any of
-    /// these checks fails: `slots_served`, `nodes_alive`, `nodes_unimpaired`, `links_intact`,
-    /// `replicas_in_sync`, `replicas_complete`, `copies_separated`, `not_joining` or `formed`.
-    /// Otherwise it is `healthy`. The checks `tolerates_failure` and `automation_enabled` do not
-    /// affect it.
+    /// these checks fails: `slots_served`, `nodes_alive`, `nodes_unimpaired`, `latency_normal`,
+    /// `clients_admitted`, `links_intact`, `replicas_in_sync`, `replicas_complete`,
+    /// `copies_separated`, `not_joining` or `formed`. Otherwise it is `healthy`. The checks
+    /// `tolerates_failure` and `automation_enabled` do not affect it.
     public var health: String
     /// Beta. All health checks, including those that pass.
     public var checks: [ClusterCheckDocument]

@@ -1,5 +1,22 @@
 // Generated from openapi/openapi.json by openapi/generate-documents. Do not edit.
 
+/// The recent executions of one command. A command inside a script or a transaction also counts for
+/// `eval`, `fcall` or `exec`.
+public struct CommandLoadDocument: Codable, Hashable, Sendable {
+    /// Such as `get` or `cluster|nodes`.
+    public var name: String
+    /// The rate of executions.
+    public var calls_per_second: Double
+    /// The execution time for each second. It can exceed 1 with several I/O threads.
+    public var time_share: Double
+
+    package init(name: String, calls_per_second: Double, time_share: Double) {
+        self.name = name
+        self.calls_per_second = calls_per_second
+        self.time_share = time_share
+    }
+}
+
 /// A request to move all work off a node.
 public struct DrainRequestDocument: Codable, Hashable, Sendable {
     /// The node to drain: its ID, a unique ID prefix, its address, or `self`.
@@ -75,6 +92,52 @@ public struct ImpairmentDocument: Codable, Hashable, Sendable {
         self.fsync_ms = fsync_ms
         self.peer_ids = peer_ids
         self.is_widespread = is_widespread
+    }
+}
+
+/// The latency that clients have at each node.
+public struct LatencyDocument: Codable, Hashable, Sendable {
+    /// The values cover this much time up to now.
+    public var window_ms: Int
+    /// The cluster setting `slow_latency_ms`.
+    public var threshold_ms: Int
+    /// The nodes that responded. The highest 99th percentile comes first.
+    public var nodes: [NodeLatencyDocument]
+    /// Nodes that are down, or did not respond within a second.
+    public var unreported_node_ids: [String]
+
+    package init(
+        window_ms: Int,
+        threshold_ms: Int,
+        nodes: [NodeLatencyDocument],
+        unreported_node_ids: [String]
+    ) {
+        self.window_ms = window_ms
+        self.threshold_ms = threshold_ms
+        self.nodes = nodes
+        self.unreported_node_ids = unreported_node_ids
+    }
+}
+
+/// One reason why requests wait.
+public struct LatencyCauseDocument: Codable, Hashable, Sendable {
+    /// `command`, `script`, `key` and `client` name what keeps the I/O threads busy. With `network`
+    /// they are busy with other work than commands, and with `cpu` they are late without being
+    /// busy. The other kinds name what requests or replies wait for.
+    public var kind: String
+    /// The command, the script's hash or name, the key, or the client. Omitted for other kinds.
+    /// Only operators and admins get a client, and only admins get a key.
+    public var name: String?
+    /// The share of the time in which it runs, or in which requests wait for it.
+    public var time_share: Double
+    /// The same in words. The wording may change.
+    public var description: String
+
+    package init(kind: String, name: String? = nil, time_share: Double, description: String) {
+        self.kind = kind
+        self.name = name
+        self.time_share = time_share
+        self.description = description
     }
 }
 
@@ -263,6 +326,52 @@ public struct NodeChangeDocument: Codable, Hashable, Sendable {
     }
 }
 
+/// How long requests wait at one node, and why. The percentiles are rounded up by at most an
+/// eighth, and are 0 while the node gets no requests.
+public struct NodeLatencyDocument: Codable, Hashable, Sendable {
+    /// A node ID: 40 hexadecimal digits.
+    public var node_id: String
+    /// The address at which the node serves Redis clients.
+    public var address: String
+    /// The median latency, in microseconds.
+    public var p50_us: Int
+    /// The 99th percentile, in microseconds.
+    public var p99_us: Int
+    /// The highest latency, in microseconds.
+    public var max_us: Int
+    /// Whether the node has the finding `node_slow`.
+    public var is_slow: Bool
+    /// The I/O threads, which execute commands, and the data thread, which replicates and migrates.
+    public var threads: [ThreadLoadDocument]
+    /// Up to ten commands. The one with the most execution time comes first.
+    public var commands: [CommandLoadDocument]
+    /// What the node has measured while its 99th percentile was above 10 ms or the threshold. A
+    /// slow node keeps its causes until its finding ends.
+    public var causes: [LatencyCauseDocument]
+
+    package init(
+        node_id: String,
+        address: String,
+        p50_us: Int,
+        p99_us: Int,
+        max_us: Int,
+        is_slow: Bool,
+        threads: [ThreadLoadDocument],
+        commands: [CommandLoadDocument],
+        causes: [LatencyCauseDocument]
+    ) {
+        self.node_id = node_id
+        self.address = address
+        self.p50_us = p50_us
+        self.p99_us = p99_us
+        self.max_us = max_us
+        self.is_slow = is_slow
+        self.threads = threads
+        self.commands = commands
+        self.causes = causes
+    }
+}
+
 /// A page of nodes, sorted by ID.
 public struct NodeListDocument: Codable, Hashable, Sendable {
     /// The Raft log index of the last change to nodes, shards or slots.
@@ -327,10 +436,10 @@ public struct NodeUsageDocument: Codable, Hashable, Sendable {
     public var commands_total: UInt64
     /// Error replies since the process started, without the redirects `MOVED` and `ASK`.
     public var errors_total: UInt64?
-    /// A histogram of command execution times since the process started. Item `i` counts the
-    /// commands that took less than 2^(10 + `i`) ns and are not in an earlier item. The times
-    /// exclude the network and waiting for replicas or disks.
-    public var duration_counts: [UInt64]?
+    /// A histogram of the latency that clients have had since the process started. Item `i` counts
+    /// the probes that took less than 2^(10 + `i`) ns and are not in an earlier item. `GET
+    /// /v1/latency` explains the probes.
+    public var latency_counts: [UInt64]?
     /// Open connections of Redis clients.
     public var connected_clients: Int
     /// For a primary, the status of its replicas. Empty for a replica.
@@ -342,7 +451,7 @@ public struct NodeUsageDocument: Codable, Hashable, Sendable {
         memory_limit_bytes: Int? = nil,
         commands_total: UInt64,
         errors_total: UInt64? = nil,
-        duration_counts: [UInt64]? = nil,
+        latency_counts: [UInt64]? = nil,
         connected_clients: Int,
         replicas: [LinkedReplicaDocument]
     ) {
@@ -351,7 +460,7 @@ public struct NodeUsageDocument: Codable, Hashable, Sendable {
         self.memory_limit_bytes = memory_limit_bytes
         self.commands_total = commands_total
         self.errors_total = errors_total
-        self.duration_counts = duration_counts
+        self.latency_counts = latency_counts
         self.connected_clients = connected_clients
         self.replicas = replicas
     }
@@ -417,6 +526,19 @@ public struct SetAsideListDocument: Codable, Hashable, Sendable {
         self.node_id = node_id
         self.set_aside = set_aside
         self.next_page_token = next_page_token
+    }
+}
+
+/// How busy a thread is.
+public struct ThreadLoadDocument: Codable, Hashable, Sendable {
+    /// `io-0`, `io-1` and so on, or `data`.
+    public var name: String
+    /// The share of the time in which the thread ran on a CPU, from 0 to 1.
+    public var busy: Double
+
+    package init(name: String, busy: Double) {
+        self.name = name
+        self.busy = busy
     }
 }
 

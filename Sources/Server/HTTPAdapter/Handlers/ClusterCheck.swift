@@ -17,6 +17,8 @@ struct ClusterCheck {
         case writesAccepted = "writes_accepted"
         case nodesAlive = "nodes_alive"
         case nodesUnimpaired = "nodes_unimpaired"
+        case latencyNormal = "latency_normal"
+        case clientsAdmitted = "clients_admitted"
         case linksIntact = "links_intact"
         case toleratesFailure = "tolerates_failure"
         case replicasInSync = "replicas_in_sync"
@@ -40,6 +42,9 @@ struct ClusterCheck {
     ) -> [ClusterCheck] {
         let rules = FindingRules(view, summary, wallTime: now)
         return Name.allCases.map { name in
+            if name == .clientsAdmitted, let message = rules.lockout {
+                return ClusterCheck(name: name, passes: false, message: message)
+            }
             let (codes, claim) = definition(of: name, view, summary)
             let findings = codes.flatMap(rules.findings)
             guard let first = findings.first(where: { $0.severity == .critical }) ?? findings.first
@@ -70,6 +75,8 @@ struct ClusterCheck {
         case .writesAccepted: return ([.writesRefused], "no shard refuses writes")
         case .nodesAlive: return ([.nodeDown], "all \(view.state.nodes.count) nodes are alive")
         case .nodesUnimpaired: return ([.nodeImpaired], "no node is impaired")
+        case .latencyNormal: return ([.nodeSlow], "no node is slow for its clients")
+        case .clientsAdmitted: return ([], "no node locks new clients out")
         case .linksIntact: return ([.linkCut], "no broken links between nodes are known")
         case .toleratesFailure:
             return (

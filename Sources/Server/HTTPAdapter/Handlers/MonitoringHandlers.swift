@@ -13,6 +13,7 @@ extension ControlHandlers {
         let severity = try query.choice("severity", of: Finding.Severity.self)
         let code = try query.choice("code", of: Finding.Code.self)
         let reading = localReading
+        let service = service.acting(for: try caller(of: request))
         let all = await service.findings(in: reading.view, release: about.version)
         // A client that watches one code must see it also where it is a part of another finding.
         let findings = (code == nil ? all.merged : all).filter {

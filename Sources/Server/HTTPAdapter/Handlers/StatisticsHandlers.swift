@@ -62,6 +62,6 @@ extension NodeUsageDocument {
             connected_clients: usage.clientCount,
             replicas: usage.replicas.map(LinkedReplicaDocument.init))
         errors_total = usage.errorCount
-        duration_counts = usage.durationCounts
+        latency_counts = usage.latencyCounts
     }
 }

@@ -133,7 +133,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     package func start(as node: NodeID, boot: Boot, control: DataControl) {
         let meter = ThreadMeter()
         loop.execute(meter.attach)
-        serving?.threads.add(reading: meter.read) { [weak self] in self?.probe($0) }
+        serving?.threads.add("data", reading: meter.read) { [weak self] in self?.probe($0) }
         backlog.onBytes { [weak self] in self?.send(.effectsAppended) }
         loop.execute { [self] in
             // The loop has read the keys by now, unless it was told to stop.

@@ -8,6 +8,17 @@ extension EventLoop {
     func run(after delay: Duration, _ task: @escaping () -> Void) -> Scheduled<Void> {
         assumeIsolated().scheduleTask(in: .nanoseconds(delay.wholeNanoseconds), task)
     }
+
+    /// Runs the task when the loop has flushed its present turn, and has polled its sockets again.
+    /// Call it only on this loop.
+    ///
+    /// `execute` does not wait for a poll: NIO first runs all tasks that are ready, also new ones,
+    /// and timers that expire meanwhile. So a task of a task sets a timer, which is just long
+    /// enough to lie in the future when NIO checks for further tasks.
+    func runAfterPoll(_ task: @escaping () -> Void) {
+        let loop = assumeIsolated()
+        loop.execute { loop.execute { self.run(after: .microseconds(20), task) } }
+    }
 }
 
 /// Runs asynchronous work on an event loop, so that a command which waits for the cluster does not

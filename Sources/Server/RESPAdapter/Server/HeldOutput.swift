@@ -1,4 +1,5 @@
 import DataPath
+import EmberCluster
 import HostSystem
 import NIOCore
 import Synchronization
@@ -17,6 +18,7 @@ final class HeldOutput: @unchecked Sendable {
         let connection: RESPConnection
         let bytes: ByteBuffer
         let isOfWrite: Bool
+        let heldAt: Instant
     }
 
     private enum Delegation {
@@ -54,10 +56,21 @@ final class HeldOutput: @unchecked Sendable {
         // reply never waits for too few.
         let needs = connection.thread.dependencies
         let isOfWrite = needs.hasKeys && needs.hasWrite
+        let now = connection.thread.gate.refreshedAt
         replies.hold(
-            Output(connection: connection, bytes: bytes, isOfWrite: isOfWrite),
+            Output(connection: connection, bytes: bytes, isOfWrite: isOfWrite, heldAt: now),
             until: needs.hasKeys ? effects.writtenOffset : 0, isOfWrite: isOfWrite,
-            primarySince: needs.primarySince, at: connection.thread.gate.refreshedAt)
+            primarySince: needs.primarySince, at: now)
+    }
+
+    /// How long the oldest reply has waited, and what it still needs; nil if none waits.
+    func oldestWait(at now: Instant) -> (wait: LatencySamples.Wait, time: Duration)? {
+        removeSentReply()
+        guard let (output, condition) = replies.oldest else { return nil }
+        let time = output.heldAt.duration(to: now)
+        if condition.offset > effects.flushedOffset { return (.disk, time) }
+        if condition.offset > effects.safeOffset { return (.replica, time) }
+        return (output.connection.thread.gate.holdsLease ? .thread : .lease, time)
     }
 
     /// Writes the held replies that may leave now, and closes the connections of those that never

@@ -83,6 +83,9 @@ final class IOThread: @unchecked Sendable {
     let scripts: ScriptRunner
     let busy: BusyResponder
     let counters: ThreadCounters
+    let probe: LatencyProbe
+    /// Whether ``probe`` has a timer.
+    var isProbed = false
     /// Of the last `FLUSHALL` or `FLUSHDB` on this thread, for the audit.
     let flushReport = FlushReport()
     let commitActions = CommitActions()
@@ -128,6 +131,7 @@ final class IOThread: @unchecked Sendable {
         executor = EventLoopExecutor(eventLoop)
         gate = ServingGate(server.serving)
         counters = server.statistics.addThread()
+        probe = server.statistics.addProbe()
         waits = WaitQueues(server, on: eventLoop)
         pushes = PushQueue(server.pushLimits, on: eventLoop, executor: executor)
         scripts = ScriptRunner(
@@ -165,7 +169,12 @@ final class IOThread: @unchecked Sendable {
     }
 
     /// Runs a wait for a partition. Copies of a database leave it to clients for as long.
+    ///
+    /// The wait is no execution time. Otherwise the victims of a slow command would fill the slow
+    /// log, and look as busy as its client.
     func timingLockWait(_ wait: () -> Void) {
+        let mark = timer.mark
+        defer { timer.leaveOut(since: mark) }
         guard standalone != nil else { return wait() }
         let start = NodeClock.now()
         wait()
@@ -211,7 +220,9 @@ final class IOThread: @unchecked Sendable {
 
     /// Makes this thread follow the topology, and report it, even if no client sends commands.
     /// The watchdog checks the thread from now on.
-    func followTopology() {
+    ///
+    /// - Parameter name: Of the thread, for the metrics.
+    func followTopology(as name: String) {
         let reader = server.serving.readers.add { [weak self] in
             guard let thread = self else { return }
             thread.eventLoop.execute {
@@ -220,7 +231,8 @@ final class IOThread: @unchecked Sendable {
                 thread.pushes.dropMovedChannels(thread.gate)
             }
         }
-        server.serving.threads.add(reading: meter.read) { [eventLoop] in eventLoop.execute($0) }
+        server.serving.threads.add(name, reading: meter.read) { [eventLoop] in eventLoop.execute($0)
+        }
         eventLoop.execute {
             self.meter.attach()
             self.gate.report(as: reader)
@@ -331,7 +343,9 @@ final class IOThread: @unchecked Sendable {
         if let persistence = server.persistence {
             timer.restart()
             persistence.commit()
-            server.latency.add(.appendOnlyLogWrite, nanoseconds: timer.lap())
+            let nanoseconds = timer.lap()
+            counters.add(Int(truncatingIfNeeded: nanoseconds), to: .diskWriteNanoseconds)
+            server.latency.add(.appendOnlyLogWrite, nanoseconds: nanoseconds)
         }
         held.writeReleased(on: self)
         // Two lists in turn: a connection that flushes may be called back and ask again.

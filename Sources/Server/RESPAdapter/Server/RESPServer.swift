@@ -27,6 +27,7 @@ package final class RESPServer: Sendable {
     private let upkeep: StoreUpkeep
     /// Each makes one Sentinel port follow the view.
     private let sentinelTasks: [Task<Void, Never>]
+    private let latencyWatch: Task<Void, Never>
     private let isStopped = Mutex(false)
     /// The port it listens on; the plain one if there are two.
     package let port: UInt16
@@ -43,6 +44,7 @@ package final class RESPServer: Sendable {
         self.executors = executors
         self.listeners = listeners.map(\.channel)
         upkeep = StoreUpkeep(context, on: group.next())
+        latencyWatch = Task { await LatencyWatch.run(context) }
         context.defragmenter.start()
         context.access.start(notifying: context.registry, on: group.next())
         func bound(isTLS: Bool, isSentinel: Bool = false) -> UInt16? {
@@ -81,8 +83,8 @@ package final class RESPServer: Sendable {
         let threads = group.makeIterator().map { IOThread(context, on: $0) }
         context.keyEvents.start(in: context, waking: threads[0].executor)
         context.acceptors.withLock { $0.loops = threads.map(\.eventLoop) }
-        for thread in threads {
-            thread.followTopology()
+        for (index, thread) in threads.enumerated() {
+            thread.followTopology(as: "io-\(index)")
             thread.expireKeys()
         }
         let ports = ports(of: context)
@@ -138,6 +140,11 @@ package final class RESPServer: Sendable {
     /// Commands that have entered `SLOWLOG` since the start.
     package var slowCommands: Int { context.slowLog.total }
 
+    /// The latencies that clients have had since the start (DESIGN D38).
+    package var latencySamples: LatencySamples {
+        context.statistics.latencySamples(at: NodeClock.now()).finished
+    }
+
     /// The memory of the whole process.
     package var allocatorUsage: AllocatorUsage { .current }
 
@@ -178,6 +185,7 @@ package final class RESPServer: Sendable {
         }
         guard isFirst else { return }
         upkeep.cancel()
+        latencyWatch.cancel()
         for task in sentinelTasks { task.cancel() }
         context.defragmenter.stop()
         context.access.stop()

@@ -10,8 +10,6 @@ import TransportSecurity
 ///
 /// Owner: the event loop. A timer runs only while its queue has a connection.
 final class WaitQueues {
-    /// Long enough to lie in the future when NIO checks for further tasks.
-    private static let turnPause = Duration.microseconds(20)
     /// The longest turn of pipelines, and of TLS handshakes. Below it they get a share of the time
     /// that all other work has just taken, so that nobody starves on a busy thread.
     static let turnTimeLimit = Duration.milliseconds(10)
@@ -53,6 +51,18 @@ final class WaitQueues {
             || gate.holdsLease && gate.routing === routingOfWait && !gate.routing.hasOpenSlots
     }
 
+    /// The longest wait of a request that its client has not asked for; nil if none waits.
+    func longestWait(at now: Instant) -> (wait: LatencySamples.Wait, time: Duration)? {
+        let queues: [(LatencySamples.Wait, [RESPConnection])] = [
+            (.lease, waiting), (.replica, throttled), (.pause, paused),
+        ]
+        return queues.compactMap { wait, connections in
+            guard let first = connections.first(where: { $0.context != nil }) else { return nil }
+            let isForDisk = wait == .lease && first.thread.gate.disk.isRewriting
+            return (wait: isForDisk ? .disk : wait, time: first.info.idleTime(at: now))
+        }.max { $0.time < $1.time }
+    }
+
     /// Clients that have left must not pile up during a long wait.
     private func dropClosed(from connections: inout [RESPConnection]) {
         guard connections.count > server.registry.count else { return }
@@ -73,18 +83,11 @@ final class WaitQueues {
         scheduleTurn()
     }
 
-    /// `execute` does not wait for a poll: NIO first runs all tasks that are ready, also new ones,
-    /// and timers that expire meanwhile. So the timer is set by a task of a task, which runs after
-    /// the flush of the present turn, and again only when its work is done.
+    /// The next timer is set only when the work of this one is done.
     private func scheduleTurn() {
         guard !exchange(&isTurnDue, with: true) else { return }
         let start = NodeClock.now()
-        let loop = eventLoop.assumeIsolated()
-        loop.execute {
-            loop.execute {
-                self.eventLoop.run(after: Self.turnPause) { self.takeTurn(waitingSince: start) }
-            }
-        }
+        eventLoop.runAfterPoll { self.takeTurn(waitingSince: start) }
     }
 
     private func takeTurn(waitingSince start: Instant) {

@@ -44,6 +44,17 @@ struct CommandTimer {
         return nanoseconds(innerLapStart &- start)
     }
 
+    /// The present reading of the clock, for ``leaveOut(since:)``.
+    var mark: Int64 { ticks() }
+
+    /// Takes the time since the mark out of all laps that are under way.
+    mutating func leaveOut(since mark: Int64) {
+        let wait = ticks() &- mark
+        lapStart &+= wait
+        innerLapStart &+= wait
+        callStart &+= wait
+    }
+
     /// A script begins a command. The time in Lua belongs to the script alone.
     mutating func beginCall() { callStart = ticks() }
 

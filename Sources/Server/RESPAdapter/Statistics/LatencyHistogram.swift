@@ -1,3 +1,5 @@
+import EmberCluster
+
 /// Counts durations in buckets that are at most an eighth as wide as their values: eight for each
 /// power of two, from 32 ns to 68 s. The first and the last bucket also take what lies beyond.
 package struct LatencyHistogram: Hashable, Sendable {
@@ -24,6 +26,11 @@ package struct LatencyHistogram: Hashable, Sendable {
     /// The number of durations below 2^`exponent` nanoseconds, for an exponent from 6 to 36.
     package func count(belowPowerOfTwo exponent: Int) -> UInt64 {
         counts[..<((exponent - Self.lowestExponent) * 8)].reduce(0, +)
+    }
+
+    /// The number of durations in the buckets above that of the limit.
+    func count(above limit: Duration) -> UInt64 {
+        counts.dropFirst(Self.bucket(of: limit.wholeNanoseconds) + 1).reduce(0, +)
     }
 
     /// The durations below 2^10 nanoseconds, and then those that each further power of two adds.

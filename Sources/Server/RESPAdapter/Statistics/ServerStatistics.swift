@@ -40,6 +40,7 @@ final class ServerStatistics: Sendable {
         blockedClients.load(ordering: .relaxed) + pausedClients.load(ordering: .relaxed)
     }
     private let threads = Mutex<[ThreadCounters]>([])
+    private let probes = Mutex<[LatencyProbe]>([])
     private let errors = Mutex(ErrorCounts())
     private let denials = Mutex<[AccessLog.Refusal.Reason: UInt64]>([:])
     private let lastReset = Mutex(Baseline())
@@ -56,6 +57,13 @@ final class ServerStatistics: Sendable {
         let counters = ThreadCounters(commandCount: ServerCommand.table.all.count)
         threads.withLock { $0.append(counters) }
         return counters
+    }
+
+    /// The probe of one more I/O thread.
+    func addProbe() -> LatencyProbe {
+        let probe = LatencyProbe()
+        probes.withLock { $0.append(probe) }
+        return probe
     }
 
     func countError(code: String) { errors.withLock { $0.count(code) } }
@@ -147,6 +155,31 @@ final class ServerStatistics: Sendable {
         let before = baseline.commands
         return commands.map { command in before[command.id].map(command.subtracting) ?? command }
             .filter { $0.calls > 0 || $0.rejected > 0 }
+    }
+
+    /// The samples of all threads; see ``LatencyProbe/read(at:)``.
+    func latencySamples(at now: Instant) -> (finished: LatencySamples, waiting: LatencySamples) {
+        var sum = (finished: LatencySamples(), waiting: LatencySamples())
+        for probe in probes.withLock({ $0 }) {
+            let (finished, waiting) = probe.read(at: now)
+            sum.finished.add(finished)
+            sum.waiting.add(waiting)
+        }
+        return sum
+    }
+
+    /// Leaves out the processor times.
+    func latencyReading(at now: Instant) -> (reading: LatencyReading, waiting: LatencySamples) {
+        let (finished, waiting) = latencySamples(at: now)
+        var reading = LatencyReading(at: now, samples: finished)
+        reading.diskWriteNanoseconds = sum(.diskWriteNanoseconds)
+        for thread in allThreads {
+            for spec in ServerCommand.table.all where thread[spec.id, .calls] > 0 {
+                reading.commands[spec.id, default: .init()].count += thread[spec.id, .calls]
+                reading.commands[spec.id]?.nanoseconds &+= thread[spec.id, .nanoseconds]
+            }
+        }
+        return (reading, waiting)
     }
 
     private func sum(_ total: ThreadCounters.Total) -> UInt64 {

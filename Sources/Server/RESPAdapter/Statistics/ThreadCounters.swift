@@ -23,6 +23,8 @@ struct ThreadCounters: @unchecked Sendable {
         case inputBytes
         case outputBytes
         case interruptedExpiryCycles
+        /// The time in which the thread has written to the append-only log.
+        case diskWriteNanoseconds
     }
 
     /// The buffers of clients whose recent maximum is kept.

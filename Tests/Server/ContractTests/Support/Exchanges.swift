@@ -234,6 +234,7 @@ enum Exchanges {
         Exchange("listNodeStatistics", 200, .get("/v1/nodes/stats?shard_id=\(shard)")),
         Exchange("listNodeStatistics", 200, .get("/v1/nodes/stats?include_history=true")),
         Exchange("listNodeStatistics", 404, .get("/v1/nodes/stats?shard_id=eeee")),
+        Exchange("getLatency", 200, .get("/v1/latency")),
         Exchange("getSlotWeights", 200, .get("/v1/slots/weights?measure=keys")),
         Exchange("getNodeHealth", 200, .get("/v1/nodes/self/health")),
         Exchange("getNodeHealth", 404, .get("/v1/nodes/\(unknown)/health")),

@@ -86,10 +86,10 @@ struct Provocation {
         case .certificateRejected:
             fail(["certificate", "certificate_accepted"], for: 0)
             return (peer, false)
-        case .leaseTooShort, .leaseAtRisk: fail([code.rawValue], for: 0)
+        case .leaseTooShort, .leaseAtRisk: reportTiming(code)
         case .leaseRaised: cluster.apply(.automate(.adaptLease(.seconds(5))))
         case .noCredentials: break  // The stub is open from its start.
-        case .clockSkew, .nodeImpaired, .linkCut: return (diagnose(code), false)
+        case .clockSkew, .nodeImpaired, .nodeSlow, .linkCut: return (diagnose(code), false)
         case .mixedVersions: report(of: 1) { $0.release = "1.2.4" }
         case .reportsMissing: cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }
         }
@@ -125,8 +125,15 @@ struct Provocation {
         var slow = Impairment(of: nodes[0], .diskSlow, noticedAt: StubCluster.created)
         slow.measured = 80
         let skew = ClockSkew(of: nodes[0], milliseconds: 1_500)
-        cluster.apply(.automate(.diagnose([slow], clocks: [skew])))
+        let problem = ClientProblem(of: nodes[0], .slow)
+        cluster.apply(.automate(.diagnose([slow], clocks: [skew], clients: [problem])))
         return "node:\(nodes[0])"
+    }
+
+    private func reportTiming(_ code: Finding.Code) {
+        guard code == .leaseAtRisk else { return fail([code.rawValue], for: 0) }
+        let risk = LeaseRisk(lease: .seconds(1), stall: nil, roundTrip: .milliseconds(600))
+        report(of: 1) { $0.leaseRisk = risk }
     }
 
     private func loseZone() {

@@ -1,0 +1,39 @@
+/// A member that Redis clients cannot use properly, although it does its job in the cluster
+/// (DESIGN D38).
+///
+/// It changes the cluster's health and nothing else. Unlike an ``Impairment`` it causes no
+/// failover, because the load, or the same certificate, would also be at the successor.
+public struct ClientProblem: Identifiable, Hashable, Sendable {
+    /// What the clients of a node experience.
+    public struct Symptoms: OptionSet, Hashable, Sendable {
+        /// One bit for each symptom.
+        public let rawValue: UInt8
+
+        /// Checks nothing.
+        public init(rawValue: UInt8) { self.rawValue = rawValue }
+
+        /// Requests keep waiting longer than ``ClusterSettings/slowLatency``.
+        public static let slow = Self(rawValue: 1)
+        /// New clients cannot connect. The node's readiness checks say why.
+        public static let lockedOut = Self(rawValue: 2)
+        package static let all: Self = [.slow, .lockedOut]
+    }
+
+    /// The member.
+    public let id: NodeID
+    /// Never empty.
+    public let symptoms: Symptoms
+
+    /// Checks nothing.
+    public init(of node: NodeID, _ symptoms: Symptoms) {
+        id = node
+        self.symptoms = symptoms
+    }
+}
+
+extension ClusterState {
+    /// The members with this symptom, in ascending order.
+    package func nodes(with symptom: ClientProblem.Symptoms) -> [NodeID] {
+        clientProblems.filter { $0.symptoms.contains(symptom) }.map(\.id)
+    }
+}

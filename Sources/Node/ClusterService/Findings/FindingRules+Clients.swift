@@ -1,0 +1,38 @@
+// The rules for what Redis clients experience (DESIGN D38). The log says which members are
+// affected, so the findings agree with the cluster's health even if a member sends no details.
+
+import ClusterEngine
+import EmberCluster
+
+extension FindingRules {
+    /// Names the members that lock new clients out; nil if none does. Their findings come from
+    /// their reports, which a check of `/v1/cluster` does not wait for.
+    package var lockout: String? {
+        let nodes = state.nodes(with: .lockedOut)
+        guard !nodes.isEmpty else { return nil }
+        return """
+            new clients cannot connect to \(names(nodes)); the findings name the certificate or \
+            the limit that keeps them out
+            """
+    }
+
+    func nodeSlow(_ node: NodeID) -> Finding {
+        let threshold = state.settings.slowLatency.wholeMilliseconds
+        var evidence = """
+            more than 1 % of the requests to \(name(node)) wait longer than slow_latency_ms \
+            (\(threshold) ms)
+            """
+        if let slowness = latencies[node]?.slowness {
+            let waited = "the 99th percentile has reached \(slowness.p99.wholeMilliseconds) ms"
+            let causes = slowness.causes.map { $0.description(for: reader) }
+            evidence = ([evidence, waited] + causes).joined(separator: "; ")
+        }
+        let remedy = """
+            find the busiest commands, clients and keys with 'emberctl top', and stop or change \
+            the one that causes the waits; if such waits are acceptable, raise slow_latency_ms
+            """
+        return Finding(
+            .nodeSlow, of: "node:\(node)", evidence, remedy: remedy,
+            .only(.request(method: "GET", path: "/v1/latency")))
+    }
+}

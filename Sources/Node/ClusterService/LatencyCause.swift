@@ -1,0 +1,64 @@
+package import EmberCluster
+
+/// Something that a node has measured while its requests were slow (DESIGN D38).
+package struct LatencyCause: Equatable, Sendable {
+    /// The name of a case is its value in the API, and its number that on the bus.
+    package enum Kind: UInt8, CaseIterable, Sendable {
+        // What keeps the I/O threads busy.
+        case command, script, key, client
+        /// They are busy, but not with commands.
+        case network
+        /// They are late without being busy.
+        case cpu
+        // What requests or replies wait for.
+        case disk, replica, lease, pause
+    }
+
+    package let kind: Kind
+    /// Of the command, the script, the key or the client, in printable characters; else empty.
+    package let name: String
+    /// The part of the time in which it runs, or in which requests wait for it. It can exceed 1 if
+    /// several threads contribute to it.
+    package let share: Double
+
+    package init(_ kind: Kind, _ name: String = "", share: Double) {
+        self.kind = kind
+        self.name = name
+        self.share = share
+    }
+
+    /// Nil if the cause has no name, or if the reader may not see it.
+    ///
+    /// - Parameter reader: Nil stands for a viewer.
+    package func name(for reader: Principal?) -> String? {
+        switch kind {
+        case .command, .script: name
+        case .key: reader?.mayReadKeys == true ? name : nil
+        case .client: reader?.role ?? .viewer >= .operator ? name : nil
+        case .network, .cpu, .disk, .replica, .lease, .pause: nil
+        }
+    }
+
+    /// A clause without what the reader may not see.
+    package func description(for reader: Principal?) -> String {
+        let time = "\(min(100, max(1, Int(share * 100)))) % of the time"
+        let name = name(for: reader)
+        return switch kind {
+        case .command: "the command \(self.name.uppercased()) runs \(time)"
+        case .script: "the script \(self.name) runs \(time)"
+        case .key:
+            "slow or large commands on \(name.map { "the key '\($0)'" } ?? "one key") run \(time)"
+        case .client: "commands of \(name.map { "the client \($0)" } ?? "one client") run \(time)"
+        case .network:
+            """
+            the I/O threads are busy \(time) with other work than commands, such as large \
+            replies, messages or new connections
+            """
+        case .cpu: "the I/O threads do not get a CPU \(time)"
+        case .disk: "requests wait for the disk \(time)"
+        case .replica: "requests wait for a replica or a migration's target \(time)"
+        case .lease: "requests wait for the lease, for moving slots or for evictions \(time)"
+        case .pause: "CLIENT PAUSE holds requests back \(time)"
+        }
+    }
+}
