@@ -14,9 +14,9 @@ from Tests.Benchmarks.table import Table
 from Tests.Harness.servers import DEFAULT_TIMINGS, Node
 from Tests.Harness.tools import Failure, on_termination
 
-NAMES = """archive backups cache control datatypes endurance failovers fairness impairments
-    imports instructions large-database large-values memory messages moves ports measurements
-    readers reads replication scripts simulated slowness stalls""".split()
+NAMES = """archive backups cache connections control datatypes endurance failovers fairness
+    impairments imports instructions large-database large-values memory messages moves ports
+    measurements readers reads replication scripts simulated slowness stalls""".split()
 
 
 def positive(text):

@@ -127,6 +127,8 @@ package struct ChangePlan: Hashable, Sendable {
     package var matches: Matches?
     /// Nil unless the change is a restore whose keys were counted.
     package var restore: RestorePreview?
+    /// Nil unless the change closes connections.
+    package var clients: ClusterClients?
     /// Nil unless the change stores a spec.
     package var changedFields: [FieldChange]?
     package var revision: Revision

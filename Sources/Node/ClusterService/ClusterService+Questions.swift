@@ -159,6 +159,9 @@ extension ClusterService {
         case .boot: return .boot(localReading.view.boot)
         case .hotKeys(let window, let database):
             return .hotKeys(try await measureHotKeys(of: database, for: window))
+        case .clients(let query): return .clients(await ownClients(for: query))
+        case .closeClients(let filter):
+            return .closeClients(await published.clients?.close(filter) ?? ClosedClients())
         case .keys(let filter, let cursor, let budget):
             return .keys(try await scanHere(filter, from: cursor, budget: budget))
         case .streamEnd(let shard): return .streamEnd(try await leasedPosition(of: shard))

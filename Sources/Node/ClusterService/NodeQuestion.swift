@@ -15,6 +15,9 @@ package enum NodeQuestion: Hashable, Sendable {
     case boot
     /// Sample the commands of the clients for so long, in all slots or in one database.
     case hotKeys(window: Duration, database: Database? = nil)
+    /// Its Redis connections.
+    case clients(ClientQuery)
+    case closeClients(ClientFilter)
     /// Go on with a scan as far as the node can.
     case keys(KeyFilter, from: ScanCursor, KeyScan.Budget)
     /// Where the stream of the shard ends, to its primary.
@@ -28,6 +31,8 @@ package enum NodeQuestion: Hashable, Sendable {
         switch self {
         case .usage, .usageHistory, .latency, .memory, .boot, .streamEnd: .seconds(1)
         case .hotKeys(let window, _): window + .seconds(3)
+        case .clients: .seconds(2)
+        case .closeClients: ClosedClients.waitLimit + .seconds(2)
         case .keys: .seconds(2)
         case .importStatus: .milliseconds(500)
         case .archive(let question): question.timeout
@@ -43,6 +48,8 @@ package enum NodeAnswer: Equatable, Sendable {
     case memory(NodeMemory)
     case boot(Boot)
     case hotKeys(KeyRates)
+    case clients(ClientReport)
+    case closeClients(ClosedClients)
     case keys(KeyPage)
     case streamEnd(ReplicationPosition)
     case importStatus(ImportStatus)

@@ -43,6 +43,7 @@ package final class PublishedState: Sendable {
     private let host = Mutex<[HostCondition.Name: HostCondition]>([:])
     private let lastLookupFailure = Mutex<String?>(nil)
     private let localListener = Mutex<LocalListener?>(nil)
+    private let localClients = Mutex<(any NodeClients)?>(nil)
     private let views = Atomic<UInt64>(1)
     private let coverageRule = Atomic<Bool>(false)
     private let openResponder = Mutex<Responder?>(nil)
@@ -252,6 +253,12 @@ package final class PublishedState: Sendable {
     package var listener: LocalListener? {
         get { localListener.withLock { $0 } }
         set { localListener.withLock { $0 = newValue } }
+    }
+
+    /// Nil until the RESP ports are open.
+    package var clients: (any NodeClients)? {
+        get { localClients.withLock { $0 } }
+        set { localClients.withLock { $0 = newValue } }
     }
 
     /// Why the host name of another node has no address, as a clause; nil if none is known to lack

@@ -91,6 +91,8 @@ extension FieldErrorDocument {
         "/analysis/depth": "--depth", "/analysis/delimiter": "--delimiter", "/code": "",
         "top_count": "--top", "database": "--database", "/database": "--database",
         "window": "--window", "type": "--type",
+        "order_by": "--sort", "group_by": "--group", "min_idle_ms": "--idle, in milliseconds",
+        "/min_idle_ms": "--idle, in milliseconds",
         "/shards": "--shards", "/replicas_per_shard": "--replicas-per-shard",
         "/failure_domain": "--failure-domain", "/preferred_zones": "--preferred-zones",
         "/repair_wait_ms": "--repair-wait, in milliseconds", "/hold_ms": "--hold, in milliseconds",

@@ -44,7 +44,8 @@ class Recording:
 
     def run(self):
         for step in (self.form, self.import_keys, self.configure, self.analyze_keys,
-                     self.back_up_and_restore, self.fail_over, self.rebalance_and_drain,
+                     self.close_clients, self.back_up_and_restore, self.fail_over,
+                     self.rebalance_and_drain,
                      self.begin_long_operations, self.read_everything, self.end_long_operations,
                      self.provoke_errors, self.reassign_a_slot):
             step()
@@ -109,6 +110,13 @@ class Recording:
     def analyze_keys(self):
         self.operate("/v1/key_operations", {"action": "analyze", "pattern": "key:*"})
         self.change("POST", "/v1/shards/self/verify")
+
+    def close_clients(self):
+        node = self.cluster.nodes[0]
+        with node.connect() as client:
+            client("CLIENT", "SETNAME", "recorded")
+            assert self.ask("GET", "/v1/clients", name="recorded")["connections"]
+            self.change("POST", "/v1/clients/close", {"name": "recorded"})
 
     def back_up_and_restore(self):
         backup = self.operate("/v1/backups", {})

@@ -22,6 +22,7 @@ extension Draw {
         let reading = ArchiveReading(jobID(), of: clusterID(), cuts: [], at: 5)
         return [
             .usage, .memory, .boot, .hotKeys(window: window, database: filter.database),
+            .clients(clientQuery()), .closeClients(clientFilter()),
             .keys(filter, from: scanCursor(), scanBudget()), .streamEnd(shardID()),
             .importStatus(jobID()), .archive(.run), .archive(.catchUp), .archive(.probe("a/b")),
             .archive(.pause(counter())), .archive(.mark(counter())),
@@ -39,6 +40,8 @@ extension Draw {
         return [
             .usage(nodeUsage()), .memory(nodeMemory()), .boot(boot()),
             .hotKeys(KeyRates(commands: 4.5, keys: [key])), .keys(page),
+            .clients(clientReport()),
+            .closeClients(ClosedClients(closedCount: amount(), pendingCount: amount())),
             .streamEnd(ReplicationPosition(historyID: text(), offset: counter())),
             .importStatus(importStatus()), .archive(.done), .archive(.run(nil, trouble: text())),
             .archive(.counts(fewSlots(), ArchiveCounts())), .archive(.failed(error())),
@@ -48,6 +51,53 @@ extension Draw {
     }
 
     private mutating func amount() -> Int { int(0...1_000_000_000_000) }
+
+    private mutating func clientFilter() -> ClientFilter {
+        var filter = ClientFilter()
+        filter.id = optional { $0.counter() }
+        filter.address = optional { $0.text() }
+        filter.host = optional { $0.text() }
+        filter.name = optional { $0.text() }
+        filter.user = optional { $0.text() }
+        filter.idleMin = optional { .milliseconds($0.amount()) }
+        return filter
+    }
+
+    private mutating func clientKey() -> ClientGroup.Key {
+        ClientGroup.Key(host: text(), name: text(), user: text())
+    }
+
+    private mutating func clientQuery() -> ClientQuery {
+        var query = ClientQuery(
+            clientFilter(), groupedBy: Set(ClientQuery.Field.allCases.filter { _ in bool() }),
+            order: ClientQuery.Order.allCases[int(0...5)], count: int(1...ClientQuery.countLimit))
+        query.keys = list(0...2) { $0.clientKey() }
+        return query
+    }
+
+    private mutating func clientReport() -> ClientReport {
+        var usage = ClientUsage()
+        usage.connectionCount = amount()
+        usage.idleCount = amount()
+        usage.commandsPerSecond = 1.5
+        usage.receivedBytesPerSecond = Double(amount())
+        usage.sentBytesPerSecond = Double(amount())
+        usage.timeShare = 0.25
+        usage.disconnectsPerSecond = 2
+        usage.unreadByteCount = amount()
+        usage.idleMilliseconds = amount()
+        usage.ageMilliseconds = amount()
+        var connection = ClientConnection(
+            id: counter(), address: text(), key: clientKey(), usage: usage)
+        connection.library = text()
+        connection.flags = text()
+        connection.lastCommand = text()
+        var report = ClientReport()
+        report.connectionCount = amount()
+        report.connections = [connection]
+        report.groups = list(0...2) { ClientGroup(key: $0.clientKey(), usage: usage) }
+        return report
+    }
 
     private mutating func scanCursor() -> ScanCursor {
         ScanCursor(

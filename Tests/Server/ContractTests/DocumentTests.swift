@@ -12,6 +12,8 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "ShardComparison": ShardComparisonDocument.self,
     "SlotList": SlotListDocument.self, "Slot": SlotDocument.self,
     "KeyList": KeyListDocument.self, "HotKeys": HotKeysDocument.self,
+    "Clients": ClientsDocument.self, "ClosedClients": ClosedClientsDocument.self,
+    "CloseClientsRequest": CloseClientsRequestDocument.self,
     "SlotKeyList": SlotKeyListDocument.self, "KeySlot": KeySlotDocument.self,
     "AssignedSlots": AssignedSlotsDocument.self, "Raft": RaftDocument.self,
     "Leader": LeaderDocument.self, "Snapshot": SnapshotDocument.self,

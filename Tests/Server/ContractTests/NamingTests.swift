@@ -78,7 +78,7 @@ struct NamingTests {
         ]
         let actions: Set<String> = [
             "acknowledgeFailover", "addNode", "applySpecPlan", "assignSlots", "bootstrapCluster",
-            "cancelJoin", "cancelOperation", "cutOverOperation", "dismissFinding",
+            "cancelJoin", "cancelOperation", "closeClients", "cutOverOperation", "dismissFinding",
             "endMaintenanceWindow", "pauseOperation", "removeNode", "renewMaintenanceWindow",
             "resetArchive", "restoreFunctions", "restoreUsers", "resumeOperation",
             "transferLeadership", "unassignSlots", "uploadImportData", "verifyArchive",

@@ -241,6 +241,7 @@ extension RunningAPI {
     /// How often anything was asked to change.
     fileprivate var effects: Int {
         cluster.changeCount + persistence.removalCount + uploads.bytes.count
+            + cluster.clients.closeCount
     }
 
     /// The newest change in the audit; nil if none comes.

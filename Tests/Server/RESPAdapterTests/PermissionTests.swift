@@ -241,7 +241,7 @@ import Testing
             #expect(
                 recorded == [
                     "default: pause_clients commands=write ms=600000", "default: unpause_clients",
-                    "default: kill_clients count=1", "default: copy_keys",
+                    "default: close_clients count=1", "default: copy_keys",
                 ])
         }
     }

@@ -16,6 +16,8 @@ extension NodeAnswer: WireCodable {
         case .boot(let boot): writer.kind(2, boot)
         case .hotKeys(let rates): writer.kind(3, rates)
         case .keys(let page): writer.kind(4, page)
+        case .clients(let report): writer.kind(21, report)
+        case .closeClients(let closed): writer.kind(22, closed)
         case .streamEnd(let position): writer.kind(5, position)
         case .importStatus(let status): writer.kind(6, status)
         case .archive(let answer): writer.kind(7, answer)
@@ -37,6 +39,8 @@ extension NodeAnswer: WireCodable {
         case 6: self = .importStatus(try reader.value())
         case 7: self = .archive(try reader.value())
         case 8: self = .usageHistory(try reader.list("samples", limit: UsageSample.countLimit))
+        case 21: self = .clients(try reader.value())
+        case 22: self = .closeClients(try reader.value())
         case let kind: throw reader.error("answer", .unknownKind(UInt64(kind)))
         }
     }

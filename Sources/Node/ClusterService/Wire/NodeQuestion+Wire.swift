@@ -9,6 +9,8 @@
 //   7 archive        ArchiveQuestion
 //   8 usage history
 //  20 latency
+//  21 clients        ClientQuery
+//  22 close clients  ClientFilter
 
 import ArchiveReplay
 import EmberCluster
@@ -29,6 +31,8 @@ extension NodeQuestion: WireCodable {
             writer.kind(4, filter)
             writer.value(cursor)
             writer.value(budget)
+        case .clients(let query): writer.kind(21, query)
+        case .closeClients(let filter): writer.kind(22, filter)
         case .streamEnd(let shard): writer.kind(5, shard)
         case .importStatus(let job): writer.kind(6, job)
         case .archive(let question): writer.kind(7, question)
@@ -54,6 +58,8 @@ extension NodeQuestion: WireCodable {
         case 6: self = .importStatus(try reader.value())
         case 7: self = .archive(try reader.value())
         case 8: self = .usageHistory
+        case 21: self = .clients(try reader.value())
+        case 22: self = .closeClients(try reader.value())
         case let kind: throw reader.error("question", .unknownKind(UInt64(kind)))
         }
     }

@@ -410,6 +410,8 @@ public struct DryRunDocument: Codable, Hashable, Sendable {
     public var matches: KeyOperationResultDocument?
     /// Beta. For a restore: the keys that would be written.
     public var restore: RestorePreviewDocument?
+    /// Beta. For closing clients: the connections that match now, with the 20 largest groups.
+    public var clients: ClientsDocument?
     /// For a change to the spec: the fields whose values would change.
     public var changed_fields: [FieldChangeDocument]?
 
@@ -420,6 +422,7 @@ public struct DryRunDocument: Codable, Hashable, Sendable {
         based_on_revision: UInt64,
         matches: KeyOperationResultDocument? = nil,
         restore: RestorePreviewDocument? = nil,
+        clients: ClientsDocument? = nil,
         changed_fields: [FieldChangeDocument]? = nil
     ) {
         self.steps = steps
@@ -428,6 +431,7 @@ public struct DryRunDocument: Codable, Hashable, Sendable {
         self.based_on_revision = based_on_revision
         self.matches = matches
         self.restore = restore
+        self.clients = clients
         self.changed_fields = changed_fields
     }
 }

@@ -56,7 +56,7 @@ public struct DryRunStepDocument: Codable, Hashable, Sendable {
     /// `delete_spec`, `add_replica`, `release_replica`, `hand_over`, `end_maintenance_window`,
     /// `set_user`, `delete_user`, `create_token`, `delete_token`, `restore_users`, `back_up`,
     /// `verify_backup`, `delete_backup`, `set_backup_schedule`, `delete_backup_schedule`,
-    /// `create_restore_point`, `delete_restore_point`, `reset_archive`.
+    /// `create_restore_point`, `delete_restore_point`, `reset_archive`, `close_clients`.
     public var action: String
     /// The object that the step changes, as `KIND:ID`, for example `node:` followed by a node ID.
     public var subject: String

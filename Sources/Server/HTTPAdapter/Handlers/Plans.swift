@@ -17,6 +17,7 @@ extension DryRunDocument {
                 $0.found.result, slotsDone: $0.found.slots.count, of: $0.slotCount, in: $0.database)
         }
         restore = change.restore.map(RestorePreviewDocument.init)
+        clients = change.clients.map(ClientsDocument.init)
         changed_fields = change.changedFields?.map {
             FieldChangeDocument(name: $0.name, old_value: $0.oldValue, new_value: $0.newValue)
         }

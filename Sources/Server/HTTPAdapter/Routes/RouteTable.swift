@@ -336,6 +336,10 @@ extension ControlHandlers {
                 at: .primaryOfDatabases),
             Row(.get, "/v1/keys", "listKeys", .admin, .later(listKeys), .polls),
             Row(.get, "/v1/keys/hot", "getHotKeys", .admin, .later(getHotKeys), .waits),
+            Row(.get, "/v1/clients", "getClients", .operator, .later(getClients)),
+            Row(
+                .post, "/v1/clients/close", "closeClients", .operator,
+                .change(Self.closeClients, of: .topology, body: .keyPattern)),
             Row(
                 .get, "/v1/set_aside", "listSetAside", .viewer, .later(listSetAside),
                 [.polls, .standalone], at: .inQuery),

@@ -1,3 +1,4 @@
+import ClusterService
 import HostSystem
 import Keyspace
 import RESPCodec
@@ -39,7 +40,7 @@ enum ClientCommands {
     static func list(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
         let now = NodeClock.now()
         request.sender.touch(request.id, at: now)
-        var clients = request.server.registry.clients
+        var clients = request.server.registry.clients.sorted { $0.id < $1.id }
         if request.count == 4, request.has("type", at: 2) {
             clients = clients.filter(try request.clientType(at: 3))
         } else if request.count > 3, request.has("id", at: 2) {
@@ -119,7 +120,7 @@ extension Request {
         at position: Int, as subject: String = "Client names"
     ) throws(CommandError) -> String {
         // `CLIENT LIST` composes the texts of all clients.
-        let byteLimit = 1_024
+        let byteLimit = ClientFilter.textByteLimit
         guard frame[position].count <= byteLimit else {
             throw .line("ERR \(subject) cannot be longer than \(byteLimit) bytes.")
         }

@@ -29,7 +29,7 @@ enum ClientControlCommands {
         if isOldForm, found.isEmpty { throw .line("ERR No such client") }
         let others = found.filter { $0 !== request.sender }.map(\.channel)
         let count = found.count
-        if !others.isEmpty { client.recordChange("kill_clients", "count=\(others.count)") }
+        if !others.isEmpty { client.recordChange("close_clients", "count=\(others.count)") }
         for channel in others { channel.close(promise: nil) }
         if others.count < count { client.close() }
         guard others.count == count, count > 0, !client.isInExec else {

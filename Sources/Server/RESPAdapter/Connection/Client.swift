@@ -168,6 +168,7 @@ struct Client {
         let length = session.transaction?.count
         connection.isInTransaction = length != nil
         connection.info.transactionLength.store(length ?? -1, ordering: .relaxed)
+        connection.info.sessionByteCount.store(session.byteCount, ordering: .relaxed)
         connection.memory.holdSession(session.byteCount)
     }
 

@@ -162,8 +162,7 @@ extension RESPConnection {
         guard known.isKnown || known.user(named: name) != nil && name != User.defaultName else {
             throw .line(Self.loadingError)
         }
-        let host = info.channel.remoteAddress?.ipAddress ?? ""
-        switch server.service.authenticate(user: name, password: password, from: host) {
+        switch server.service.authenticate(user: name, password: password, from: info.host) {
         case .accepted(let login):
             adopt(login)
             return true

@@ -151,6 +151,8 @@ extension RESPConnection {
     @inline(__always)
     func finishBatch(_ context: ChannelHandlerContext) {
         let isWritable = canWrite(context)
+        info.inputByteCount.store(backlog.readableBytes, ordering: .relaxed)
+        info.outputByteCount.store(isWritable ? 0 : waitingBytes(context) ?? 0, ordering: .relaxed)
         switch inbound.endTurn(canWrite: isWritable) {
         case .idle: memory.releaseOutput()
         case .close: closeWhenWritten(context)
@@ -190,8 +192,7 @@ extension RESPConnection {
 
     /// Closes the connection if too many replies wait for this client, or for all clients.
     func isOutputTooLarge(_ context: ChannelHandlerContext) -> Bool {
-        guard let unread = unreadBytes(context) else { return false }
-        let waiting = unread + outbound.heldByteCount
+        guard let waiting = waitingBytes(context) else { return false }
         guard let limit = memory.holdOutput(waiting, isProtected: isProtected) else { return false }
         inbound.close()
         warnOfClose(
@@ -199,6 +200,12 @@ extension RESPConnection {
             ["waiting_bytes": waiting, "limit_bytes": limit])
         context.close(promise: nil)
         return true
+    }
+
+    /// The replies that wait in NIO or are held; nil if the channel is closed.
+    @inline(never)
+    private func waitingBytes(_ context: ChannelHandlerContext) -> Int? {
+        unreadBytes(context).map { $0 + outbound.heldByteCount }
     }
 
     /// The bytes that wait in NIO; nil if the channel is closed.

@@ -1,5 +1,6 @@
 // The way of pushes: from the connection's `PushBuffer` to the socket, between two replies.
 
+import DataPath
 import EmberCluster
 import HostSystem
 import Logging
@@ -111,6 +112,7 @@ extension RESPConnection {
     @inline(never)
     func writePushes() {
         renewLoginIfStale()
+        info.meter.advance(to: thread.gate.refreshedAt)
         takePushes { bytes in
             countOutput(bytes.readableBytes)
             outbound.hasHeldReplies ? writeOrHold(bytes) : socket.write(bytes)

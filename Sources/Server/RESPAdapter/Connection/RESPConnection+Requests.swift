@@ -37,6 +37,7 @@ extension RESPConnection {
         reply.byteLimit = server.replyByteLimit.load(ordering: .relaxed)
         var consumed = 0
         var commands = 0
+        var time: Int64 = 0
         var pause = BatchEnd.inputUsed
         reading: while consumed < input.count {
             let rest = UnsafeRawBufferPointer(rebasing: input[consumed...])
@@ -55,7 +56,9 @@ extension RESPConnection {
                 consumed &+= count
                 commands &+= 1
                 if reply.hasOverflowed { replaceOverflow(since: mark, in: &reply) }
-                countRequest(id, frame, reply.bytes, since: mark, nanoseconds: thread.timer.lap())
+                let lap = thread.timer.lap()
+                time &+= lap
+                countRequest(id, frame, reply.bytes, since: mark, nanoseconds: lap)
                 if options.isCachingReversed { endReversedCaching(after: id) }
                 if options.replyMode != .on { keepOrDropReply(since: mark, in: &reply) }
                 if !inbound.isServing {
@@ -87,8 +90,7 @@ extension RESPConnection {
         }
         if !isLoggedIn, !countUnauthenticatedReplies(reply.count) { pause = .phaseChanged }
         server.keyEvents.deliver(in: server)
-        thread.counters.add(commands, to: .commands)
-        info.touch(lastCommand, at: thread.gate.refreshedAt)
+        countBatch(of: commands, nanoseconds: time)
         return (consumed, pause)
     }
 

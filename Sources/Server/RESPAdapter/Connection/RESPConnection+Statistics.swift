@@ -56,6 +56,8 @@ extension RESPConnection {
 
     @inline(__always)
     func countInput(_ byteCount: Int) {
+        info.meter.advance(to: thread.gate.refreshedAt)
+        info.meter.addInput(byteCount)
         thread.counters.add(1, to: .reads)
         thread.counters.add(byteCount, to: .inputBytes)
         thread.counters.note(
@@ -64,6 +66,7 @@ extension RESPConnection {
 
     @inline(__always)
     func countOutput(_ byteCount: Int) {
+        info.meter.addOutput(byteCount)
         thread.counters.add(1, to: .writes)
         thread.counters.add(byteCount, to: .outputBytes)
         thread.counters.note(
@@ -72,6 +75,15 @@ extension RESPConnection {
     }
 
     // MARK: Commands
+
+    /// Counts a batch that has ended.
+    @inline(__always)
+    func countBatch(of commands: Int, nanoseconds: Int64) {
+        thread.counters.add(commands, to: .commands)
+        info.touch(lastCommand, at: thread.gate.refreshedAt)
+        info.meter.advance(to: thread.gate.refreshedAt)
+        info.meter.addCommands(commands, nanoseconds: nanoseconds)
+    }
 
     /// Counts a request whose reply begins at `mark`.
     ///

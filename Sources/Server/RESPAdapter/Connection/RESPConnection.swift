@@ -114,7 +114,7 @@ final class RESPConnection: ChannelInboundHandler {
         Client(self).endSession()
         Subscriber(self).close()
         thread.pushes.remove(self)
-        server.registry.remove(info)
+        server.registry.remove(info, at: NodeClock.now())
         // A list of waiting connections may keep this object for a while.
         backlog = ByteBuffer()
         memory.holdInput(0)

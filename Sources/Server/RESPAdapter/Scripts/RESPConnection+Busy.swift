@@ -35,6 +35,8 @@ extension RESPConnection {
         inbound.beginFlush()
         defer { _ = inbound.endFlush(canWrite: false) }
         if let input {
+            // The thread's gate has the time at which the script began.
+            info.meter.advance(to: NodeClock.now())
             // In this phase the bytes only pass TLS, and go into the backlog.
             inbound.yield()
             input.read(upTo: Self.busyReadSize, into: info.channel)
@@ -91,7 +93,9 @@ extension RESPConnection {
             refuse(id, error, into: &reply)
         }
         guard !inbound.isPostponed else { return }
-        countRequest(id, frame, reply.bytes, since: mark, nanoseconds: timer.lap())
+        let lap = timer.lap()
+        info.meter.addCommands(1, nanoseconds: lap)
+        countRequest(id, frame, reply.bytes, since: mark, nanoseconds: lap)
         endReversedCaching(after: id)
         if options.replyMode != .on { keepOrDropReply(since: mark, in: &reply) }
     }

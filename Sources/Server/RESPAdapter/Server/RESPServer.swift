@@ -58,6 +58,7 @@ package final class RESPServer: Sendable {
             plain: bound(isTLS: false, isSentinel: true), tls: bound(isTLS: true, isSentinel: true))
         sentinelTasks = listeners.compactMap { $0.kind.sentinel?.follow(context) }
         context.tlsPort.store(tlsPort ?? 0, ordering: .relaxed)
+        context.published.clients = context.registry
         context.published.listener = LocalListener(
             boundTo: context.settings.host, port: port, tlsPort: tlsPort)
         context.port.store(port, ordering: .relaxed)

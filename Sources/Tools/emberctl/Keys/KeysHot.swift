@@ -43,19 +43,14 @@ struct KeysHot: ParsableCommand {
             let reads = key.reads_per_second
             let writes = key.writes_per_second
             table.add([
-                "\(rate(reads))", "\(rate(writes))",
+                "\(Format.rate(reads))", "\(Format.rate(writes))",
                 "\(Format.share(reads + writes, of: hot.commands_per_second))", "\(key.slot)",
                 key.name.text,
             ])
         }
-        let total = rate(hot.commands_per_second)
+        let total = Format.rate(hot.commands_per_second)
         let summary: StyledText =
             "Total: \(total) key commands per second\(scope), measured over \(window)."
         return table.lines + ["", summary]
-    }
-
-    private static func rate(_ perSecond: Double) -> String {
-        perSecond > 0 && perSecond < 0.5
-            ? "<1" : Format.count(Int(exactly: perSecond.rounded()) ?? .max)
     }
 }

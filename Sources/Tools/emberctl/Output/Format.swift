@@ -42,6 +42,12 @@ enum Format {
         "\(count(number)) \(noun)\(number == 1 ? "" : "s")"
     }
 
+    /// `1,234`, or `<1` for a small rate that is not 0.
+    static func rate(_ perSecond: Double) -> String {
+        perSecond > 0 && perSecond < 0.5
+            ? "<1" : count(Int(exactly: perSecond.rounded()) ?? .max)
+    }
+
     /// `512 B`, `1.5 MiB`.
     static func bytes(_ count: some BinaryInteger) -> String {
         guard count >= 1_024 else { return "\(count) B" }

@@ -53,7 +53,7 @@ enum Exchanges {
         + starts("addNode", "/v1/nodes", joinBody)
         + starts("bootstrapCluster", "/v1/cluster/bootstrap", manifest)
         + failovers + automation + migrations + imports + keyOperations + restores + setAside
-        + audit + tagged + spec + maintenances + archive
+        + clients + audit + tagged + spec + maintenances + archive
 
     /// The replies that every operation with a job has.
     private static func starts(

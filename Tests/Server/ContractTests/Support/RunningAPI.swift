@@ -31,6 +31,7 @@ struct RunningAPI: Sendable {
     ) async throws {
         let persistence = cluster.persistence
         let uploads = StubUploads()
+        cluster.published.clients = cluster.clients
         let service = ClusterService(
             control: cluster, keys: StubKeys(), replicas: StubReplicas(),
             persistence: persistence, imports: imports ?? uploads,

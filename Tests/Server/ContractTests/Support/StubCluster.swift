@@ -55,6 +55,7 @@ final class StubCluster: ControlPlane {
     let published: PublishedState
     let archive = StubArchive()
     let persistence = StubPersistence()
+    let clients = StubClients()
     private let selfID: NodeID
     private let state: Mutex<State>
     private let start = ContinuousClock.now

@@ -1,0 +1,107 @@
+// The questions about the Redis connections of a node. The node filters, groups, sorts and cuts
+// by itself, because it can have far more connections than an answer on the bus has room for.
+
+import EmberCluster
+
+/// Selects the connections that match all of its values.
+package struct ClientFilter: Hashable, Sendable {
+    /// Bytes of the longest name that `CLIENT SETNAME` accepts.
+    package static let textByteLimit = 1_024
+
+    /// As in `CLIENT ID`. Each node has its own numbers.
+    package var id: UInt64?
+    /// The client's `ip:port`.
+    package var address: String?
+    /// The client's IP address.
+    package var host: String?
+    /// An empty name selects the connections without one.
+    package var name: String?
+    package var user: String?
+    /// Subscribers, monitors and blocked clients are meant to be silent, so they never match.
+    package var idleMin: Duration?
+
+    package init() {}
+
+    /// Whether it is safe to close what it selects. An empty name does not count: most connections
+    /// have no name, and an unset variable in a script looks the same.
+    var isSpecific: Bool {
+        id != nil || address != nil || host != nil || user != nil || idleMin != nil
+            || name?.isEmpty == false
+    }
+
+    /// For the audit, which cuts long texts. So the name comes last.
+    var summary: String {
+        let fields: [(String, String?)] = [
+            ("id", id.map { "\($0)" }), ("address", address), ("host", host), ("user", user),
+            ("min_idle_ms", idleMin.map { "\($0.wholeMilliseconds)" }), ("name", name),
+        ]
+        return fields.compactMap { name, value in value.map { "\(name)=\($0)" } }
+            .joined(separator: " ")
+    }
+}
+
+/// Asks for the first connections, or groups of connections, in some order.
+package struct ClientQuery: Hashable, Sendable {
+    /// What the connections of a group have in common.
+    package enum Field: String, CaseIterable, Sendable {
+        case host, name, user
+    }
+
+    /// The highest value comes first.
+    package enum Order: String, CaseIterable, Sendable {
+        case commands, bytes, time, connections, idle, age
+
+        package func value(of usage: ClientUsage) -> Double {
+            switch self {
+            case .commands: usage.commandsPerSecond
+            case .bytes: usage.bytesPerSecond
+            case .time: usage.timeShare
+            case .connections: Double(usage.connectionCount)
+            case .idle: Double(usage.idleMilliseconds)
+            case .age: Double(usage.ageMilliseconds)
+            }
+        }
+    }
+
+    /// The most items of an answer. So many keys with the longest names fit into a question.
+    package static let countLimit = 200
+
+    package var filter: ClientFilter
+    /// Empty for single connections.
+    package var grouping: Set<Field>
+    package var order: Order
+    package var count: Int
+    /// If it is not empty, the answer has only these groups.
+    package var keys: [ClientGroup.Key] = []
+
+    package init(
+        _ filter: ClientFilter = ClientFilter(), groupedBy grouping: Set<Field> = [],
+        order: Order, count: Int
+    ) {
+        self.filter = filter
+        self.grouping = grouping
+        self.order = order
+        self.count = count
+    }
+
+    /// The first ``count`` of these groups. Among equal ones, the larger group comes first.
+    package func first(of groups: [ClientGroup.Key: ClientUsage]) -> [ClientGroup] {
+        groups.map { (value: order.value(of: $1), group: ClientGroup(key: $0, usage: $1)) }
+            .sorted { one, other in
+                guard one.value == other.value else { return one.value > other.value }
+                let difference = one.group.usage.connectionCount - other.group.usage.connectionCount
+                return difference == 0 ? one.group.key < other.group.key : difference > 0
+            }
+            .prefix(count).map(\.group)
+    }
+}
+
+/// The Redis connections of this node. Neither call waits for an I/O thread or for the keys, so
+/// both work while a slow command keeps the node busy.
+package protocol NodeClients: Sendable {
+    /// Takes some milliseconds with 10,000 connections.
+    func report(for query: ClientQuery) -> ClientReport
+
+    /// Returns when the connections are closed, or after ``ClosedClients/waitLimit``.
+    func close(_ filter: ClientFilter) async -> ClosedClients
+}
