@@ -57,7 +57,8 @@ export function failoverReason({ kind, failover, reason, created_by }) {
   return PLANNED_CAUSES[created_by.split(":")[0]] ?? "the failover was planned";
 }
 
-export function lossSummary({ lost_bytes, lost_bytes_accuracy: accuracy }) {
+export function lossSummary({ lost_bytes, lost_bytes_accuracy: accuracy, is_restarted_empty }) {
+  if (is_restarted_empty) return "restarted empty";
   if (lost_bytes === 0) return accuracy === "exact" ? "no writes lost" : "writes may be lost";
   if (accuracy === "estimate") return `about ${bytes(lost_bytes)} of writes may be lost`;
   return `${accuracy === "exact" ? "" : "at least "}${bytes(lost_bytes)} of writes lost`;
@@ -69,7 +70,15 @@ export const failoverCards = (operation) => [
   candidatesCard(operation.failover),
 ];
 
-function loss({ lost_bytes, lost_bytes_accuracy: accuracy, writes_kept_until: keptUntil }) {
+function loss(failover) {
+  const { lost_bytes, lost_bytes_accuracy: accuracy, writes_kept_until: keptUntil } = failover;
+  if (failover.is_restarted_empty) {
+    return notice(
+      "bad",
+      el("strong", "The shard restarted empty. "),
+      "The new primary had no data, so any keys that the shard had were lost.",
+    );
+  }
   if (lost_bytes === 0 && accuracy === "exact") {
     return notice(
       "good",

@@ -58,7 +58,7 @@ function recentFailover() {
   );
   if (!last) return null;
   return notice(
-    last.failover.lost_bytes > 0 ? "bad" : "info",
+    last.failover.lost_bytes > 0 || last.failover.is_restarted_empty ? "bad" : "info",
     ["Shard ", subjectLink(last.subject), " failed over at ", time(last.created_at)],
     ` (${failoverReason(last)}; ${lossSummary(last.failover)})`,
     others.length > 0 && `, after ${plural(others.length, "other failover")} within an hour`,

@@ -37,6 +37,7 @@
 //   31 health     lists of impairments, clock skews, cut links and client problems; missing when
 //                 all are empty
 //   32 planner    planner memory; missing when it is empty
+//   33 key origins missing before the first key
 
 private enum Section {
     static let topology: UInt8 = 1
@@ -63,6 +64,7 @@ private enum Section {
     static let archive: UInt8 = 29
     static let health: UInt8 = 31
     static let planner: UInt8 = 32
+    static let keyOrigins: UInt8 = 33
 }
 
 /// The sections that a snapshot may lack. They are written with their count, by ascending tags.
@@ -145,6 +147,9 @@ extension ClusterState {
         if archive != ArchiveState() { sections.add(Section.archive) { $0.value(archive) } }
         if automation.memory != PlannerMemory() {
             sections.add(Section.planner) { $0.value(automation.memory) }
+        }
+        if automation.keyOrigins != KeyOrigins() {
+            sections.add(Section.keyOrigins) { $0.value(automation.keyOrigins) }
         }
         jobRecords.addSections(to: &sections)
         for unknown in unknownSections { sections.add(unknown.tag) { $0.raw(unknown.bytes) } }
@@ -316,6 +321,8 @@ extension WireReader {
                 state.archive = try record("archive")
             case Section.planner:
                 state.automation.memory = try record("planner memory")
+            case Section.keyOrigins:
+                state.automation.keyOrigins = try record("key origins")
             case Section.spec:
                 try record("spec") { (reader) throws(WireError) in
                     state.automation.specRevision = try reader.counter("spec revision")

@@ -25,8 +25,8 @@ package struct ArchiveState: Hashable, Sendable {
     package static let writerLimit = 16
     /// Each snapshot carries them while the location is dead. One more, and the archive has a gap.
     package static let pendingLimit = 4_096
-    /// Far more than the findings that can be dismissed at one time.
-    package static let dismissedLimit = 64
+    /// More than the findings that can be dismissed at one time.
+    package static let dismissedLimit = EmptyRestart.countLimit + 64
     /// Of a restore point or a schedule.
     package static let nameByteLimit = 64
 

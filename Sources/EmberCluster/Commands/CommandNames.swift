@@ -44,6 +44,7 @@ extension ClusterCommand {
         case .automate(.resume): "resume"
         case .automate(.noteFailures): "record_failures"
         case .automate(.adaptLease): "adapt_lease"
+        case .automate(.reportKeys): "report_keys"
         case .automate(.skip): "skip_failover"
         case .automate(.acknowledge): "acknowledge_failover"
         case .automate(.specify(let spec)): spec == nil ? "delete_spec" : "set_spec"

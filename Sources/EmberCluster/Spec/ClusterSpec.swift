@@ -151,6 +151,7 @@ public struct AutomationState: Hashable, Sendable {
     package var memory = PlannerMemory()
     /// The schedules of backups, and the progress of the archive.
     package var archive = ArchiveState()
+    package var keyOrigins = KeyOrigins()
 
     /// Whether there is a spec, or one was removed.
     package var hasHadSpec: Bool { spec != nil || specRevision > 0 }

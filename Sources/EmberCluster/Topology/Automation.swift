@@ -129,6 +129,8 @@ public enum AutomationChange: Hashable, Sendable {
     /// Leases last this long from now on, within the limits ``ClusterSettings/leaseLength`` and
     /// ``ClusterSettings/leaseLengthMax``.
     case adaptLease(Duration)
+    /// A primary has got the first keys of its shard, or has begun without the former ones.
+    case reportKeys(KeyOriginReport)
 }
 
 extension ClusterState {
@@ -147,6 +149,7 @@ extension ClusterState {
         case .noteFailures(let nodes, let stopped, let time):
             noteFailures(of: nodes, stopped: stopped, at: time, index)
         case .adaptLease(let length): adaptLease(to: length, index)
+        case .reportKeys(let report): return note(report, index)
         case .skip(var skipped):
             guard let shard = shards[skipped.shard] else {
                 return .refused(.unknownShard(skipped.shard))

@@ -78,6 +78,10 @@ package struct ReplicationStatus: Hashable, Sendable {
     /// The history before it, and where it ended.
     package var formerID: String?
     package var formerEnd: UInt64 = 0
+    /// ``Shard/primarySince`` of the primary that writes the present history, and
+    /// ``KeyOriginReport/origin`` of this node's data. Both are 0 while the node has no whole copy.
+    package var historySince: Revision = 0
+    package var origin: Revision = 0
     /// The end of this node's replication stream, in bytes.
     package var offset: UInt64
     /// A replica that has everything up to this offset needs no full sync.

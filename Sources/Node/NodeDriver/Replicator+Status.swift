@@ -10,6 +10,12 @@ extension Replicator {
         status.historyID = store.histories?.current.replicationID
         status.formerID = store.histories?.former.last?.history.replicationID
         status.formerEnd = store.histories?.former.last?.end ?? 0
+        if let histories = store.histories {
+            let oldest = histories.former.first?.history ?? histories.current
+            status.historySince = histories.current.since
+            // The history of another shard may be numbered by the log of another cluster.
+            status.origin = oldest.shard == assignment.shard ? oldest.since : 0
+        }
         status.replicas = replicas.compactMap { replica($0, at: now) }
         if case .replica(let node) = assignment.role { status.primary = primary(node, at: now) }
         status.ended = ended.map {

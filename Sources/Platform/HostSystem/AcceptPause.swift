@@ -1,3 +1,4 @@
+import Glibc
 package import NIOCore
 import Synchronization
 
@@ -18,10 +19,16 @@ package final class AcceptPause: ChannelInboundHandler {
     private static let pause = TimeAmount.milliseconds(100)
 
     private let limit: Int
+    private let onShortage: () -> Void
     let openCount = Counter()
 
-    /// - Parameter limit: Maximum number of connections that are open at the same time.
-    package init(limit: Int = .max) { self.limit = limit }
+    /// - Parameters:
+    ///   - limit: Maximum number of connections that are open at the same time.
+    ///   - onShortage: Is called each time an accept fails for lack of descriptors.
+    package init(limit: Int = .max, onShortage: @escaping () -> Void = {}) {
+        self.limit = limit
+        self.onShortage = onShortage
+    }
 
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard openCount.value.load(ordering: .relaxed) < limit else {
@@ -36,6 +43,9 @@ package final class AcceptPause: ChannelInboundHandler {
     }
 
     package func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        if let code = (error as? IOError)?.errnoCode, [EMFILE, ENFILE].contains(code) {
+            onShortage()
+        }
         // An immediate retry would probably fail too, for any reason.
         let channel = context.channel
         channel.setOption(.autoRead, value: false).whenComplete { _ in

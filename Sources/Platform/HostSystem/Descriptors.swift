@@ -4,6 +4,8 @@ internal import Glibc
 package struct DescriptorBudget: Hashable, Sendable {
     /// Redis clients.
     package let clients: Int
+    /// Redis connections beyond ``clients``, for the cluster's own imports and restores.
+    package let reserve: Int
     /// HTTP connections.
     package let http: Int
     /// Streams that others open to the bus: one or two per node, and some from unknown senders.
@@ -21,7 +23,8 @@ package struct DescriptorBudget: Hashable, Sendable {
         // HTTP needs some more than its limit: for probes, and for connections that are still
         // closing.
         let spare = 8 + min(56, self.http / 4)
-        self.clients = max(1, min(clients, limit - own - bus - self.http - spare))
+        reserve = min(64, max(4, limit / 32))
+        self.clients = max(1, min(clients, limit - own - bus - self.http - spare - reserve))
     }
 
     /// Raises the soft limit of this process to the hard limit.
@@ -32,6 +35,7 @@ package struct DescriptorBudget: Hashable, Sendable {
         let kind = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
         guard getrlimit(kind, &limit) == 0 else { return 1_024 }
         let before = limit.rlim_cur
+        guard before < limit.rlim_max else { return Int(clamping: before) }
         limit.rlim_cur = limit.rlim_max
         let isRaised = setrlimit(kind, &limit) == 0
         return Int(clamping: isRaised ? limit.rlim_max : before)

@@ -19,8 +19,11 @@ extension FailoverDocument {
         guard let revision = state.failoverRevision(of: operation) else { return nil }
         if let record = state.failovers[revision] {
             self.init(record, state.failoverEstimates[revision])
+            let hadNoData = record.account.candidates.first.map { $0.position == nil } ?? false
+            is_restarted_empty = hadNoData || state.emptyRestarts[revision] != nil
         } else if let skipped = state.skippedFailovers[revision] {
             self.init(skipped)
+            is_restarted_empty = false
         } else {
             return nil
         }

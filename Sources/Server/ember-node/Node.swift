@@ -123,7 +123,17 @@ struct Node {
             Task { await service.resumeImports() }, Task { await service.runAutopilot() },
             Task { await service.runMaintenances() }, Task { await service.runArchive() },
             Task { await service.runUsageSampling() },
+            Task { [log] in await service.runKeyOriginReports { Self.warn(of: $0, log) } },
         ]
+    }
+
+    private static func warn(of restart: EmptyRestart, _ log: Logger) {
+        log.error(
+            """
+            this node's shard has restarted empty, and its former keys are lost; restore a backup, \
+            or dismiss the finding shard_restarted_empty
+            """,
+            metadata: ["shard_id": "\(restart.shard)", "slots": "\(restart.slots.count)"])
     }
 
     /// Where there is no plain port, the node's address already has the one with TLS.
@@ -253,8 +263,8 @@ struct Node {
         let limit = DescriptorBudget.raiseLimit()
         let clients = settings.resp.connectionLimit
         let http = settings.http.connectionLimit
-        let archive = settings.archive.location == nil ? 0 : S3Store.descriptorLimit
-        let budget = DescriptorBudget(limit: limit, clients: clients, http: http, archive: archive)
+        let budget = DescriptorBudget(
+            limit: limit, clients: clients, http: http, archive: archiveDescriptors)
         if budget.clients < clients || budget.http < http {
             log.warning(
                 "connection limits were reduced; raise the open file limit (ulimit -n)",
@@ -264,6 +274,10 @@ struct Node {
                 ])
         }
         return budget
+    }
+
+    private var archiveDescriptors: Int {
+        settings.archive.location == nil ? 0 : S3Store.descriptorLimit
     }
 
     private func httpSettings(_ descriptors: DescriptorBudget) -> ControlAPI.Settings {
@@ -310,7 +324,12 @@ struct Node {
         resp.tls = tlsListening(separatePort: settings.tlsPort)
         resp.sentinelPort = settings.sentinel.port.map(UInt16.init)
         resp.sentinelTLSPort = settings.sentinel.tlsPort.map(UInt16.init)
-        resp.connectionLimit = descriptors.clients
+        resp.reservedConnections = descriptors.reserve
+        resp.connectionCapacity = { [http = descriptors.http, archive = archiveDescriptors] in
+            let limit = DescriptorBudget.raiseLimit()
+            return DescriptorBudget(limit: limit, clients: .max, http: http, archive: archive)
+                .clients
+        }
         resp.replyByteLimit = max(1 << 20, resp.heldInputLimit)
         resp.leaseLength = settings.engine.leaseLength
         resp.version = Self.version

@@ -72,10 +72,16 @@ enum RESPMetrics {
 
     static func write(_ messages: MessageTotals, _ resp: RESPServer, to page: inout MetricsText) {
         page.gauge("ember_pubsub_clients", "Clients with subscriptions.", resp.subscribers)
-        page.counter(
-            "ember_pubsub_disconnections_total",
-            "Clients that were disconnected because they did not read their messages.",
-            resp.slowSubscribers)
+        page.family(
+            "ember_pubsub_disconnections_total", .counter,
+            """
+            Subscribers, tracking clients and monitors that the node has disconnected. The reason \
+            is buffer_limit, access_revoked or other.
+            """)
+        let disconnected = resp.disconnectedSubscribers
+        for reason in DisconnectReason.allCases {
+            page.sample(["reason": reason.rawValue], disconnected[reason, default: 0])
+        }
         page.counter(
             "ember_pubsub_forwarded_total",
             "Pub/sub messages queued for other nodes, counted once per node.",

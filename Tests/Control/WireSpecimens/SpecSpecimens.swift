@@ -29,7 +29,7 @@ extension Draw {
         let commands: [ClusterCommand] = [
             .automate(.specify(spec())), .automate(.specify(nil)),
             .automate(.noteFailures([node()], stopped: [node()], at: time())),
-            .automate(.adaptLease(leaseLength())),
+            .automate(.adaptLease(leaseLength())), .automate(.reportKeys(keyOriginReport())),
             .automate(.pause(pause(of: .autopilot))), .automate(.resume(.autopilot)),
             .describeNode(node(), labelled), .describeNode(node(), marked),
             .updateJob(jobID(), .maintenance(.grant(inSyncMembers(), at: time()))),
@@ -42,7 +42,17 @@ extension Draw {
         return commands + jobs.map { .createJob($0) }
     }
 
+    private mutating func keyOriginReport() -> KeyOriginReport {
+        KeyOriginReport(
+            of: shardID(), primarySince: counter(), origin: counter(), hasKeys: bool(), at: time())
+    }
+
     mutating func addSpec(to state: inout ClusterState) {
+        if bool() {
+            let restart = EmptyRestart(id: counter(), shard: shardID(), slots: .all, at: time())
+            state.automation.keyOrigins.emptyRestarts = OrderedTable([restart])
+            state.automation.keyOrigins.shards = OrderedTable([KeyOrigin(of: shardID(), counter())])
+        }
         state.automation.specRevision = max(1, counter())
         state.automation.spec = optional { $0.spec() }
         if bool() { state.automation.pauses[.autopilot] = pause(of: .autopilot) }

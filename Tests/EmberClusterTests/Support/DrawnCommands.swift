@@ -151,7 +151,14 @@ extension Draw {
                     AutomationPause(
                         .failover, reason: "r", createdBy: "t", createdAt: 0,
                         expiresAt: Int64(int(0...2)))))
-        case 1: return .automate(.resume(.failover))
+        case 1:
+            guard bool(), let shard = state.shards.first else {
+                return .automate(.resume(.failover))
+            }
+            let report = KeyOriginReport(
+                of: shard.id, primarySince: shard.primarySince, origin: Revision(int(0...3)),
+                hasKeys: bool(), at: 0)
+            return .automate(.reportKeys(report))
         case 2: return .automate(.acknowledge(state.failovers.last?.id ?? 7))
         case 3:
             return .describeNode(

@@ -171,9 +171,9 @@ import Testing
                 "CONFIG", "SET", "client-output-buffer-limit", "replica 1mb 0 0",
                 shows: "--replication-backlog-size")
         },
-        Proof(name: "maxclients", reported: "2") { node, _ in
-            let second = try await node.client()
-            try await second.run("PING")
+        Proof(name: "maxclients", setting: "3", reported: "3") { node, _ in
+            let others = [try await node.client(), try await node.client()]
+            for other in others { try await other.expect("PING", is: "+PONG\r\n") }
             #expect(try await node.client().reply().hasPrefix("-ERR max number of clients"))
         },
         Proof(name: "maxmemory-clients", reported: "20000") { _, client in

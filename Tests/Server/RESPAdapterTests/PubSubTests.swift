@@ -329,7 +329,7 @@ import Testing
                 try await client.expect("PUBLISH", "a", payload, begins: ":")
                 #expect(try await fast.reply().utf8.count > 400_000)
             }
-            #expect(node.server.slowSubscribers == 1)
+            #expect(node.server.disconnectedSubscribers == [.bufferLimit: 1])
             try await fast.expectInline("PING x", is: frame("pong x"))
         }
     }

@@ -56,8 +56,8 @@ import Testing
                 "CONFIG", "SET", "cluster-node-timeout", "2000", shows: "PATCH /v1/cluster/config"
             )
             try await client.expectInline(
-                "CONFIG SET maxclients 100",
-                begins: "-ERR CONFIG SET failed (possibly related to argument 'maxclients')")
+                "CONFIG SET tcp-backlog 100",
+                begins: "-ERR CONFIG SET failed (possibly related to argument 'tcp-backlog')")
             try await client.expectInline(
                 "CONFIG SET foo bar",
                 is: "-ERR Unknown option or number of arguments for CONFIG SET - 'foo'\r\n")

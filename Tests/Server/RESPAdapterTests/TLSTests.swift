@@ -237,8 +237,10 @@ import TransportSecurity
             node, _ in
             try await node.client().expect("PING", is: "+PONG\r\n")
             let tap = Tap()
-            try await connect(node, tap: tap).waitForClose()
-            #expect(tap.recordLengths == [])
+            let refused = try await connect(node, tap: tap)
+            try await refused.expect("PING", is: "-ERR max number of clients reached\r\n")
+            try await refused.waitForClose()
+            #expect(tap.recordLengths?.isEmpty == false)
             #expect(node.server.totals.connectionsRejected == 1)
         }
     }

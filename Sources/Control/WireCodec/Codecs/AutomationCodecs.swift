@@ -8,7 +8,7 @@ package import EmberCluster
 //                    u8 cause, 1 if acknowledged
 // Outage             shard, varint primary since, u8 kind, signed varint time
 // AutomationChange   u8 kind: 0 pause, 1 resume, 2 skip, 3 acknowledge, 4 report, 5 specify,
-//                    6 diagnose, 7 note failures, 8 adapt lease; then its subject
+//                    6 diagnose, 7 note failures, 8 adapt lease, 9 report keys; then its subject
 
 /// Text that names a client. A client's address is short.
 private let clientByteLimit = 4_096
@@ -133,6 +133,7 @@ extension AutomationChange: WireCodable {
         case .adaptLease(let length):
             writer.uint8(8)
             writer.leaseLength(length)
+        case .reportKeys(let report): writer.kind(9, report)
         }
     }
 
@@ -156,6 +157,7 @@ extension AutomationChange: WireCodable {
                 stopped: try reader.list("stopped nodes", limit: ClusterState.nodeLimit),
                 at: try reader.signedVarint("time"))
         case 8: self = .adaptLease(try reader.leaseLength())
+        case 9: self = .reportKeys(try reader.value())
         case let kind: throw reader.error("automation change", .unknownKind(UInt64(kind)))
         }
     }

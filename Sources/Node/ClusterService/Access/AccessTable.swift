@@ -74,6 +74,11 @@ package final class AccessTable: Sendable {
     /// Nil for the bootstrap token, and for one that has expired.
     package func token(withHash hash: SecretHash) -> Token? { tokens[hash] }
 
+    /// Whether only a member of this cluster can know the password.
+    package func isOfImport(password: [UInt8]) -> Bool {
+        importPasswords.contains(SecretHash(hashing: password))
+    }
+
     /// - Parameter name: The name in a client certificate that has been verified.
     package func login(certificateName name: String) -> Login? {
         byName[name].flatMap { Self.login($0, by: .certificate) }

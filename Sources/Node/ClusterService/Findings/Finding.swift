@@ -31,6 +31,10 @@ package struct Finding: Hashable, Sendable {
         /// A shard serves reads only, because its disk or its memory is full, or no replica is in
         /// sync.
         case writesRefused = "writes_refused"
+        /// The check `connections` of a node fails: the node refuses new Redis clients, because it
+        /// has reached `maxclients` or has no file descriptors left. It ends 15 seconds after the
+        /// node accepts clients again.
+        case clientsRejected = "clients_rejected"
         /// A shard has had too many failovers, and gets no other by itself for a time.
         case failoverBlocked = "failover_blocked"
         /// A member is suspect or dead, or has been stopped. Only `info` under a maintenance.
@@ -106,6 +110,10 @@ package struct Finding: Hashable, Sendable {
         /// ends when they have all been restored as of an earlier moment, when an admin dismisses
         /// it, or after a day.
         case slotsEmptied = "slots_emptied"
+        /// A shard that had keys got a primary without them, for example after a restart with
+        /// `--persistence none` when no replica could take over. It ends when the slots have been
+        /// restored as of an earlier moment, when an admin dismisses it, or after a day.
+        case shardRestartedEmpty = "shard_restarted_empty"
         /// A node has set aside keys or writes that no other node is known to hold. It ends when
         /// the entry is removed. At most four entries of a node are shown at a time. It also
         /// appears while a full or failing disk keeps a node from setting orphaned keys aside.
@@ -156,21 +164,22 @@ package struct Finding: Hashable, Sendable {
             [
                 .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .noCredentials,
                 .nodeCheckFailed, .mixedVersions, .reportsMissing, .leaseTooShort, .leaseAtRisk,
-                .dataSetAside, .certificateRejected,
+                .dataSetAside, .certificateRejected, .clientsRejected,
             ].contains(self)
         }
 
         /// Whether it is about a past loss of keys, which an admin may accept. Each such loss needs
         /// a subject of its own, because the log remembers the dismissed subjects.
         var isDismissible: Bool {
-            [.keysFlushed, .slotsEmptied, .restoreUnfinished].contains(self)
+            [.keysFlushed, .slotsEmptied, .shardRestartedEmpty, .restoreUnfinished].contains(self)
         }
 
         /// The severity of most findings with this code.
         package var severity: Severity {
             switch self {
             case .noLeader, .secondLeader, .slotsUnassigned, .slotsUnserved, .writesRefused,
-                .failoverBlocked, .notFormed, .certificateRejected, .archiveDiverged, .nodeSlow:
+                .failoverBlocked, .notFormed, .certificateRejected, .clientsRejected,
+                .archiveDiverged, .nodeSlow:
                 .critical
             case .nodeDown, .restoreUnfinished, .lowFailureTolerance, .noPromotableReplica,
                 .replicaBehind, .replicasMissing, .mixedTLS, .nodeImpaired, .specBlocked,
@@ -180,7 +189,8 @@ package struct Finding: Hashable, Sendable {
                 .clockSkew, .leaseTooShort, .leaseAtRisk, .leaseRaised, .domainDown,
                 .maintenanceExpired,
                 .archiveUnavailable, .archiveBehind, .archiveDamaged, .archiveMaintenanceFailed,
-                .backupFailed, .backupOverdue, .keysFlushed, .slotsEmptied, .dataSetAside:
+                .backupFailed, .backupOverdue, .keysFlushed, .slotsEmptied, .shardRestartedEmpty,
+                .dataSetAside:
                 .warning
             case .failoverPaused, .joining, .mixedVersions, .reportsMissing, .underMaintenance:
                 .info
@@ -202,7 +212,7 @@ package struct Finding: Hashable, Sendable {
     package let code: Code
     package var severity: Severity
     /// Its kind and its id, as in `shard:ID`. The other kinds are `cluster`, `node`, `slot`,
-    /// `schedule`, `operation`, `flush` and `loss`.
+    /// `schedule`, `operation`, `flush`, `loss` and `restart`.
     package let subject: String
     /// The same for as long as the finding lasts, and on every node.
     package var id: String

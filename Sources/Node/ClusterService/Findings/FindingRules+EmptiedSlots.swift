@@ -1,5 +1,6 @@
 // An operator who gives the slots of a lost shard to another one makes the cluster healthy again,
-// but without those keys. The audit remembers that, so that the restore is not forgotten.
+// but without those keys. The audit remembers that, so that the restore is not forgotten. A shard
+// whose primary has come back without its data is healthy and empty in the same way.
 
 import EmberCluster
 
@@ -34,5 +35,36 @@ extension FindingRules {
                     """,
                 recovery: .request(method: "GET", path: "/v1/archive"))
         }
+    }
+
+    /// Only the latest loss of each shard, so that a node which keeps restarting makes one finding.
+    var shardsRestartedEmpty: [Finding] {
+        let latest = Dictionary(state.emptyRestarts.map { ($0.shard, $0.id) }) { max($0, $1) }
+        return state.emptyRestarts.filter { restart in
+            latest[restart.shard] == restart.id && restart.time > wallTime - Self.lossMemory
+                && !restart.slots.subtracting(state.slotsRestored(afterLossAt: restart.time))
+                    .isEmpty
+        }.map(finding)
+    }
+
+    private func finding(about restart: EmptyRestart) -> Finding {
+        let lost =
+            state.hasDatabases ? "all its keys" : "the keys of its \(restart.slots.count) slots"
+        let recovery =
+            state.archive.isOn
+            ? """
+            restore the shard to the last restorable time before the restart, with on_conflict \
+            set to keep
+            """
+            : "restore a backup"
+        return Finding(
+            .shardRestartedEmpty, of: "restart:\(restart.id)", since: restart.time,
+            "shard \(restart.shard.short) has restarted empty, and has lost \(lost)",
+            remedy: """
+                to recover the keys, \(recovery); to accept the loss, dismiss this finding
+                """,
+            recovery: .request(
+                method: "GET",
+                path: state.archive.isOn ? "/v1/archive" : "/v1/shards"))
     }
 }

@@ -63,6 +63,7 @@ extension FindingRules {
             ).part(
                 of: primary.map { [(.memoryNearlyFull, $0)] } ?? refusal(.memoryFull, in: shard?.id)
             )
+        case .connections: return clientsRejected(by: node, since: since, evidence)
         case .certificate:
             return Finding(
                 .certificateExpiring, of: subject, since: since, evidence,
@@ -94,6 +95,19 @@ extension FindingRules {
             return finding.part(
                 of: [(.slotsUnserved, "shard:\(shard.id)")], adding: failure.message)
         }
+    }
+
+    /// No step of the remedy needs a Redis connection, because the node would refuse it.
+    private func clientsRejected(by node: NodeID, since: Int64, _ evidence: String) -> Finding {
+        Finding(
+            .clientsRejected, of: "node:\(node)", since: since, evidence,
+            remedy: """
+                find the application that holds the connections with 'emberctl clients --group \
+                address', and close them with 'emberctl clients close'; or allow more with \
+                'emberctl config set maxclients=COUNT'; if the open file limit is the cause, raise \
+                it with prlimit; none of this needs a restart
+                """,
+            .only(Self.showChecks(of: node)))
     }
 
     /// Whether a rule about the whole cluster reports the same.

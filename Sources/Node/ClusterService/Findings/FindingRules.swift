@@ -99,7 +99,8 @@ package struct FindingRules: Sendable {
         case .failoverDisabled: failoverDisabled
         case .keysFlushed: keysFlushed
         case .slotsEmptied: slotsEmptied
-        case .dataSetAside, .certificateRejected: failedChecks(code)
+        case .shardRestartedEmpty: shardsRestartedEmpty
+        case .dataSetAside, .certificateRejected, .clientsRejected: failedChecks(code)
         case .failoverPaused: failoverPaused
         case .joining: joining
         case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed:

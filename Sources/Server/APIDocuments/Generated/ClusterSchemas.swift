@@ -483,6 +483,9 @@ public struct FailoverDocument: Codable, Hashable, Sendable {
     /// watches it, reported its final offset. `estimate`: assumes that clients kept writing at
     /// their last rate until the primary stopped serving. `lower_bound`: more may have been lost.
     public var lost_bytes_accuracy: String
+    /// Beta. Whether the new primary began without any data, so that all keys of the shard were
+    /// lost, if it had any. `lost_bytes` does not count them.
+    public var is_restarted_empty: Bool
 
     package init(
         shard_id: String,
@@ -500,7 +503,8 @@ public struct FailoverDocument: Codable, Hashable, Sendable {
         lost_bytes: UInt64,
         writes_kept_until: String? = nil,
         is_acknowledged: Bool,
-        lost_bytes_accuracy: String
+        lost_bytes_accuracy: String,
+        is_restarted_empty: Bool
     ) {
         self.shard_id = shard_id
         self.skip_reason = skip_reason
@@ -518,6 +522,7 @@ public struct FailoverDocument: Codable, Hashable, Sendable {
         self.writes_kept_until = writes_kept_until
         self.is_acknowledged = is_acknowledged
         self.lost_bytes_accuracy = lost_bytes_accuracy
+        self.is_restarted_empty = is_restarted_empty
     }
 }
 
@@ -634,7 +639,7 @@ public struct FindingDocument: Codable, Hashable, Sendable {
     /// intentional or temporary.
     public var severity: String
     /// The affected object: `cluster:`, `node:`, `shard:`, `slot:`, `schedule:`, `flush:`,
-    /// `flushes:`, `loss:` or `operation:`, followed by its ID.
+    /// `flushes:`, `loss:`, `restart:` or `operation:`, followed by its ID.
     public var subject: String
     /// When the situation began, or if that is unknown, when the responding node first noticed it.
     public var started_at: String

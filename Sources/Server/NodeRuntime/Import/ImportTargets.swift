@@ -82,12 +82,13 @@ struct ImportTargets: Sendable {
         }
     }
 
-    /// A node without a secret refuses the login, and needs none.
+    /// A node without a secret refuses the login, and needs none. The greeting also gets the
+    /// connection into a node that has reached `maxclients`.
     private func open(_ address: ImportAddress) async throws(ImportError) -> Conversation {
         let conversation = try await Conversation.open(
             address, tls: security.toTarget(address), on: loop)
-        guard let login = routes().credentials?.request else { return conversation }
-        do throws(ImportError) { _ = try await conversation.replies(to: [login]) } catch {
+        let greeting = ImportGreeting.request(with: routes().credentials)
+        do throws(ImportError) { _ = try await conversation.replies(to: [greeting]) } catch {
             conversation.close()
             throw error
         }

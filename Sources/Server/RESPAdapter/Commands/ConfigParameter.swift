@@ -28,6 +28,8 @@ struct ConfigParameter: Sendable {
     let names: [StaticString]
     let kind: Kind
     let value: @Sendable (ServerContext) -> String
+    /// Why this node cannot put a valid value in force; nil if it can.
+    var obstacle: @Sendable (ServerContext, String) -> String? = { _, _ in nil }
 
     /// Only the hash of `requirepass` is kept. A tool that writes this back changes nothing.
     static let hiddenPassword = "(redacted)"
@@ -133,7 +135,7 @@ struct ConfigParameter: Sendable {
         .fixed("bind") { $0.settings.host },
         .outputBufferLimit,
         .fixed("client-query-buffer-limit") { "\($0.settings.queryBufferLimit)" },
-        .fixed("maxclients") { "\($0.settings.connectionLimit)" },
+        .maxClients,
         .fixed("maxmemory-clients") { "\($0.settings.totalHeldInputLimit)" },
         .fixed("port") { server in
             let port = server.port.load(ordering: .relaxed)

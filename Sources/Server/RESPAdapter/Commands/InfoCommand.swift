@@ -125,7 +125,7 @@ struct InfoCommand {
     private func writeClients(to info: inout InfoText) {
         info.section("Clients")
         info.field("connected_clients", server.registry.count)
-        info.field("maxclients", server.settings.connectionLimit)
+        info.field("maxclients", server.connectionLimit.inForce)
         info.field("client_query_buffer_limit", server.settings.queryBufferLimit)
         let statistics = server.statistics
         let now = NodeClock.now()

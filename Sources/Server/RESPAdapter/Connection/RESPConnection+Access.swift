@@ -208,7 +208,7 @@ extension RESPConnection {
             .recvAllocator,
             value: FixedSizeRecvByteBufferAllocator(capacity: Self.unauthenticatedReadSize))
         // Anonymous clients must not take the last connections, or nobody could log in.
-        let limit = server.settings.connectionLimit
+        let limit = server.connectionLimit.inForce
         let isCrowded = server.registry.count >= limit - limit / 10
         server.access.addUnauthenticated(info, limit: isCrowded ? limit / 2 : limit)?
             .close(promise: nil)

@@ -68,6 +68,7 @@ extension RESPConnection {
             """)
         write(context)
         backlog = ByteBuffer()
+        ending = .atBufferLimit
         inbound.close()
     }
 

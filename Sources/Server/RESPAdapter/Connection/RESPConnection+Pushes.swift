@@ -146,9 +146,25 @@ extension RESPConnection {
         }
     }
 
+    /// Counts a closed connection that may have missed pushes, unless its client has ended it.
+    /// Every connection passes here, so a new way to close one cannot be forgotten.
+    func countDisconnection() {
+        let expectsPushes = info.details.withLock {
+            $0.subscriptions != SubscriptionCounts() || $0.tracking != nil || $0.isMonitor
+        }
+        guard expectsPushes else { return }
+        let reason: DisconnectReason
+        switch ending {
+        case .byClient: return
+        case .atBufferLimit: reason = .bufferLimit
+        case nil where lastCommand == .quit: return
+        case nil: reason = access.isRevoked ? .accessRevoked : .other
+        }
+        server.pushLimits.disconnections.withLock { $0[reason, default: 0] += 1 }
+    }
+
     private func cutOffReader(unread: Int) {
         inbound.close()
-        server.pushLimits.disconnections.wrappingAdd(1, ordering: .relaxed)
         warnOfClose(
             "connection closed: the client is not reading its pub/sub or push messages",
             ["unread_bytes": unread])

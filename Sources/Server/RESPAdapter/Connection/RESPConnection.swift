@@ -25,6 +25,11 @@ final class RESPConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
+    enum Ending {
+        case byClient
+        case atBufferLimit
+    }
+
     /// How long the requests of one client are executed before others have their turn. Lower: more
     /// turns for a long pipeline, each with its own writes to the disk, the replicas and the
     /// client. Higher: others wait longer.
@@ -69,6 +74,8 @@ final class RESPConnection: ChannelInboundHandler {
     var waiter: Unmanaged<Waiter>?
     /// Closes an unauthenticated connection. Nil for all others, and during a TLS handshake.
     var loginDeadline: Scheduled<Void>?
+    /// The first known reason for the end of the connection.
+    var ending: Ending?
 
     init(_ server: ServerContext, info: ClientInfo, thread: IOThread) {
         self.server = server
@@ -103,6 +110,7 @@ final class RESPConnection: ChannelInboundHandler {
 
     func handlerRemoved(context: ChannelHandlerContext) {
         self.context = nil
+        countDisconnection()
         if outbound.hasHeldReplies { thread.held.endDelegation() }
         blocked.task?.cancel()
         releaseWaiter()
@@ -174,7 +182,10 @@ final class RESPConnection: ChannelInboundHandler {
         guard isInputClosed || event is ServerStopping else {
             return context.fireUserInboundEventTriggered(event)
         }
-        if isInputClosed { dropRequestsAwaitingLease(context) }
+        if isInputClosed {
+            ending = ending ?? .byClient
+            dropRequestsAwaitingLease(context)
+        }
         drain(context, isInputClosed: isInputClosed)
         if isInputClosed { endWaits(context) }
     }
@@ -195,6 +206,7 @@ final class RESPConnection: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        ending = ending ?? .byClient
         // A reset by the peer, mostly: nothing that an operator could act on.
         server.logger.debug(
             "connection failed",
@@ -293,8 +305,9 @@ final class RESPConnection: ChannelInboundHandler {
         thread.waits.resumeLater(self)
     }
 
-    /// Logs why this node closes the connection, with the sizes that have led to it.
+    /// Logs that this node closes the connection at a limit, with the sizes that have led to it.
     func warnOfClose(_ message: Logger.Message, _ byteCounts: [String: Int]) {
+        ending = .atBufferLimit
         var metadata: Logger.Metadata = byteCounts.mapValues { .stringConvertible($0) }
         metadata["client"] = "\(info.address)"
         metadata["name"] = "\(info.details.withLock { $0.name })"

@@ -2,6 +2,16 @@ import EmberCluster
 import HostSystem
 import Synchronization
 
+/// Why the node has closed the connection of a client that receives pushes.
+package enum DisconnectReason: String, CaseIterable, Sendable {
+    /// The client's own buffers, or those of all clients, have reached a limit.
+    case bufferLimit = "buffer_limit"
+    /// Its user has lost the login, or the right to a subscription.
+    case accessRevoked = "access_revoked"
+    /// For example `CLIENT KILL`, a protocol error, or a change of this node's role.
+    case other
+}
+
 /// The limits of pushes that clients have not read. A client above one is disconnected.
 final class PushLimits: Sendable {
     /// `client-output-buffer-limit pubsub`, with the defaults of Redis. Zero turns a limit off.
@@ -11,8 +21,8 @@ final class PushLimits: Sendable {
     let softSeconds = Atomic<Int>(60)
     /// Bytes in all ``PushBuffer``s that are not small.
     let bufferedBytes = Atomic<Int>(0)
-    /// Clients that were disconnected at a limit since the start.
-    let disconnections = Atomic<Int>(0)
+    /// Receivers of pushes that this node has disconnected since the start.
+    let disconnections = Mutex<[DisconnectReason: Int]>([:])
     /// Nanoseconds on the lease clock; 0 without a congestion.
     private let congestionEnd = Atomic<Int64>(0)
     let ownLimit: Int

@@ -96,8 +96,9 @@ final class ClusterParameters: Sendable {
             let own = row?.value(server) ?? "unknown"
             // An earlier release may have logged a value that has another form here.
             if case .variable(let parse, _)? = row?.kind, (try? parse(value)) == own { return nil }
-            return own == value
-                ? nil : "\(name) is '\(own)' on this node but '\(value)' cluster-wide"
+            guard own != value else { return nil }
+            let reason = row?.obstacle(server, value).map { ", because \($0)" } ?? ""
+            return "\(name) is '\(own)' on this node but '\(value)' cluster-wide\(reason)"
         }
         let message = differences.joined(separator: "; ")
         server.published.report(

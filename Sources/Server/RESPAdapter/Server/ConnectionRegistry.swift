@@ -13,10 +13,7 @@ final class ConnectionRegistry: Sendable {
         var whenEmpty: [CheckedContinuation<Void, Never>] = []
     }
 
-    private let limit: Int
     private let state = Mutex(State())
-
-    init(limit: Int) { self.limit = limit }
 
     var count: Int { state.withLock { $0.clients.count } }
 
@@ -32,12 +29,12 @@ final class ConnectionRegistry: Sendable {
 
     /// Nil when the server is full or stopping.
     ///
-    /// - Parameter isReplacing: The caller closes another connection, so the limit does not count.
+    /// - Parameter limit: The most connections that may be open with this one.
     func admit(
-        _ channel: any Channel, of kind: PortKind, at now: Instant, isReplacing: Bool = false
+        _ channel: any Channel, of kind: PortKind, at now: Instant, limit: Int = .max
     ) -> ClientInfo? {
         state.withLock { state in
-            guard isReplacing || state.clients.count < limit, !state.isStopping else { return nil }
+            guard state.clients.count < limit, !state.isStopping else { return nil }
             state.lastID += 1
             let info = ClientInfo(id: state.lastID, channel: channel, kind: kind, at: now)
             state.clients[info.id] = info

@@ -28,6 +28,7 @@ package final class RESPServer: Sendable {
     /// Each makes one Sentinel port follow the view.
     private let sentinelTasks: [Task<Void, Never>]
     private let latencyWatch: Task<Void, Never>
+    private let connectionWatch: Task<Void, Never>
     private let isStopped = Mutex(false)
     /// The port it listens on; the plain one if there are two.
     package let port: UInt16
@@ -45,6 +46,7 @@ package final class RESPServer: Sendable {
         self.listeners = listeners.map(\.channel)
         upkeep = StoreUpkeep(context, on: group.next())
         latencyWatch = Task { await LatencyWatch.run(context) }
+        connectionWatch = Task { await context.watchConnections() }
         context.defragmenter.start()
         context.access.start(notifying: context.registry, on: group.next())
         func bound(isTLS: Bool, isSentinel: Bool = false) -> UInt16? {
@@ -124,7 +126,7 @@ package final class RESPServer: Sendable {
     package var unreadByteCount: Int { context.memory.unreadBytes.load(ordering: .relaxed) }
 
     /// The most connections that the server takes.
-    package var connectionLimit: Int { context.settings.connectionLimit }
+    package var connectionLimit: Int { context.connectionLimit.inForce }
 
     /// Connections that wait in a blocking command, or for the end of `CLIENT PAUSE`.
     package var blockedConnections: Int { context.statistics.waitingClients }
@@ -155,8 +157,10 @@ package final class RESPServer: Sendable {
     /// Connections with subscriptions.
     package var subscribers: Int { context.broker.clientCount.load(ordering: .relaxed) }
 
-    /// Clients that were disconnected since the start, because they did not read their pushes.
-    package var slowSubscribers: Int { context.pushLimits.disconnections.load(ordering: .relaxed) }
+    /// Clients that the node has disconnected since the start while they expected pushes.
+    package var disconnectedSubscribers: [DisconnectReason: Int] {
+        context.pushLimits.disconnections.withLock { $0 }
+    }
 
     /// Whether `CLIENT PAUSE` holds commands back.
     package var isPaused: Bool { context.pause.scope(at: NodeClock.now()) != nil }
@@ -187,6 +191,7 @@ package final class RESPServer: Sendable {
         guard isFirst else { return }
         upkeep.cancel()
         latencyWatch.cancel()
+        connectionWatch.cancel()
         for task in sentinelTasks { task.cancel() }
         context.defragmenter.stop()
         context.access.stop()
@@ -237,7 +242,10 @@ package final class RESPServer: Sendable {
             .serverChannelOption(.autoRead, value: context.settings.acceptsAtOnce)
             .serverChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(AcceptPause())
+                    let handler = AcceptPause {
+                        context.connectionLimit.failedAccepts.wrappingAdd(1, ordering: .relaxed)
+                    }
+                    try channel.pipeline.syncOperations.addHandler(handler)
                 }
             }
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
@@ -277,7 +285,7 @@ package final class RESPServer: Sendable {
         statistics.connectionsReceived.wrappingAdd(1, ordering: .relaxed)
         let pipeline = channel.pipeline.syncOperations
         if kind.sentinel?.refusesClients(of: context) == true {
-            return try pipeline.addHandler(RefusedConnection(error: nil))
+            return try pipeline.addHandler(RefusedConnection())
         }
         if let tls = kind.tls {
             try pipeline.addHandler(
@@ -288,21 +296,18 @@ package final class RESPServer: Sendable {
         }
         let registry = context.registry
         let now = NodeClock.now()
-        var info = registry.admit(channel, of: kind, at: now)
+        var info = registry.admit(
+            channel, of: kind, at: now, limit: context.connectionLimit.inForce)
         // Nobody is refused while an anonymous client holds a connection.
         if info == nil, let unauthenticated = context.access.removeOldestUnauthenticated() {
-            info = registry.admit(channel, of: kind, at: now, isReplacing: true)
+            info = registry.admit(channel, of: kind, at: now)
             unauthenticated.close(promise: nil)
         }
-        if let info {
-            context.keepAlive.apply(to: channel)
-            try pipeline.addHandler(RESPConnection(context, info: info, thread: thread))
-        } else {
-            statistics.connectionsRejected.wrappingAdd(1, ordering: .relaxed)
-            // With TLS the error would wait for a handshake, with a descriptor above the limit.
-            let error = kind.tls == nil ? "ERR max number of clients reached" : nil
-            try pipeline.addHandler(RefusedConnection(error: error))
+        guard let info else {
+            return try pipeline.addHandler(SurplusConnection(context, thread: thread, kind: kind))
         }
+        context.keepAlive.apply(to: channel)
+        try pipeline.addHandler(RESPConnection(context, info: info, thread: thread))
     }
 }
 
@@ -319,23 +324,11 @@ package struct RESPServerError: ListenError, CustomStringConvertible {
     package var isPortBusy = false
 }
 
-/// Closes a connection at once, after an error if there is one.
+/// Closes a connection at once.
 private final class RefusedConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
-    typealias OutboundOut = ByteBuffer
 
-    private let error: String?
-
-    init(error: String?) { self.error = error }
-
-    func channelActive(context: ChannelHandlerContext) {
-        guard let error else { return context.close(promise: nil) }
-        let text = ByteBuffer(string: "-\(error)\r\n")
-        let channel = context.channel
-        let written = context.eventLoop.makePromise(of: Void.self)
-        written.futureResult.whenComplete { _ in channel.close(promise: nil) }
-        context.writeAndFlush(Self.wrapOutboundOut(text), promise: written)
-    }
+    func channelActive(context: ChannelHandlerContext) { context.close(promise: nil) }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {}
 }

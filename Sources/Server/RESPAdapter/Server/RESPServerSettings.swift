@@ -25,6 +25,15 @@ package struct RESPServerSettings: Sendable {
     /// Open connections. Lower: clients are turned away with Redis' `max number of clients` error.
     /// Higher: a descriptor and a few hundred bytes each.
     package var connectionLimit = 10_000
+    /// The most connections that the open file limit allows now. `maxclients` never exceeds it.
+    package var connectionCapacity: @Sendable () -> Int = { .max }
+    /// Connections beyond the limit, for the cluster's own imports and restores. Lower: a storm of
+    /// refused clients may displace those before they have logged in. Higher: a descriptor each.
+    package var reservedConnections = 64
+    /// The check `connections` recovers after so long without a refusal. Lower: it flaps while
+    /// clients retry. Higher: the operator waits longer to see that a remedy has worked.
+    package var refusalMemory = Duration.seconds(15)
+    package static let connectionLimitMax = 1_000_000
     /// `SHUTDOWN` calls this. It begins the graceful stop of the node, and returns at once.
     package var stopNode: @Sendable () -> Void = {}
     /// The limits for the memory that one request may take.

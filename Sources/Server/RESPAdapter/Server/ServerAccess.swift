@@ -88,6 +88,8 @@ final class ServerAccess: Sendable {
 
     // MARK: Connections without a login
 
+    var unauthenticatedCount: Int { unauthenticated.withLock { $0.count } }
+
     /// - Parameter limit: How many such connections there may be now.
     /// - Returns: The oldest one, if it must make room.
     func addUnauthenticated(_ info: ClientInfo, limit: Int) -> (any Channel)? {

@@ -25,7 +25,9 @@ final class ServerContext: Sendable {
     /// Nil when the keys are in memory only.
     let persistence: (any KeyPersistence)?
     let logger: Logger
-    let registry: ConnectionRegistry
+    let registry = ConnectionRegistry()
+    let connectionLimit: ConnectionLimit
+    let reserve: ConnectionReserve
     let access: ServerAccess
     let statistics = ServerStatistics()
     let slowLog: SlowLog
@@ -71,7 +73,8 @@ final class ServerContext: Sendable {
         pushLimits = PushLimits(settings)
         broker = Broker(service.published.serving.messages, limits: pushLimits, logger: logger)
         access = ServerAccess(service.published.access)
-        registry = ConnectionRegistry(limit: settings.connectionLimit)
+        connectionLimit = ConnectionLimit(settings)
+        reserve = ConnectionReserve(size: settings.reservedConnections)
     }
 
     var scripts: ScriptRegistry { serving.scripts }

@@ -198,7 +198,8 @@ extension Setting {
                 "io-threads", \.resp.threads, .number(1...64),
                 help: "number of threads that serve Redis clients"),
             Setting(
-                "max-clients", \.resp.connectionLimit, .number(1...1_000_000),
+                "max-clients", \.resp.connectionLimit,
+                .number(1...RESPServerSettings.connectionLimitMax),
                 help: """
                     maximum number of Redis connections; reduced if the open file limit is too \
                     low

@@ -70,6 +70,7 @@ extension FailoverDocument: OperationText {
     }
 
     private var loss: String {
+        if is_restarted_empty == true { return "the shard restarted empty, and any keys were lost" }
         let amount = Format.bytes(lost_bytes)
         return switch LossAccuracy(rawValue: lost_bytes_accuracy) {
         case .exact?: lost_bytes == 0 ? "no write was lost" : "\(amount) of writes were lost"

@@ -73,6 +73,10 @@ struct Provocation {
             .archiveMaintenanceFailed, .backupFailed, .backupOverdue:
             return (troubleArchive(code) ?? whole, code == .archiveDiverged)
         case .keysFlushed, .slotsEmptied, .dataSetAside: return (loseKeys(code), true)
+        case .shardRestartedEmpty: return (restartEmpty(), true)
+        case .clientsRejected:
+            fail(["connections"], for: 0)
+            return (peer, false)
         case .openSlot: return (openSlot(), false)
         case .failoverDisabled, .failoverPaused:
             stopFailovers()
@@ -107,6 +111,21 @@ struct Provocation {
     private func loseKeys(_ code: Finding.Code) -> String {
         if code == .dataSetAside { return setDataAside() }
         return code == .keysFlushed ? Exchanges.flushKeys(cluster) : Exchanges.emptySlots(cluster)
+    }
+
+    /// The first shard has keys, and then a primary whose data begins with its failover.
+    private func restartEmpty() -> String {
+        func report(hasKeys: Bool) -> Revision {
+            let since = state.shards[shards[0]]?.primarySince ?? 0
+            let report = KeyOriginReport(
+                of: shards[0], primarySince: since, origin: since, hasKeys: hasKeys,
+                at: StubCluster.created)
+            cluster.apply(.automate(.reportKeys(report)))
+            return since
+        }
+        _ = report(hasKeys: true)
+        failOver()
+        return "restart:\(report(hasKeys: false))"
     }
 
     private func setDataAside() -> String {

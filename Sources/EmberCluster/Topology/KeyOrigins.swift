@@ -1,0 +1,105 @@
+// A primary that restarts without its data looks like one that never had any, and no other node
+// may be left that knows better. So the log remembers which shards have had keys.
+
+/// What a primary knows about the origin of its data.
+public struct KeyOriginReport: Hashable, Sendable {
+    /// The shard of the primary.
+    public let shard: ShardID
+    /// ``Shard/primarySince`` of the primary. If the shard has another one by now, the report is
+    /// ignored.
+    public let primarySince: Revision
+    /// ``Shard/primarySince`` of the primary that began this data with an empty store; 0 if the
+    /// data is older than the shard. Failovers and restarts that keep the data do not change it.
+    public let origin: Revision
+    /// Whether the store has keys now.
+    public let hasKeys: Bool
+    /// Wall-clock milliseconds since 1970, as the primary read them.
+    public let time: Int64
+
+    /// Creates the report for ``AutomationChange/reportKeys(_:)``.
+    public init(
+        of shard: ShardID, primarySince: Revision, origin: Revision, hasKeys: Bool, at time: Int64
+    ) {
+        self.shard = shard
+        self.primarySince = primarySince
+        self.origin = origin
+        self.hasKeys = hasKeys
+        self.time = time
+    }
+}
+
+/// A shard has had keys.
+package struct KeyOrigin: Identifiable, Hashable, Sendable {
+    package let id: ShardID
+    /// See ``KeyOriginReport/origin``.
+    package let origin: Revision
+
+    package init(of shard: ShardID, _ origin: Revision) {
+        id = shard
+        self.origin = origin
+    }
+}
+
+/// A shard that had keys has got a primary without them.
+package struct EmptyRestart: Identifiable, Hashable, Sendable {
+    /// The origin of the new data. It is also the id of the failover, if there was one.
+    package let id: Revision
+    package let shard: ShardID
+    /// The slots that the shard had.
+    package let slots: SlotSet
+    /// When the primary reported it, in wall-clock milliseconds since 1970.
+    package let time: Int64
+
+    /// The number of records that the log keeps. All shards may restart at once.
+    package static let countLimit = 256
+
+    package init(id: Revision, shard: ShardID, slots: SlotSet, at time: Int64) {
+        self.id = id
+        self.shard = shard
+        self.slots = slots
+        self.time = time
+    }
+}
+
+/// The shards that have had keys, and those that have lost them all.
+package struct KeyOrigins: Hashable, Sendable {
+    package var shards = OrderedTable<KeyOrigin>()
+    package var emptyRestarts = OrderedTable<EmptyRestart>()
+
+    package init() {}
+}
+
+extension ClusterState {
+    /// The primaries that began without the keys of their shard, oldest first.
+    package var emptyRestarts: OrderedTable<EmptyRestart> { automation.keyOrigins.emptyRestarts }
+
+    /// The origins as they would be after the report. A primary reports only what changes them.
+    package func keyOrigins(after report: KeyOriginReport) -> KeyOrigins {
+        var origins = automation.keyOrigins
+        guard shards[report.shard]?.primarySince == report.primarySince else { return origins }
+        let known = origins.shards[report.shard]?.origin
+        guard known != report.origin else { return origins }
+        // A failover to a replica with the older data has brought the keys back.
+        origins.emptyRestarts.removeAll { $0.shard == report.shard && $0.id > report.origin }
+        let owned = slots.slots(of: report.shard)
+        if let known, known < report.origin, !owned.isEmpty {
+            origins.emptyRestarts.insert(
+                EmptyRestart(id: report.origin, shard: report.shard, slots: owned, at: report.time),
+                keepingLast: EmptyRestart.countLimit)
+        }
+        origins.shards[report.shard] =
+            report.hasKeys ? KeyOrigin(of: report.shard, report.origin) : nil
+        return origins
+    }
+
+    mutating func note(_ report: KeyOriginReport, _ index: Revision) -> ApplyOutcome {
+        var origins = keyOrigins(after: report)
+        guard origins != automation.keyOrigins else { return .unchanged }
+        // Every node must hear of a loss. The first key of a shard must not move the revision, or
+        // a client's write would make an operator's `If-Match` fail.
+        if origins.emptyRestarts != emptyRestarts { revision = index }
+        origins.shards.removeAll { shards[$0.id] == nil }
+        automation.keyOrigins = origins
+        return .changed
+    }
+}
