@@ -58,6 +58,12 @@ extension RealProcesses {
                     "clients_rejected", at: nodes[1].client, saying: "maxclients (20)")
                 let found = try await finding("clients_rejected", at: nodes[2].client)
                 #expect(found?["severity"].string == "critical")
+                try await eventually("the cluster is not healthy") {
+                    try await nodes[2].client.get("/v1/cluster").json["health"].string == "degraded"
+                }
+                let leak = try #require(found?["requests"][0]["path"].string)
+                let groups = try await nodes[1].client.get(leak).json["groups"]
+                #expect(groups[0]["connection_count"].int == held.count)
                 for _ in 0..<50 { #expect(try fill(nodes[0].client).isEmpty) }
 
                 try await setLimit(40, at: nodes[1].client)

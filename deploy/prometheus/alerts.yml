@@ -444,15 +444,17 @@ groups:
             Check that the archive volume is mounted. If it is, check --archive-url, stop any copy
             of the cluster, and POST /v1/archive/reset.
 
+      # The check fails for 15 seconds after each refusal, so a single burst pages nobody.
       - alert: ClientsRejected
-        expr: increase(ember_resp_connections_rejected_total[5m]) > 0
-        labels: { severity: ticket }
+        expr: ember_node_check_ok{check="connections"} == 0
+        for: 1m
+        labels: { severity: page }
         annotations:
           runbook_url: deploy/docs/runbooks.md#clientsrejected
-          summary: "{{ $labels.instance }} has refused {{ $value }} Redis clients"
+          summary: "{{ $labels.instance }} is refusing new Redis clients"
           action: >-
-            Raise --max-clients and the limit of file descriptors, or look for a client that leaks
-            connections.
+            Look for a leak with emberctl clients --sort connections, or raise the limit with
+            emberctl config set maxclients=COUNT.
       # Probes do not count: a replica answers /role/primary with 503.
       - alert: ApiFailing
         expr: >

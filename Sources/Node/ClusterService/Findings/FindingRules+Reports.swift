@@ -99,15 +99,15 @@ extension FindingRules {
 
     /// No step of the remedy needs a Redis connection, because the node would refuse it.
     private func clientsRejected(by node: NodeID, since: Int64, _ evidence: String) -> Finding {
-        Finding(
+        let query = "node_id=\(node)&group_by=host,name&order_by=connections"
+        return Finding(
             .clientsRejected, of: "node:\(node)", since: since, evidence,
             remedy: """
-                find the application that holds the connections with 'emberctl clients --group \
-                address', and close them with 'emberctl clients close'; or allow more with \
-                'emberctl config set maxclients=COUNT'; if the open file limit is the cause, raise \
-                it with prlimit; none of this needs a restart
+                find who holds the connections with 'emberctl clients --sort connections', and \
+                close them with 'emberctl clients close'; or allow more with 'emberctl config set \
+                maxclients=COUNT'; if the open file limit is the cause, raise it with prlimit
                 """,
-            .only(Self.showChecks(of: node)))
+            .only(.request(method: "GET", path: "/v1/clients?\(query)")))
     }
 
     /// Whether a rule about the whole cluster reports the same.

@@ -202,7 +202,7 @@ extension Setting {
                 .number(1...RESPServerSettings.connectionLimitMax),
                 help: """
                     maximum number of Redis connections; reduced if the open file limit is too \
-                    low
+                    low; CONFIG SET maxclients changes it until the next start
                     """),
             Setting(
                 "tcp-backlog", \.resp.backlog, .number(1...65_535),
