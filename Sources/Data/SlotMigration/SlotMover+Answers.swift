@@ -7,7 +7,7 @@ extension SlotMover {
     package func answer(to question: PrimaryQuestion, about slots: SlotSet) -> PrimaryAnswer {
         switch question {
         case .weights(let measure): .weights(store.keyspace.weights(of: slots, by: measure))
-        case .statistics: .statistics(SlotStatistics.list(slots, load: store.keyspace.load))
+        case .statistics: .statistics(store.keyspace.statistics(of: slots))
         case .moves:
             .moves(
                 assignment.map {

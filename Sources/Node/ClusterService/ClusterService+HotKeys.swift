@@ -3,7 +3,7 @@
 
 package import ClusterEngine
 @_spi(Mutants) package import EmberCluster
-import Keyspace
+package import Keyspace
 
 /// The commands of clients during a measurement, for each second.
 package struct KeyRates: Equatable, Sendable {
@@ -13,12 +13,22 @@ package struct KeyRates: Equatable, Sendable {
         package let slot: HashSlot
         package fileprivate(set) var reads: Double
         package fileprivate(set) var writes: Double
+        /// Of requests and replies.
+        package fileprivate(set) var bytes: Double
+        /// The nodes that have reported it. Empty in the answer of one node.
+        package fileprivate(set) var nodes: [NodeID] = []
 
-        package init(_ name: KeyName, slot: HashSlot, reads: Double, writes: Double) {
+        package init(_ name: KeyName, slot: HashSlot, reads: Double, writes: Double, bytes: Double)
+        {
             self.name = name
             self.slot = slot
             self.reads = reads
             self.writes = writes
+            self.bytes = bytes
+        }
+
+        fileprivate func rate(of order: HotKeyOrder) -> Double {
+            order == .bytes ? bytes : reads + writes
         }
     }
 
@@ -30,18 +40,23 @@ package struct KeyRates: Equatable, Sendable {
 
     /// All commands on keys.
     package fileprivate(set) var commands: Double
+    /// Of their requests and replies.
+    package fileprivate(set) var bytes: Double
     /// The hottest first.
     package fileprivate(set) var keys: [Key]
 
-    package init(commands: Double, keys: [Key]) {
+    package init(commands: Double, bytes: Double, keys: [Key]) {
         self.commands = commands
+        self.bytes = bytes
         self.keys = keys
     }
 
-    /// Adds the measurement of another node. The keys are out of order then.
-    fileprivate mutating func add(_ other: KeyRates) {
+    /// Adds the measurement of a node. The keys are out of order then.
+    fileprivate mutating func add(_ other: KeyRates, of node: NodeID) {
         commands += other.commands
-        for key in other.keys {
+        bytes += other.bytes
+        for var key in other.keys {
+            key.nodes = [node]
             guard let index = keys.firstIndex(where: { $0.slot == key.slot && $0.name == key.name })
             else {
                 keys.append(key)
@@ -50,62 +65,81 @@ package struct KeyRates: Equatable, Sendable {
             if Mutant.hotKeysNotSummed.isPlanted { continue }
             keys[index].reads += key.reads
             keys[index].writes += key.writes
+            keys[index].bytes += key.bytes
+            keys[index].nodes += key.nodes
         }
     }
 }
 
 extension ClusterService {
-    /// Samples the commands of all members for a while.
+    /// How long a measurement waits for the partitions, at its start and at its end. Both waits
+    /// together are shorter than the timeout of the question.
+    private static let samplerTimeout = Duration.milliseconds(1_400)
+
+    /// Samples the commands of all members for a while. The result has the names of keys; see
+    /// ``mayReadKeys``.
     ///
     /// - Parameter database: Nil in the keyspace `slots`.
-    /// - Returns: The sum, with up to `count` keys; and the members that it lacks, ascending.
-    /// - Throws: ``ClusterError/notReady(_:)`` if this node cannot measure now.
+    /// - Returns: The sum, with up to `count` keys; and the members that it lacks, ascending. This
+    ///   node can be one of them.
     package func hotKeys(
-        of database: Database? = nil, for window: Duration, count: Int, in view: ClusterView
-    ) async throws(ClusterError) -> (rates: KeyRates, unreported: [NodeID]) {
-        let others = view.state.nodes.map(\.id).filter { $0 != view.selfID }
-        let question = NodeQuestion.hotKeys(window: window, database: database)
-        async let surveyed = survey(question, of: others, in: view, width: .max)
-        var sum = try await measureHotKeys(of: database, for: window)
-        let answers = await surveyed
+        of database: Database? = nil, by order: HotKeyOrder = .requests, for window: Duration,
+        count: Int, in view: ClusterView
+    ) async -> (rates: KeyRates, unreported: [NodeID]) {
+        let nodes = view.state.nodes.map(\.id).sorted()
+        let question = NodeQuestion.hotKeys(window: window, database: database, order: order)
+        let answers = await survey(question, of: nodes, in: view, width: .max)
+        var sum = KeyRates(commands: 0, bytes: 0, keys: [])
         var unreported: [NodeID] = []
-        for node in others.sorted() {
+        for node in nodes {
             if case .hotKeys(let rates) = answers[node] {
-                sum.add(rates)
+                sum.add(rates, of: node)
             } else {
                 unreported.append(node)
             }
         }
-        sum.keys.sort { $0.reads + $0.writes > $1.reads + $1.writes }
+        sum.keys.sort { $0.rate(of: order) > $1.rate(of: order) }
         sum.keys = Array(sum.keys.prefix(count))
         return (sum, unreported)
     }
 
     /// Samples the commands of this node's clients.
-    func measureHotKeys(of database: Database?, for window: Duration) async throws(ClusterError)
-        -> KeyRates
-    {
+    func measureHotKeys(
+        of database: Database?, by order: HotKeyOrder, for window: Duration
+    ) async throws(ClusterError) -> KeyRates {
         guard let store else { throw .unsupported("this node does not store keys") }
+        try refuseWhileBusy()
         let id = control.randomNumber()
-        let (isAdmitted, start) = try await withKeys {
-            (store.beginSampling(id, in: database), now())
+        let begun = await keys.perform(within: Self.samplerTimeout, isShort: true) {
+            (isAdmitted: store.beginSampling(id, in: database, by: order), at: now())
         }
-        if isAdmitted { await control.sleep(for: window) }
-        let hot = await keys.perform { store.endSampling(id, limit: KeyRates.keyLimit) }
-        guard isAdmitted else {
+        if begun?.isAdmitted == true { await control.sleep(for: window) }
+        // The end is queued behind the start, so it also removes a sampler that begins too late.
+        let timeout = begun == nil ? .zero : Self.samplerTimeout
+        let hot = await keys.perform(within: timeout, isShort: true) {
+            store.endSampling(id, limit: KeyRates.keyLimit)
+        }
+        guard let begun, let hot else { throw .slowCommand }
+        guard begun.isAdmitted else {
             throw .notReady(
                 """
                 \(HotKeys.samplerLimit) hot key measurements are already running, which is the \
                 limit; retry later
                 """)
         }
-        let seconds = max(start.duration(to: now()), window) / Duration.seconds(1)
-        let rates = hot.keys.map {
-            KeyRates.Key(
+        return KeyRates(hot, over: max(begun.at.duration(to: now()), window))
+    }
+}
+
+extension KeyRates {
+    fileprivate init(_ hot: HotKeys, over time: Duration) {
+        func rate(_ count: UInt64) -> Double { Double(count) / (time / .seconds(1)) }
+        let keys = hot.keys.map {
+            Key(
                 KeyName($0.name, limit: HotKeys.nameByteLimit), slot: $0.counts.slot,
-                reads: Double($0.counts.reads) / seconds, writes: Double($0.counts.writes) / seconds
-            )
+                reads: rate($0.counts.reads), writes: rate($0.counts.writes),
+                bytes: rate($0.counts.byteCount))
         }
-        return KeyRates(commands: Double(hot.commandCount) / seconds, keys: rates)
+        self.init(commands: rate(hot.commandCount), bytes: rate(hot.byteCount), keys: keys)
     }
 }

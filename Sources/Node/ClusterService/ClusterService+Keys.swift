@@ -81,6 +81,9 @@ package struct KeyPage: Equatable, Sendable {
 extension ClusterService {
     /// A page takes about so long at most. It is long enough to ride out most failovers.
     private static let pageTimeout = Duration.seconds(2)
+    /// A read waits so long for a slow command. It is less than the timeout of emberctl, so that
+    /// the user learns the reason.
+    private static let readTimeout = Duration.seconds(3)
 
     /// Runs work on the store for a request; see ``SlotKeys/perform(_:)``.
     ///
@@ -90,9 +93,23 @@ extension ClusterService {
     package func withKeys<Value: Sendable>(
         isShort: Bool = false, _ work: @escaping @Sendable () -> Value
     ) async throws(ClusterError) -> Value {
+        try refuseWhileBusy()
+        return await isShort ? keys.read(work) : keys.perform(work)
+    }
+
+    /// The same for a read whose client waits. It also throws if a slow command delays it too long.
+    package func readKeys<Value: Sendable>(
+        isShort: Bool = false, _ read: @escaping @Sendable () -> Value
+    ) async throws(ClusterError) -> Value {
+        try refuseWhileBusy()
+        guard let value = await keys.perform(within: Self.readTimeout, isShort: isShort, read)
+        else { throw .slowCommand }
+        return value
+    }
+
+    func refuseWhileBusy() throws(ClusterError) {
         let scripts = published.serving.scripts
         guard scripts.slow.busy(at: now(), scripts.settings) == nil else { throw .slowScript }
-        return await isShort ? keys.read(work) : keys.perform(work)
     }
 
     /// Fills one page from as many primaries as it takes. Slots without an owner are left out.
@@ -161,7 +178,7 @@ extension ClusterService {
         _ filter: KeyFilter, from cursor: ScanCursor, budget: KeyScan.Budget
     ) async throws(ClusterError) -> KeyPage {
         guard let store else { throw .unsupported("this node does not store keys") }
-        let page = try await withKeys { () -> KeyPage? in
+        let page = try await readKeys { () -> KeyPage? in
             var gate = ServingGate(published.serving)
             gate.refresh(published.serving, clock: { now() }, follow: { store.follow($0, at: $1) })
             var scan = KeyScan(filter, from: cursor, budget: budget, now: wallMilliseconds())

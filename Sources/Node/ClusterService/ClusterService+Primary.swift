@@ -49,7 +49,7 @@ extension ClusterService {
         guard let primary = view.state.primary(of: slot) else { throw .slotUnassigned(slot) }
         guard primary.id == view.selfID else { throw Self.primaryChanged }
         let database = view.state.settings.keyspace.database(of: slot)
-        return try await withKeys {
+        return try await readKeys {
             let page: (keys: [[UInt8]], next: UInt64) =
                 if let only { (keySlot(only, in: database) == slot ? [only] : [], 0) } else {
                     keys.keys(in: slot, from: cursor, limit: limit)

@@ -157,8 +157,9 @@ extension ClusterService {
             guard let usage = keys.unlessStalled(source) else { throw .slowCommand }
             return .memory(usage.memory)
         case .boot: return .boot(localReading.view.boot)
-        case .hotKeys(let window, let database):
-            return .hotKeys(try await measureHotKeys(of: database, for: window))
+        case .hotKeys(let window, let database, let order):
+            return .hotKeys(try await measureHotKeys(of: database, by: order, for: window))
+        case .slowCommands(let query): return .slowCommands(ownSlowCommands(query))
         case .clients(let query): return .clients(await ownClients(for: query))
         case .closeClients(let filter):
             return .closeClients(await published.clients?.close(filter) ?? ClosedClients())

@@ -58,6 +58,8 @@ package struct ValueDescription: Hashable, Sendable {
 package protocol SlotKeys: Sendable {
     /// Keys, memory and traffic of the slot on this node, even if another node serves it.
     func load(of slot: HashSlot) -> SlotLoad
+    /// The same for many slots, by number.
+    func statistics(of slots: SlotSet) -> [SlotStatistics]
     /// A page of at most `limit` keys. `cursor` is 0 at the start, and `next` is 0 at the end.
     func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (keys: [[UInt8]], next: UInt64)
     /// Nil if this node's store lacks the key.
@@ -69,12 +71,29 @@ package protocol SlotKeys: Sendable {
     func perform<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value
     /// The same for a short read, which does not wait behind scans and backups.
     func read<Value: Sendable>(_ body: @escaping @Sendable () -> Value) async -> Value
+    /// Like ``perform(_:)``, or like ``read(_:)`` if the work is short, but the result is nil after
+    /// the timeout. The work is still done then, in its turn.
+    func perform<Value: Sendable>(
+        within timeout: Duration, isShort: Bool, _ work: @escaping @Sendable () -> Value
+    ) async -> Value?
     /// Runs a short read of the store, and waits for it. Nil if a slow script is in its way, or
     /// a command that takes over a second.
     func unlessStalled<Value: Sendable>(_ read: @escaping @Sendable () -> Value) -> Value?
 }
 
 extension SlotKeys {
+    /// For a store without locks.
+    package func statistics(of slots: SlotSet) -> [SlotStatistics] {
+        SlotStatistics.list(slots, load: load)
+    }
+
+    /// For a store without scripts.
+    package func perform<Value: Sendable>(
+        within timeout: Duration, isShort: Bool, _ work: @escaping @Sendable () -> Value
+    ) async -> Value? {
+        await isShort ? read(work) : perform(work)
+    }
+
     /// For a store without scripts.
     package func perform<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
         work()

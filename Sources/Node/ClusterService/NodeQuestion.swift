@@ -14,7 +14,9 @@ package enum NodeQuestion: Hashable, Sendable {
     /// The process of the node that runs now.
     case boot
     /// Sample the commands of the clients for so long, in all slots or in one database.
-    case hotKeys(window: Duration, database: Database? = nil)
+    case hotKeys(window: Duration, database: Database? = nil, order: HotKeyOrder = .requests)
+    /// These entries of the node's ``CommandLog``.
+    case slowCommands(SlowCommandQuery)
     /// Its Redis connections.
     case clients(ClientQuery)
     case closeClients(ClientFilter)
@@ -30,7 +32,8 @@ package enum NodeQuestion: Hashable, Sendable {
     var timeout: Duration {
         switch self {
         case .usage, .usageHistory, .latency, .memory, .boot, .streamEnd: .seconds(1)
-        case .hotKeys(let window, _): window + .seconds(3)
+        case .hotKeys(let window, _, _): window + .seconds(3)
+        case .slowCommands: .seconds(2)
         case .clients: .seconds(2)
         case .closeClients: ClosedClients.waitLimit + .seconds(2)
         case .keys: .seconds(2)
@@ -48,6 +51,7 @@ package enum NodeAnswer: Equatable, Sendable {
     case memory(NodeMemory)
     case boot(Boot)
     case hotKeys(KeyRates)
+    case slowCommands([SlowCommand])
     case clients(ClientReport)
     case closeClients(ClosedClients)
     case keys(KeyPage)

@@ -59,6 +59,8 @@ package final class PublishedState: Sendable {
     let load = LoadMonitor()
     /// The changes from view to view.
     package let events = EventJournal()
+    /// The slow and the very large commands of this node's clients.
+    package let commandLog = CommandLog()
     /// Who may log in.
     package let access = AccessGate()
     /// The routing, the lease and the released offsets.

@@ -7,7 +7,7 @@ extension ClusterService {
     {
         let slots = view.selfNode.map { view.state.slots.slots(of: $0.shard) } ?? SlotSet()
         let listed = slots.intersection(view.state.settings.slotsOfKeys)
-        return try await withKeys { SlotStatistics.list(listed) { keys.load(of: $0) } }
+        return try await readKeys { keys.statistics(of: listed) }
     }
 
     /// The statistics of the databases in this node's store, by number. `slots` has none.
@@ -16,9 +16,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> [SlotStatistics] {
         guard view.state.settings.keyspace == .databases else { return [] }
         let slots = view.state.settings.slotsOfKeys
-        return try await withKeys(isShort: true) {
-            SlotStatistics.list(slots) { keys.load(of: $0) }
-        }
+        return try await readKeys(isShort: true) { keys.statistics(of: slots) }
     }
 
     /// The statistics of all slots that have an owner, as their primaries report them, unsorted.

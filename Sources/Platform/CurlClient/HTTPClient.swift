@@ -44,7 +44,7 @@ package final class HTTPClient: Sendable {
         guard let handle = takeHandle(for: request.origin) else {
             throw HTTPFailure(
                 cause: .libraryMissing, message: "libcurl is missing; install libcurl3-gnutls",
-                wasSent: false)
+                wasSent: false, wasAccepted: false)
         }
         defer { keep(handle) }
         let transfer = Transfer(

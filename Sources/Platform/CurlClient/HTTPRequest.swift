@@ -97,4 +97,6 @@ package struct HTTPFailure: Error {
     package let message: String
     /// Whether the server may have acted on the request.
     package let wasSent: Bool
+    /// Whether the server has accepted the TCP connection.
+    package let wasAccepted: Bool
 }

@@ -215,9 +215,10 @@ final class Transfer {
         if code == CURLE_COULDNT_CONNECT, systemError != 0 {
             message = String(cString: strerror(systemError))
         }
+        let wasSent = ember_curl_get_long(curl, CURLINFO_REQUEST_SIZE) > 0
         return HTTPFailure(
-            cause: cause(of: code, detail: detail), message: message,
-            wasSent: ember_curl_get_long(curl, CURLINFO_REQUEST_SIZE) > 0)
+            cause: cause(of: code, detail: detail), message: message, wasSent: wasSent,
+            wasAccepted: wasSent || ember_curl_get_long(curl, CURLINFO_CONNECT_TIME_T) > 0)
     }
 
     private func cause(of code: CURLcode, detail: String) -> HTTPFailure.Cause {

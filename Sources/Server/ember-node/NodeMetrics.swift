@@ -84,7 +84,7 @@ extension Node {
                 let settings = service.view.state.settings
                 guard settings.keyspace == .databases else { return }
                 let slots = settings.slotsOfKeys
-                let databases = keys.unlessStalled { SlotStatistics.list(slots, load: keys.load) }
+                let databases = keys.unlessStalled { keys.statistics(of: slots) }
                 if let databases { Self.write(databases: databases, to: &page) }
             },
             { page in Self.write(runtime.busCounters, to: &page) },

@@ -23,7 +23,7 @@ struct Emberctl: ParsableCommand {
                 name: "Inspecting",
                 subcommands: [
                     StatusCommand.self, FindingsCommand.self, WaitCommand.self, EventsCommand.self,
-                    ClientsCommand.self, DebugCommand.self,
+                    SlowLogCommand.self, ClientsCommand.self, DebugCommand.self,
                 ]),
             CommandGroup(
                 name: "Changing",

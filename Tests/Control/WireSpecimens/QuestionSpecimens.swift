@@ -21,7 +21,11 @@ extension Draw {
         let window = Duration.milliseconds(int(10...60_000))
         let reading = ArchiveReading(jobID(), of: clusterID(), cuts: [], at: 5)
         return [
-            .usage, .memory, .boot, .hotKeys(window: window, database: filter.database),
+            .usage, .memory, .boot,
+            .hotKeys(window: window, database: filter.database, order: .bytes),
+            .slowCommands(
+                SlowCommandQuery(
+                    kind: optional { _ in .largeReply }, order: .slowest, count: int(1...200))),
             .clients(clientQuery()), .closeClients(clientFilter()),
             .keys(filter, from: scanCursor(), scanBudget()), .streamEnd(shardID()),
             .importStatus(jobID()), .archive(.run), .archive(.catchUp), .archive(.probe("a/b")),
@@ -33,13 +37,15 @@ extension Draw {
     }
 
     package mutating func answers() -> [NodeAnswer] {
-        let key = KeyRates.Key(keyName(), slot: slot(), reads: 1.5, writes: Double(amount()))
+        let key = KeyRates.Key(
+            keyName(), slot: slot(), reads: 1.5, writes: Double(amount()), bytes: 80)
         let page = KeyPage(
             keys: list(0...2) { $0.listedKey() }, cursor: optional { $0.scanCursor() },
             budget: scanBudget())
         return [
             .usage(nodeUsage()), .memory(nodeMemory()), .boot(boot()),
-            .hotKeys(KeyRates(commands: 4.5, keys: [key])), .keys(page),
+            .hotKeys(KeyRates(commands: 4.5, bytes: 90, keys: [key])), .keys(page),
+            .slowCommands(list(0...2) { $0.slowCommand() }),
             .clients(clientReport()),
             .closeClients(ClosedClients(closedCount: amount(), pendingCount: amount())),
             .streamEnd(ReplicationPosition(historyID: text(), offset: counter())),
@@ -48,6 +54,24 @@ extension Draw {
             .usageHistory([UsageSample(ageMilliseconds: amount(), usage: nodeUsage())]),
             .latency(nodeLatency()),
         ]
+    }
+
+    private mutating func slowCommand() -> SlowCommand {
+        var command = LoggedCommand()
+        command.name = text()
+        command.script = optional { $0.text() }
+        command.key = optional { $0.bytes(0...8) }
+        command.slot = optional { $0.slot() }
+        command.words = list(0...2) { $0.bytes(0...8) }
+        command.requestByteCount = amount()
+        command.replyByteCount = amount()
+        command.duration = .nanoseconds(amount())
+        command.endedAt = Int64(amount())
+        command.clientID = counter()
+        command.clientAddress = text()
+        command.clientName = text()
+        command.user = text()
+        return SlowCommand(command, kinds: [.slow, .largeReply], isRunning: int(0...1) == 0)
     }
 
     private mutating func amount() -> Int { int(0...1_000_000_000_000) }

@@ -32,7 +32,7 @@ import WireCodec
 
     @Test(arguments: [Double.nan, Double.infinity, -1])
     func `an impossible rate is refused`(rate: Double) {
-        let answer = NodeAnswer.hotKeys(KeyRates(commands: rate, keys: []))
+        let answer = NodeAnswer.hotKeys(KeyRates(commands: rate, bytes: 0, keys: []))
         #expect(throws: WireError.self) { try NodeAnswer(message: answer.wireBytes) }
     }
 

@@ -50,7 +50,7 @@ private struct StubImports: KeyImports {
     /// A stream does not pass the bus. `BackupTests` has the redirection of keys.
     private static let streams = ["watchEvents", "getShardRDB"]
     /// Each request measures anew, and names the nodes that it has not reached.
-    private static let measurements = ["getHotKeys", "getLatency"]
+    private static let measurements = ["getHotKeys", "getLatency", "getSlowCommands"]
     /// These are asked in the keyspace `databases`. In `slots` no node has any.
     private static let ofDatabases = ["listDatabases"]
     private let contract: Contract
@@ -188,8 +188,10 @@ private struct StubImports: KeyImports {
             #expect(try await second.send(.get(path + "&node_id=self")).text.contains(own))
             #expect(try await second.send(.get(path + "&node_id=1000")).text.contains(busy))
             second.cluster.follow { $0.reportedSlots = SlotSet([StubCluster.range(0, 10_922)]) }
-            let refused = try await second.send(.get(path))
-            #expect(refused.status == 504 && refused.text.contains("\(StubCluster.nodeIDs[2])"))
+            let partial = try await second.send(.get(path)).json()
+            #expect(partial["slots"]?.array?.count == 1)
+            #expect(
+                partial["unreported_node_ids"] == .array([.string("\(StubCluster.nodeIDs[2])")]))
         }
     }
 }

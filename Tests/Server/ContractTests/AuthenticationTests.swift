@@ -73,7 +73,7 @@ import Testing
                 .contains(where: operation.path.hasPrefix)
                 || [
                     "getSnapshot", "startRestore", "startImport", "uploadImportData",
-                    "restoreUsers", "listSlotKeys", "listKeys", "getHotKeys",
+                    "restoreUsers", "listSlotKeys", "listKeys",
                     "getLibrary", "setLibrary", "deleteLibrary", "restoreFunctions",
                     "deleteSetAside", "listNodeLogs", "getShardRDB",
                     "startKeyOperation", "getKeyOperationResult",

@@ -16,6 +16,12 @@ import Testing
         return schema?["schema"].map(contract.resolved)?["properties"]?.object ?? [:]
     }
 
+    /// A list that is merged from several nodes may also name those that it lacks.
+    private func itemFields(of list: Contract.Operation) -> [String] {
+        properties(ofReplyTo: list).filter { $0.value["type"] == .string("array") }.keys
+            .filter { $0 != "unreported_node_ids" }
+    }
+
     @Test func `what has items has a list`() {
         let listed = Set(lists.map(\.path))
         for operation in contract.operations where operation.path.hasPrefix("/v1/") {
@@ -32,7 +38,7 @@ import Testing
             #expect(contract.takes("page_token", list), "\(list.id)")
             let fields = properties(ofReplyTo: list)
             #expect(fields["next_page_token"]?["nullable"] == .bool(true), "\(list.id)")
-            #expect(fields.values.count { $0["type"] == .string("array") } == 1, "\(list.id)")
+            #expect(itemFields(of: list).count == 1, "\(list.id)")
         }
     }
 
@@ -43,8 +49,7 @@ import Testing
             let exchange = try #require(
                 Exchanges.all.first { $0.operation == list.id && $0.status == 200 })
             let path = String(exchange.request.target.prefix { $0 != "?" })
-            let name = try #require(
-                properties(ofReplyTo: list).first { $0.value["type"] == .string("array") }?.key)
+            let name = try #require(itemFields(of: list).first)
             try await RunningAPI.run { api in
                 exchange.setUp(api.cluster)
                 func get(_ query: String) async throws -> Reply {

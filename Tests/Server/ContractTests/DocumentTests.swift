@@ -14,6 +14,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "KeyList": KeyListDocument.self, "HotKeys": HotKeysDocument.self,
     "Clients": ClientsDocument.self, "ClosedClients": ClosedClientsDocument.self,
     "CloseClientsRequest": CloseClientsRequestDocument.self,
+    "SlowCommands": SlowCommandsDocument.self,
     "SlotKeyList": SlotKeyListDocument.self, "KeySlot": KeySlotDocument.self,
     "AssignedSlots": AssignedSlotsDocument.self, "Raft": RaftDocument.self,
     "Leader": LeaderDocument.self, "Snapshot": SnapshotDocument.self,

@@ -254,6 +254,7 @@ import Testing
         "cluster|getslotmigrations", "cluster|migrateslots", "cluster|migration",
         "cluster|slot-stats", "clusterscan", "waitaof", "client|no-touch", "msetex", "zrank",
         "zrevrank", "delex", "delifeq", "digest",
+        "commandlog|get", "commandlog|help", "commandlog|len", "commandlog|reset",
         "hexpire", "hexpireat", "hexpiretime", "hgetdel", "hgetex",
         "hpersist", "hpexpire", "hpexpireat", "hpexpiretime", "hpttl", "hsetex", "httl",
     ]

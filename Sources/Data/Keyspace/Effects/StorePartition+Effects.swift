@@ -39,13 +39,16 @@ extension StorePartition {
     @inline(never)
     mutating func executeObserved(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard authority.admit(call.command, in: call.database, into: &reply) else { return }
-        if !samplers.isEmpty { sample(call) }
         if hasWaiters { beginSignalling(for: call) }
         events?.author = call.tracker.client
         beginEvents(in: call.slot)
         let changesBefore = changes
         let effectsBefore = effects?.count ?? 0
-        dispatch(call, into: &reply)
+        if samplers.isEmpty {
+            dispatch(call, into: &reply)
+        } else {
+            dispatchSampled(call, into: &reply)
+        }
         if let effects {
             precondition(
                 (changes == changesBefore) == (effects.count == effectsBefore),

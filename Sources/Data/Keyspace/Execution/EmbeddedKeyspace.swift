@@ -66,13 +66,20 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
         withPartition(of: slot) { $0.load(of: slot) }
     }
 
+    /// The same for many slots, by number.
+    package func statistics(of slots: SlotSet) -> [SlotStatistics] {
+        var loads: [SlotLoad?] = Array(repeating: nil, count: HashSlot.count)
+        forEachSlot(of: slots) { partition, slot in loads[slot.index] = partition.load(of: slot) }
+        return SlotStatistics.list(slots) { loads[$0.index]! }
+    }
+
     /// Weighs the slots that this node serves. One whose time is not measured yet is left out.
     package func weights(of slots: SlotSet, by measure: SlotMeasure) -> SlotWeights {
         var weights = SlotWeights()
-        for slot in slots.slots {
+        forEachSlot(of: slots) { partition, slot in
             if measure != .cpu {
-                weights[slot] = measure.weight(of: load(of: slot))
-            } else if let time = withPartition(of: slot, { $0.processorTime(of: slot) }) {
+                weights[slot] = measure.weight(of: partition.load(of: slot))
+            } else if let time = partition.processorTime(of: slot) {
                 weights[slot] = time
             }
         }
@@ -283,6 +290,18 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     /// Holds the lock of one partition at a time, so other threads may see a change in part.
     func forEachPartition(_ body: (inout StorePartition) -> Void) {
         for index in 0..<layout.partitionCount { partitions.withPartition(index) { body(&$0) } }
+    }
+
+    /// Locks each partition at most once. With a lock for each slot, the caller would wait up to a
+    /// thousand times for a client that repeats a slow command.
+    private func forEachSlot(of slots: SlotSet, _ body: (inout StorePartition, HashSlot) -> Void) {
+        var groups = [[HashSlot]](repeating: [], count: layout.partitionCount)
+        for slot in slots.slots { groups[layout.partition(of: slot)].append(slot) }
+        for (index, group) in groups.enumerated() where !group.isEmpty {
+            partitions.withPartition(index) { partition in
+                for slot in group { body(&partition, slot) }
+            }
+        }
     }
 
     /// Calls `body` under the lock of the slot's partition.

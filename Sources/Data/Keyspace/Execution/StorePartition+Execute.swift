@@ -7,9 +7,8 @@ extension StorePartition {
         let start = reply.count
         clock.set(to: call.time)
         if isObserved { executeObserved(call, into: &reply) } else { dispatch(call, into: &reply) }
-        // `*3\r\n$3\r\n` stands before the first argument, and `\r\n` behind the last one.
         contents.tables[layout.tableIndex(of: call.slot)].countTraffic(
-            received: call.arguments.byteCount &+ 10, sent: reply.count &- start)
+            received: call.receivedByteCount, sent: reply.count &- start)
     }
 
     @inline(__always)
@@ -17,6 +16,12 @@ extension StorePartition {
         let handler = handlers[call.command.index]
         withView { handler.execute(&$0, call, &reply) }
     }
+}
+
+extension KeyspaceCall {
+    /// `*3\r\n$3\r\n` stands before the first argument, and `\r\n` behind the last one.
+    @inline(__always)
+    var receivedByteCount: Int { arguments.byteCount &+ 10 }
 }
 
 extension ReplyWriter {

@@ -7,7 +7,7 @@ package protocol InspectedKeyspace {
     func advance(
         _ scan: inout KeyScan, opening: Revision?, _ body: (ScannedKey) -> Void
     ) -> ScanStop?
-    func beginSampling(_ id: UInt64, in database: Database?) -> Bool
+    func beginSampling(_ id: UInt64, in database: Database?, by order: HotKeyOrder) -> Bool
     func endSampling(_ id: UInt64, limit: Int) -> HotKeys
 }
 

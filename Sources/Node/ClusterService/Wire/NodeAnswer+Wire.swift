@@ -15,6 +15,9 @@ extension NodeAnswer: WireCodable {
         case .memory(let memory): writer.kind(1, memory)
         case .boot(let boot): writer.kind(2, boot)
         case .hotKeys(let rates): writer.kind(3, rates)
+        case .slowCommands(let commands):
+            writer.uint8(23)
+            writer.list(commands)
         case .keys(let page): writer.kind(4, page)
         case .clients(let report): writer.kind(21, report)
         case .closeClients(let closed): writer.kind(22, closed)
@@ -34,6 +37,10 @@ extension NodeAnswer: WireCodable {
         case 1: self = .memory(try reader.value())
         case 2: self = .boot(try reader.value())
         case 3: self = .hotKeys(try reader.value())
+        case 23:
+            self = .slowCommands(
+                try reader.list(
+                    "commands", limit: SlowCommandQuery.countLimit, elementByteCountMin: 15))
         case 4: self = .keys(try reader.value())
         case 5: self = .streamEnd(try reader.value())
         case 6: self = .importStatus(try reader.value())
@@ -168,12 +175,13 @@ extension KeyName: WireCodable {
 extension KeyRates: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.real(commands)
+        writer.real(bytes)
         writer.list(keys)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
-            commands: try reader.real("commands"),
+            commands: try reader.real("commands"), bytes: try reader.real("bytes"),
             keys: try reader.list("keys", limit: Self.keyLimit, elementByteCountMin: 16))
     }
 }
@@ -184,12 +192,13 @@ extension KeyRates.Key: WireCodable {
         writer.value(slot)
         writer.real(reads)
         writer.real(writes)
+        writer.real(bytes)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
             try reader.value(), slot: try reader.value(), reads: try reader.real("reads"),
-            writes: try reader.real("writes"))
+            writes: try reader.real("writes"), bytes: try reader.real("bytes"))
     }
 }
 

@@ -2,7 +2,7 @@
 // know, and skips fields at the very end.
 //
 //   0 usage, 1 memory, 2 boot
-//   3 hot keys       varint window in milliseconds, optional database
+//   3 hot keys       varint window in milliseconds, optional database, bool by bytes
 //   4 keys           filter, cursor, budget
 //   5 stream end     shard
 //   6 import status  job
@@ -11,6 +11,7 @@
 //  20 latency
 //  21 clients        ClientQuery
 //  22 close clients  ClientFilter
+//  23 slow commands  SlowCommandQuery
 
 import ArchiveReplay
 import EmberCluster
@@ -24,9 +25,11 @@ extension NodeQuestion: WireCodable {
         case .latency: writer.uint8(20)
         case .memory: writer.uint8(1)
         case .boot: writer.uint8(2)
-        case .hotKeys(let window, let database):
+        case .hotKeys(let window, let database, let order):
             writer.kind(3, varint: UInt64(window.wholeMilliseconds))
             writer.optional(database?.slot)
+            writer.bool(order == .bytes)
+        case .slowCommands(let query): writer.kind(23, query)
         case .keys(let filter, let cursor, let budget):
             writer.kind(4, filter)
             writer.value(cursor)
@@ -52,7 +55,10 @@ extension NodeQuestion: WireCodable {
                 throw reader.error(
                     "window", .malformed("the hot key sampling duration is out of range"))
             }
-            self = .hotKeys(window: window, database: try reader.optionalDatabase())
+            self = .hotKeys(
+                window: window, database: try reader.optionalDatabase(),
+                order: try reader.bool("is by bytes") ? .bytes : .requests)
+        case 23: self = .slowCommands(try reader.value())
         case 4: self = .keys(try reader.value(), from: try reader.value(), try reader.value())
         case 5: self = .streamEnd(try reader.value())
         case 6: self = .importStatus(try reader.value())

@@ -27,8 +27,7 @@ extension WireWriter {
 
     mutating func real(_ value: Double) { uint64(value.bitPattern) }
 
-    mutating func shortText(_ value: String) {
-        let limit = AnswerLimit.textByteCount
+    mutating func shortText(_ value: String, limit: Int = AnswerLimit.textByteCount) {
         guard value.utf8.count > limit else { return text(value) }
         // A character that is cut in two is replaced by one of three bytes.
         text(String(decoding: value.utf8.prefix(limit - 3), as: UTF8.self))

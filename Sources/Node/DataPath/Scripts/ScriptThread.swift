@@ -58,12 +58,18 @@ package protocol ScriptThread: CommandThread {
 
     // MARK: Slow scripts
 
+    /// What the command log shows of the running script's request. Partitions may be locked.
+    func describeScript(_ frame: CommandFrame) -> LoggedCommand?
+
     /// Is called again and again while the script runs. The thread can answer other clients here.
     func attend(during script: SlowScript, at now: Instant)
 }
 
 extension ScriptThread {
     package var scriptThread: (any ScriptThread)? { self }
+
+    /// For a thread without a command log.
+    package func describeScript(_ frame: CommandFrame) -> LoggedCommand? { nil }
 }
 
 /// These traits follow from the command of a request and from the flags of its script.

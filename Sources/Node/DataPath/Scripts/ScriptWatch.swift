@@ -96,7 +96,8 @@ final class ScriptWatch: ScriptSupervisor {
             Array(frame[$0].prefix(Self.shownLimit.bytes))
         }
         let script = SlowScript(
-            isFunction: isFunction, command: command, startedAt: start, hasWritten: hasWritten)
+            isFunction: isFunction, command: command, logged: request?.thread.describeScript(frame),
+            startedAt: start, hasWritten: hasWritten)
         registry.slow.add(script)
         slow = script
         return script

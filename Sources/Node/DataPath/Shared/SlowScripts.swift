@@ -1,5 +1,6 @@
 package import ClusterEngine
 package import EmberCluster
+package import Keyspace
 import Synchronization
 
 /// A script that has run for more than a moment. Other threads can see it, and kill it.
@@ -14,12 +15,18 @@ package final class SlowScript: Sendable {
     package let isFunction: Bool
     /// The request, shortened.
     package let command: [[UInt8]]
+    /// The request and its client for the command log, without times.
+    package let logged: LoggedCommand?
     package let startedAt: Instant
     private let phase: Atomic<Phase>
 
-    init(isFunction: Bool, command: [[UInt8]], startedAt: Instant, hasWritten: Bool) {
+    init(
+        isFunction: Bool, command: [[UInt8]], logged: LoggedCommand? = nil, startedAt: Instant,
+        hasWritten: Bool
+    ) {
         self.isFunction = isFunction
         self.command = command
+        self.logged = logged
         self.startedAt = startedAt
         phase = Atomic(hasWritten ? .writing : .reading)
     }
@@ -68,6 +75,9 @@ package final class SlowScripts: Sendable {
 
     private let state = Mutex(State())
     private let isCandidate = Atomic(false)
+
+    /// In the order in which they became slow.
+    package var all: [SlowScript] { state.withLock { $0.scripts } }
 
     /// The script that became slow first.
     package var oldest: SlowScript? { state.withLock { $0.scripts.first } }

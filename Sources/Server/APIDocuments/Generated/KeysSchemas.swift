@@ -72,38 +72,49 @@ public struct DatabaseListDocument: Codable, Hashable, Sendable {
 
 /// A key that appeared in sampled commands. The key does not necessarily exist.
 public struct HotKeyDocument: Codable, Hashable, Sendable {
-    /// The key's name, truncated to 1,024 bytes.
-    public var name: KeyNameDocument
+    /// The key's name, truncated to 1,024 bytes. Omitted unless the caller is an admin.
+    public var name: KeyNameDocument?
     /// The slot number, from 0 to 16383.
     public var slot: Int
     /// The estimated read rate on the primary and its replicas combined.
     public var reads_per_second: Double
     /// The estimated write rate.
     public var writes_per_second: Double
+    /// The estimated size of the requests and replies, per second. A command with several keys
+    /// counts for each with an equal share.
+    public var bytes_per_second: Double
+    /// The nodes on which the key was among the hottest.
+    public var node_ids: [String]
 
     package init(
-        name: KeyNameDocument,
+        name: KeyNameDocument? = nil,
         slot: Int,
         reads_per_second: Double,
-        writes_per_second: Double
+        writes_per_second: Double,
+        bytes_per_second: Double,
+        node_ids: [String]
     ) {
         self.name = name
         self.slot = slot
         self.reads_per_second = reads_per_second
         self.writes_per_second = writes_per_second
+        self.bytes_per_second = bytes_per_second
+        self.node_ids = node_ids
     }
 }
 
-/// The most frequently used keys during a sampling period.
+/// The keys with the most requests or bytes during a sampling period.
 public struct HotKeysDocument: Codable, Hashable, Sendable {
     /// The length of the sampling period.
     public var window_ms: Int
     /// The total rate of commands that access keys, across the nodes that responded.
     public var commands_per_second: Double
-    /// The keys, most frequently used first.
+    /// The total size of those commands and their replies, per second.
+    public var bytes_per_second: Double
+    /// The keys, sorted by `order_by`, the hottest first.
     public var keys: [HotKeyDocument]
-    /// Nodes that are not included because they are down, did not respond, or are running too many
-    /// measurements.
+    /// Nodes that are not included because they are down, did not respond in time, are running a
+    /// slow command, or are running too many measurements.
     public var unreported_node_ids: [String]
     /// The database that was sampled. Omitted in the keyspace `slots`.
     public var database: Int?
@@ -111,12 +122,14 @@ public struct HotKeysDocument: Codable, Hashable, Sendable {
     package init(
         window_ms: Int,
         commands_per_second: Double,
+        bytes_per_second: Double,
         keys: [HotKeyDocument],
         unreported_node_ids: [String],
         database: Int? = nil
     ) {
         self.window_ms = window_ms
         self.commands_per_second = commands_per_second
+        self.bytes_per_second = bytes_per_second
         self.keys = keys
         self.unreported_node_ids = unreported_node_ids
         self.database = database

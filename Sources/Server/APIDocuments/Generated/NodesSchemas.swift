@@ -529,6 +529,96 @@ public struct SetAsideListDocument: Codable, Hashable, Sendable {
     }
 }
 
+/// A command that took long, or had a very large request or reply.
+public struct SlowCommandDocument: Codable, Hashable, Sendable {
+    /// The node that executed the command.
+    public var node_id: String
+    /// The thresholds that the command has reached.
+    public var kinds: [String]
+    /// Whether this is a script that has not ended yet.
+    public var is_running: Bool
+    /// When the execution began, by that node's clock.
+    public var started_at: String
+    /// The execution time in microseconds, or the time so far if the script is still running.
+    public var duration_us: Int
+    /// The name of the command in lower case, such as `hgetall` or `config|set`.
+    public var command: String
+    /// The SHA-1 of the script, or the name of the function. Null if the command runs neither.
+    @Nullable public var script: String?
+    /// The slot of the command's keys, or their database in the keyspace `databases`. Null for a
+    /// command without keys.
+    @Nullable public var slot: Int?
+    /// The first key, truncated to 1,024 bytes. Omitted if there is none, and unless the caller is
+    /// an admin.
+    public var key: KeyNameDocument?
+    /// The arguments after the command's name, shortened as in `SLOWLOG GET`: a note replaces the
+    /// end of a request of over 32 words, and of a word of over 128 bytes. Omitted unless the
+    /// caller is an admin.
+    public var arguments: [KeyNameDocument]?
+    /// The size of the request.
+    public var request_bytes: Int
+    /// The size of the reply. It is 0 for a running script, and for a command that waited for other
+    /// nodes.
+    public var reply_bytes: Int
+    /// The ID of the connection on that node, as in `CLIENT LIST`.
+    public var client_id: UInt64
+    /// The client's `host:port`.
+    public var client_address: String
+    /// The name from `CLIENT SETNAME`, truncated to 256 bytes. Empty if the client has set none.
+    public var client_name: String
+    /// The user that sent the command.
+    public var user: String
+
+    package init(
+        node_id: String,
+        kinds: [String],
+        is_running: Bool,
+        started_at: String,
+        duration_us: Int,
+        command: String,
+        script: String? = nil,
+        slot: Int? = nil,
+        key: KeyNameDocument? = nil,
+        arguments: [KeyNameDocument]? = nil,
+        request_bytes: Int,
+        reply_bytes: Int,
+        client_id: UInt64,
+        client_address: String,
+        client_name: String,
+        user: String
+    ) {
+        self.node_id = node_id
+        self.kinds = kinds
+        self.is_running = is_running
+        self.started_at = started_at
+        self.duration_us = duration_us
+        self.command = command
+        self.script = script
+        self.slot = slot
+        self.key = key
+        self.arguments = arguments
+        self.request_bytes = request_bytes
+        self.reply_bytes = reply_bytes
+        self.client_id = client_id
+        self.client_address = client_address
+        self.client_name = client_name
+        self.user = user
+    }
+}
+
+/// The slow and the very large commands of the cluster.
+public struct SlowCommandsDocument: Codable, Hashable, Sendable {
+    /// The commands, sorted by `order_by`. A command that is in several logs appears once.
+    public var commands: [SlowCommandDocument]
+    /// Nodes that are not included because they are down or did not respond in time.
+    public var unreported_node_ids: [String]
+
+    package init(commands: [SlowCommandDocument], unreported_node_ids: [String]) {
+        self.commands = commands
+        self.unreported_node_ids = unreported_node_ids
+    }
+}
+
 /// How busy a thread is.
 public struct ThreadLoadDocument: Codable, Hashable, Sendable {
     /// `io-0`, `io-1` and so on, or `data`.

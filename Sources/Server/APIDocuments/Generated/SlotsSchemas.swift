@@ -491,16 +491,20 @@ public struct SlotStatisticsListDocument: Codable, Hashable, Sendable {
     @Nullable public var node_id: String?
     /// The slots, sorted by `order_by`.
     public var slots: [SlotStatisticsDocument]
+    /// Primaries whose slots are missing, because they are down or did not respond in time.
+    public var unreported_node_ids: [String]
     /// Pass this as `page_token` to get the next page. Null on the last page.
     @Nullable public var next_page_token: String?
 
     package init(
         node_id: String? = nil,
         slots: [SlotStatisticsDocument],
+        unreported_node_ids: [String],
         next_page_token: String? = nil
     ) {
         self.node_id = node_id
         self.slots = slots
+        self.unreported_node_ids = unreported_node_ids
         self.next_page_token = next_page_token
     }
 }

@@ -37,14 +37,17 @@ extension ControlHandlers {
 
     func getHotKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         if let refusal = service.view.refusalOfKeys { throw problem(refusal) }
-        let query = try request.query("window", "top_count", "database")
+        let query = try request.query("window", "top_count", "database", "order_by")
+        let order = try query.choice("order_by", of: HotKeyOrder.self) ?? .requests
         let window = try query.window
         let count = try query.integer("top_count", in: 1...KeyRates.keyLimit) ?? 20
         let reading = localReading
         let database = try query.database(in: reading.view.state)
-        let (rates, unreported) = try await result(
-            of: await service.hotKeys(of: database, for: window, count: count, in: reading.view))
-        var document = HotKeysDocument(rates, window: window, unreported: unreported)
+        let service = service.acting(for: try caller(of: request))
+        let (rates, unreported) = await service.hotKeys(
+            of: database, by: order, for: window, count: count, in: reading.view)
+        var document = HotKeysDocument(
+            rates, window: window, unreported: unreported, showsNames: service.mayReadKeys)
         document.database = database?.index
         return try reply(document, from: reading)
     }
@@ -122,14 +125,17 @@ extension KeyDocument {
 }
 
 extension HotKeysDocument {
-    init(_ rates: KeyRates, window: Duration, unreported: [NodeID]) {
+    init(_ rates: KeyRates, window: Duration, unreported: [NodeID], showsNames: Bool) {
         let keys = rates.keys.map {
             HotKeyDocument(
-                name: KeyNameDocument($0.name), slot: $0.slot.index, reads_per_second: $0.reads,
-                writes_per_second: $0.writes)
+                name: showsNames ? KeyNameDocument($0.name) : nil, slot: $0.slot.index,
+                reads_per_second: $0.reads,
+                writes_per_second: $0.writes, bytes_per_second: $0.bytes,
+                node_ids: $0.nodes.map(\.description))
         }
         self.init(
             window_ms: Int(window.wholeMilliseconds), commands_per_second: rates.commands,
+            bytes_per_second: rates.bytes,
             keys: keys, unreported_node_ids: unreported.map(\.description))
     }
 }

@@ -30,7 +30,7 @@ extension ControlHandlers {
         let view = reading.view
         return .later { () async throws(Problem) in
             let count = try await result(
-                of: await service.withKeys(isShort: true) { service.keys.keyCount(in: slot) })
+                of: await service.readKeys(isShort: true) { service.keys.keyCount(in: slot) })
             let document = SlotDocument(slot, in: view.state, at: view.selfID, keyCount: count)
             return try reply(document, from: reading, taggedBy: reading.view.state.revision)
         }

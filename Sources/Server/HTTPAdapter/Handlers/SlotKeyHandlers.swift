@@ -31,16 +31,17 @@ extension ControlHandlers {
         _ = (try request.pageSize, try request.pageStart)
         let reading = localReading
         let isOfNode = query.bytes("node_id") != nil
-        let slots =
+        let (slots, silent): ([SlotStatistics], [NodeID]) =
             if isOfNode {
-                try await result(of: await service.slotStatistics(in: reading.view))
+                (try await result(of: await service.slotStatistics(in: reading.view)), [])
             } else {
-                try await statisticsOfCluster()
+                try await result(of: await service.slotStatisticsOfCluster())
             }
         let page = try request.page(of: slots) { $0.key(in: order) }
         let document = SlotStatisticsListDocument(
             node_id: isOfNode ? reading.view.selfID.description : nil,
-            slots: page.items.map(SlotStatisticsDocument.init), next_page_token: page.nextToken)
+            slots: page.items.map(SlotStatisticsDocument.init),
+            unreported_node_ids: silent.map(\.description), next_page_token: page.nextToken)
         return try reply(document, from: reading)
     }
 
@@ -54,15 +55,6 @@ extension ControlHandlers {
             node_id: reading.view.selfID.description,
             databases: page.items.map(DatabaseDocument.init), next_page_token: page.nextToken)
         return try reply(document, from: reading)
-    }
-
-    private func statisticsOfCluster() async throws(Problem) -> [SlotStatistics] {
-        let (slots, silent) = try await result(of: await service.slotStatisticsOfCluster())
-        guard let primary = silent.first else { return slots }
-        throw Problem(
-            needing: primary,
-            "is not responding; retry, or add ?node_id=ID to get the statistics of a single shard"
-        ).at(service.view)
     }
 }
 

@@ -335,7 +335,8 @@ extension ControlHandlers {
                 .get, "/v1/databases", "listDatabases", .viewer, .later(listDatabases), .polls,
                 at: .primaryOfDatabases),
             Row(.get, "/v1/keys", "listKeys", .admin, .later(listKeys), .polls),
-            Row(.get, "/v1/keys/hot", "getHotKeys", .admin, .later(getHotKeys), .waits),
+            Row(.get, "/v1/keys/hot", "getHotKeys", .operator, .later(getHotKeys), .waits),
+            Row(.get, "/v1/slow_commands", "getSlowCommands", .operator, .later(getSlowCommands)),
             Row(.get, "/v1/clients", "getClients", .operator, .later(getClients)),
             Row(
                 .post, "/v1/clients/close", "closeClients", .operator,

@@ -34,7 +34,9 @@ struct ConfigParameter: Sendable {
     /// Only the hash of `requirepass` is kept. A tool that writes this back changes nothing.
     static let hiddenPassword = "(redacted)"
 
-    static let all = (node + cluster + connections + encodings + ScriptCommands.parameters)
+    static let all =
+        (node + cluster + connections + encodings + ScriptCommands.parameters
+        + CommandLogCommands.parameters)
         .sorted { "\($0.names[0])" < "\($1.names[0])" }
 
     /// In either case.
@@ -119,16 +121,6 @@ struct ConfigParameter: Sendable {
         },
         .fixed("sanitize-dump-payload") { _ in "yes" },
         .fixed("save") { _ in "" },
-        .number(["slowlog-log-slower-than"], -1...Int.max) {
-            $0.slowLog.microseconds
-        } set: {
-            $0.slowLog.microseconds = $1
-        },
-        .number(["slowlog-max-len"], 0...RESPServerSettings.slowLogLimitMax) {
-            $0.slowLog.limit
-        } set: {
-            $0.slowLog.limit = $1
-        },
     ]
 
     private static let connections: [Self] = [

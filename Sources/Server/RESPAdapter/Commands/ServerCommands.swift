@@ -13,7 +13,8 @@ extension ServerCommand {
     static let all: [ServerCommand] = {
         let groups: [(StaticString, [Row])] = [
             ("client", client), ("config", config), ("command", command), ("cluster", cluster),
-            ("slowlog", slowLog), ("latency", latency), ("memory", memory), ("acl", acl),
+            ("slowlog", slowLog), ("commandlog", commandLog),
+            ("latency", latency), ("memory", memory), ("acl", acl),
             ("function", function), ("object", object),
             ("xgroup", streamGroup), ("xinfo", streamInfo),
             ("pubsub", PubSubCommands.subcommands), ("script", ScriptCommands.subcommands),
@@ -47,6 +48,7 @@ extension ServerCommand {
         Row("client", -2, [], .container),
         Row("config", -2, [], .container),
         Row("slowlog", -2, [], .container),
+        Row("commandlog", -2, [], .container),
         Row("latency", -2, [], .container),
         Row("memory", -2, [], .container),
         Row("object", -2, [], .container),
@@ -253,12 +255,23 @@ extension ServerCommand {
     private static let slowLog: [Row] = [
         Row(
             "get", -2, [.admin, .always], tips: [.varies, .requestAllNodes],
-            .now(SlowLogCommands.get)),
+            .now(CommandLogCommands.getSlow)),
         Row("help", 2, .always, .help("SLOWLOG", slowLogHelp)),
         Row(
             "len", 2, [.admin, .always], tips: [.varies, .requestAllNodes, .responseSum],
-            .now { $1.integer($0.server.slowLog.count) }),
-        Row("reset", 2, [.admin, .always], tips: .onAllNodes, .now(SlowLogCommands.reset)),
+            .now { $1.integer($0.server.commandLog.count(of: .slow)) }),
+        Row("reset", 2, [.admin, .always], tips: .onAllNodes, .now(CommandLogCommands.resetSlow)),
+    ]
+
+    private static let commandLog: [Row] = [
+        Row(
+            "get", 4, [.admin, .always], tips: [.varies, .requestAllNodes],
+            .now(CommandLogCommands.get)),
+        Row("help", 2, .always, .help("COMMANDLOG", commandLogHelp)),
+        Row(
+            "len", 3, [.admin, .always], tips: [.varies, .requestAllNodes, .responseSum],
+            .now(CommandLogCommands.length)),
+        Row("reset", 3, [.admin, .always], tips: .onAllNodes, .now(CommandLogCommands.reset)),
     ]
 
     private static let latency: [Row] = [

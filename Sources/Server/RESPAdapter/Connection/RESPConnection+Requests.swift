@@ -58,7 +58,7 @@ extension RESPConnection {
                 if reply.hasOverflowed { replaceOverflow(since: mark, in: &reply) }
                 let lap = thread.timer.lap()
                 time &+= lap
-                countRequest(id, frame, reply.bytes, since: mark, nanoseconds: lap)
+                countRequest(id, frame, of: count, reply.bytes, since: mark, nanoseconds: lap)
                 if options.isCachingReversed { endReversedCaching(after: id) }
                 if options.replyMode != .on { keepOrDropReply(since: mark, in: &reply) }
                 if !inbound.isServing {

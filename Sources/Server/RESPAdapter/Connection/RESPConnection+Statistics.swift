@@ -3,6 +3,7 @@
 // As in Redis, a call is *rejected* if it gets an error before it is executed, and has *failed* if
 // its execution ends with one. A queued command counts when `EXEC` executes it.
 
+import ClusterService
 import DataPath
 import EmberCluster
 import HostSystem
@@ -17,8 +18,8 @@ struct CallState {
     struct LateCall {
         let id: CommandID
         let startedAt: Instant
-        /// For `SLOWLOG`. The request is gone by then.
-        let arguments: [[UInt8]]
+        /// For the command log. The request is gone by then.
+        let command: LoggedCommand
     }
 
     private var isErrorCounted = false
@@ -87,14 +88,20 @@ extension RESPConnection {
 
     /// Counts a request whose reply begins at `mark`.
     ///
-    /// - Parameter id: Nil if the request fits no row of the table.
+    /// - Parameters:
+    ///   - id: Nil if the request fits no row of the table.
+    ///   - byteCount: Of the request.
     @inline(__always)
     func countRequest(
-        _ id: CommandID?, _ frame: CommandFrame, _ replies: UnsafeRawBufferPointer, since mark: Int,
+        _ id: CommandID?, _ frame: CommandFrame, of byteCount: Int,
+        _ replies: UnsafeRawBufferPointer, since mark: Int,
         nanoseconds: Int64
     ) {
         if let slot = thread.timedSlot.take() { thread.counters.addTime(nanoseconds, to: slot) }
-        guard let id, nanoseconds < thread.slowNanoseconds, replies.count > mark,
+        // One comparison finds a large request, a large reply and a missing reply: the bits of two
+        // sizes together are at least the larger size, and a missing reply sets all bits.
+        let sizes = UInt(bitPattern: byteCount | (replies.count &- mark &- 1))
+        guard let id, nanoseconds < thread.slowNanoseconds, sizes < thread.smallByteLimit,
             replies[mark] != UInt8(ascii: "-"), !isInTransaction
         else {
             let reply = UnsafeRawBufferPointer(rebasing: replies[mark...])
@@ -115,7 +122,7 @@ extension RESPConnection {
             showToMonitors(id, frame)
             let start = NodeClock.now().advanced(by: .nanoseconds(-nanoseconds))
             calls.beginLate(
-                .init(id: id, startedAt: start, arguments: SlowLog.arguments(of: id, frame)))
+                .init(id: id, startedAt: start, command: describe(id, frame)))
         } else {
             countCall(id, frame, reply: reply, nanoseconds: nanoseconds)
         }
@@ -138,9 +145,9 @@ extension RESPConnection {
         }
         showToMonitors(id, frame)
         countExecution(of: id, nanoseconds: nanoseconds, errorCode: code)
-        if nanoseconds >= thread.slowNanoseconds {
-            countSlowCall(id, frame, nanoseconds: nanoseconds)
-        }
+        let size = UInt(max(frame.requestByteCount, reply.count))
+        guard nanoseconds >= thread.slowNanoseconds || size > thread.smallByteLimit else { return }
+        logCall(id, frame, replyByteCount: reply.count, nanoseconds: nanoseconds)
     }
 
     /// Counts a command that a script has executed.
@@ -149,15 +156,38 @@ extension RESPConnection {
         countExecution(of: id, nanoseconds: nanoseconds, errorCode: Self.errorCode(of: reply))
         guard nanoseconds >= thread.slowNanoseconds else { return }
         server.monitors.show(id, frame, from: "lua", in: options.database)
-        countSlowCall(id, frame, nanoseconds: nanoseconds)
+        logCall(id, frame, replyByteCount: reply.count, nanoseconds: nanoseconds, isScripted: true)
     }
 
-    private func countSlowCall(_ id: CommandID, _ frame: CommandFrame, nanoseconds: Int64) {
-        let isFast = ServerCommand.table[id].flags.contains(.fast)
-        server.latency.add(isFast ? .fastCommand : .command, nanoseconds: nanoseconds)
-        server.slowLog.add(id, nanoseconds: nanoseconds, from: info) {
-            SlowLog.arguments(of: id, frame)
-        }
+    /// Passes a command to `LATENCY` and to the command log, which apply their own thresholds.
+    ///
+    /// - Parameter isScripted: Such a command is never large, because it uses no network.
+    private func logCall(
+        _ id: CommandID, _ frame: CommandFrame, replyByteCount: Int, nanoseconds: Int64,
+        isScripted: Bool = false
+    ) {
+        let flags = ServerCommand.table[id].flags
+        server.latency.add(
+            flags.contains(.fast) ? .fastCommand : .command, nanoseconds: nanoseconds)
+        let duration = Duration.nanoseconds(nanoseconds)
+        var kinds = server.commandLog.kinds(
+            for: duration, request: frame.requestByteCount, reply: replyByteCount)
+        if isScripted { kinds.removeAll { $0 != .slow } }
+        guard !kinds.isEmpty, !flags.contains(.skipSlowlog) else { return }
+        var command = describe(id, frame)
+        command.replyByteCount = replyByteCount
+        log(command, as: kinds, taking: duration, hasWaited: false)
+    }
+
+    private func log(
+        _ command: LoggedCommand, as kinds: [CommandLog.Kind], taking duration: Duration,
+        hasWaited: Bool
+    ) {
+        var command = command
+        command.duration = duration
+        command.endedAt = NodeClock.wallMilliseconds()
+        server.commandLog.add(
+            CommandLog.Entry(command, kinds: kinds, endedAt: NodeClock.now(), hasWaited: hasWaited))
     }
 
     private func showToMonitors(_ id: CommandID, _ frame: CommandFrame) {
@@ -198,10 +228,15 @@ extension RESPConnection {
     func endLateCall(with result: Result<LateReply, ClusterError>?) {
         setBlocked(false)
         guard let (call, commands) = calls.endLate() else { return }
-        let nanoseconds = call.startedAt.duration(to: NodeClock.now()).wholeNanoseconds
+        let duration = call.startedAt.duration(to: NodeClock.now())
+        let nanoseconds = duration.wholeNanoseconds
         countExecution(
             of: call.id, nanoseconds: nanoseconds, errorCode: result.flatMap(Self.errorCode))
-        server.slowLog.add(call.id, nanoseconds: nanoseconds, from: info) { call.arguments }
+        if !ServerCommand.table[call.id].flags.contains(.skipSlowlog) {
+            let kinds = server.commandLog.kinds(
+                for: duration, request: call.command.requestByteCount, reply: 0)
+            log(call.command, as: kinds, taking: duration, hasWaited: true)
+        }
         if case .success(.several(let results)) = result {
             for (id, result) in zip(commands, results) {
                 countExecution(of: id, nanoseconds: nanoseconds, errorCode: Self.errorCode(result))

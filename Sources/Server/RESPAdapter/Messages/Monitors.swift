@@ -60,7 +60,7 @@ final class Monitors: Sendable {
                 return
             }
             let argument = frame[position]
-            if SlowLog.isSecret(at: position, of: frame, command: name) {
+            if LoggedCommand.isSecret(at: position, of: frame, command: name) {
                 line += "(redacted)".utf8
             } else {
                 for byte in argument.prefix(room) { appendEscaped(byte, to: &line) }

@@ -13,6 +13,7 @@ import DataPath
 import EmberCluster
 import Glibc
 import HostSystem
+import Keyspace
 import Logging
 import NIOCore
 import RESPCodec
@@ -49,7 +50,13 @@ final class BusyResponder {
             reported = script
             server.logger.warning(
                 "a script is slow; other clients get BUSY until it ends or is killed",
-                metadata: ["ms": "\(elapsed.wholeMilliseconds)"])
+                metadata: [
+                    "ms": "\(elapsed.wholeMilliseconds)",
+                    "script": "\(script.logged?.script ?? "")",
+                    "client": "\(script.logged?.clientAddress ?? "")",
+                    "client_id": "\(script.logged?.clientID ?? 0)",
+                    "user": "\(script.logged?.user ?? "")",
+                ])
         }
         poll(on: thread)
     }

@@ -82,7 +82,8 @@ extension Client: ScriptThread {
     private static func locksNoKeys(_ spec: CommandSpec) -> Bool {
         if !spec.categories.isDisjoint(with: [.fast, .connection, .pubSub]) { return true }
         let family = (spec.container ?? spec.name).description
-        return ["cluster", "info", "slowlog"].contains(family) || spec.name.description == "help"
+        return ["cluster", "commandlog", "info", "slowlog"].contains(family)
+            || spec.name.description == "help"
     }
 
     func receiverCount(_ id: CommandID, _ frame: CommandFrame) -> Int {
@@ -113,6 +114,14 @@ extension Client: ScriptThread {
     }
 
     // MARK: Slow scripts
+
+    func describeScript(_ frame: CommandFrame) -> LoggedCommand? {
+        guard let id = commands.command(named: frame[0]) else { return nil }
+        // `SCRIPT LOAD` is watched too, while it compiles.
+        let subcommand =
+            commands.isContainer(id) ? commands.subcommand(named: frame[1], of: id) : nil
+        return connection.describe(subcommand ?? id, frame)
+    }
 
     func attend(during script: SlowScript, at now: Instant) {
         thread.busy.attend(during: script, at: now, on: thread)

@@ -95,7 +95,8 @@ extension RESPConnection {
         guard !inbound.isPostponed else { return }
         let lap = timer.lap()
         info.meter.addCommands(1, nanoseconds: lap)
-        countRequest(id, frame, reply.bytes, since: mark, nanoseconds: lap)
+        countRequest(
+            id, frame, of: frame.requestByteCount, reply.bytes, since: mark, nanoseconds: lap)
         endReversedCaching(after: id)
         if options.replyMode != .on { keepOrDropReply(since: mark, in: &reply) }
     }

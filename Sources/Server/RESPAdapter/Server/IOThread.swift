@@ -117,6 +117,8 @@ final class IOThread: @unchecked Sendable {
     /// A command that takes so many nanoseconds may be an event of `SLOWLOG` or `LATENCY`. For
     /// `MONITOR` every command is one.
     private(set) var slowNanoseconds: Int64 = 0
+    /// A request or a reply of more bytes may enter `COMMANDLOG`.
+    private(set) var smallByteLimit: UInt = 0
 
     private var expiry = ActiveExpiry()
     /// The timer of the next expiry cycle, while no key has an expiry time.
@@ -159,7 +161,9 @@ final class IOThread: @unchecked Sendable {
         if gate.standalone != standalone { followRole() }
         wallMilliseconds = NodeClock.wallMilliseconds()
         pause = server.pause.scope(at: gate.refreshedAt)
-        slowNanoseconds = min(server.slowLog.threshold, server.latency.threshold)
+        let logged = server.commandLog.bounds
+        slowNanoseconds = min(logged.nanoseconds, server.latency.threshold)
+        smallByteLimit = max(logged.byteCount, 1) &- 1
         if !server.monitors.isEmpty { slowNanoseconds = .min }
         timer.restart()
         guard progress == 0 else { return }

@@ -141,7 +141,7 @@ package final class RESPServer: Sendable {
     package var commands: [CommandStatistics] { context.statistics.commands }
 
     /// Commands that have entered `SLOWLOG` since the start.
-    package var slowCommands: Int { context.slowLog.total }
+    package var slowCommands: Int { context.commandLog.total(of: .slow) }
 
     /// The latencies that clients have had since the start (DESIGN D38).
     package var latencySamples: LatencySamples {

@@ -30,7 +30,7 @@ final class ServerContext: Sendable {
     let reserve: ConnectionReserve
     let access: ServerAccess
     let statistics = ServerStatistics()
-    let slowLog: SlowLog
+    let commandLog: CommandLog
     let latency: LatencyMonitor
     let pause = ClientPause()
     let keyEvents = KeyEventDispatcher()
@@ -66,7 +66,9 @@ final class ServerContext: Sendable {
         published = service.published
         serving = service.published.serving
         persistence = service.persistence
-        slowLog = SlowLog(threshold: settings.slowLogMicroseconds, limit: settings.slowLogLimit)
+        commandLog = service.published.commandLog
+        commandLog.setThreshold(of: .slow, to: settings.slowLogMicroseconds)
+        commandLog.setLimit(of: .slow, to: settings.slowLogLimit)
         latency = LatencyMonitor(threshold: Int(settings.latencyThreshold.wholeMilliseconds))
         defragmenter = Defragmenter(keyspace.partitions)
         memory = ClientMemory(settings)

@@ -14,6 +14,7 @@ package struct KeyspaceSlotKeys: SlotKeys {
     /// Each queue has a thread of its own while it has work. Short reads do not wait behind scans.
     private let work = DispatchQueue(label: "keys.work")
     private let reads = DispatchQueue(label: "keys.reads")
+    private let timers = DispatchQueue(label: "keys.timers")
     private let stall = Stall()
 
     /// Whether a read has waited too long and is still waiting.
@@ -32,6 +33,10 @@ package struct KeyspaceSlotKeys: SlotKeys {
     }
 
     package func load(of slot: HashSlot) -> SlotLoad { keyspace.load(of: slot) }
+
+    package func statistics(of slots: SlotSet) -> [SlotStatistics] {
+        keyspace.statistics(of: slots)
+    }
 
     package func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (
         keys: [[UInt8]], next: UInt64
@@ -59,6 +64,19 @@ package struct KeyspaceSlotKeys: SlotKeys {
     package func read<Value: Sendable>(_ body: @escaping @Sendable () -> Value) async -> Value {
         await withCheckedContinuation { continuation in
             reads.async { continuation.resume(returning: body()) }
+        }
+    }
+
+    package func perform<Value: Sendable>(
+        within timeout: Duration, isShort: Bool, _ body: @escaping @Sendable () -> Value
+    ) async -> Value? {
+        await withCheckedContinuation { continuation in
+            let waiting = Mutex<CheckedContinuation<Value?, Never>?>(continuation)
+            let resume: @Sendable (Value?) -> Void = { value in
+                waiting.withLock { $0.take() }?.resume(returning: value)
+            }
+            (isShort ? reads : work).async { resume(body()) }
+            timers.asyncAfter(deadline: .now() + timeout / .seconds(1)) { resume(nil) }
         }
     }
 

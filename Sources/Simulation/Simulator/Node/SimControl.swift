@@ -85,8 +85,9 @@ package struct SimKeys: SlotKeys, InspectedKeyspace, RDBSource, @unchecked Senda
         process.keyspace.advance(&scan, opening: opening, body)
     }
 
-    package func beginSampling(_ id: UInt64, in database: Database?) -> Bool {
-        process.keyspace.beginSampling(id, in: database)
+    package func beginSampling(_ id: UInt64, in database: Database?, by order: HotKeyOrder) -> Bool
+    {
+        process.keyspace.beginSampling(id, in: database, by: order)
     }
 
     package func endSampling(_ id: UInt64, limit: Int) -> HotKeys {

@@ -104,10 +104,10 @@ final class SurveyClient: @unchecked Sendable {
         isMeasuring = true
         steady = Set(world.nodes.map(\.index))
         async let reads: Void = readEverywhere()
-        let result = try? await service.hotKeys(for: .seconds(1), count: 20, in: view)
+        let result = await service.hotKeys(for: .seconds(1), count: 20, in: view)
         isMeasuring = false
         await reads
-        guard let result, !world.isOver else { return }
+        guard !result.unreported.contains(view.selfID), !world.isOver else { return }
         let reported = view.state.nodes.map(\.id).filter { !result.unreported.contains($0) }
         let steadyCount = steady.count {
             world.nodes[$0].identity.map(\.node).map(reported.contains) == true

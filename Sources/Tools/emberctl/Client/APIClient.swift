@@ -91,23 +91,25 @@ final class APIClient: Sendable {
     /// The items of all pages of a list, or its first `limit` items.
     func list<Page: Decodable, Item>(
         _ path: String, _ items: KeyPath<Page, [Item]>, query: [String: String] = [:],
-        limit: Int = 1_000_000
+        limit: Int = 1_000_000, onPage: (Page) -> Void = { _ in }
     ) throws -> [Item] {
-        try list(APIRequest("GET", path, query: query), items, limit: limit)
+        try list(APIRequest("GET", path, query: query), items, limit: limit, onPage: onPage)
     }
 
     /// The same, with the timeouts of the given request for each page.
     func list<Page: Decodable, Item>(
-        _ request: APIRequest, _ items: KeyPath<Page, [Item]>, limit: Int = 1_000_000
+        _ request: APIRequest, _ items: KeyPath<Page, [Item]>, limit: Int = 1_000_000,
+        onPage: (Page) -> Void = { _ in }
     ) throws -> [Item] {
         var request = request
         var all: [Item] = []
         repeat {
             request.query["page_size"] = String(min(max(limit - all.count, 1), 1_000))
             let response = try send(request)
-            let page = try response.decode(Page.self)[keyPath: items]
-            all += page
-            guard !page.isEmpty else { break }
+            let page = try response.decode(Page.self)
+            onPage(page)
+            all += page[keyPath: items]
+            guard !page[keyPath: items].isEmpty else { break }
             request.query["page_token"] = try response.decode(PageEnd.self).next_page_token
         } while request.query["page_token"] != nil && all.count < limit
         return all

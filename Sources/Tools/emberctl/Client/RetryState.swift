@@ -83,16 +83,28 @@ struct RetryState {
 
     private var hasMetOtherCluster: Bool { failures.contains(where: \.error.isOfOtherCluster) }
 
+    private var hasMetSlowNode: Bool { failures.contains(where: \.error.isSlow) }
+
+    private var summary: String {
+        if hasMetSlowNode { return "a node accepted the connection, but did not answer in time" }
+        return hasMetOtherCluster
+            ? "cannot reach any node of the expected cluster" : "cannot reach any node"
+    }
+
     private var noAnswer: CommandError {
         CommandError(
-            hasMetOtherCluster
-                ? "cannot reach any node of the expected cluster" : "cannot reach any node",
-            details: failures.map { "\($0.endpoint): \($0.error.reason)" },
+            summary, details: failures.map { "\($0.endpoint): \($0.error.reason)" },
             hint: hint, status: .unavailable)
     }
 
     private var hint: String? {
         if mayBeApplied { return ProblemCode.outcomeUnknown.hint }
+        if hasMetSlowNode {
+            return """
+                the node or its machine is overloaded or frozen; try again, or use --endpoints to \
+                ask another node
+                """
+        }
         if hasMetOtherCluster {
             return """
                 the node was removed or lost its data; use --endpoints to connect to another \
@@ -107,8 +119,7 @@ struct RetryState {
                 in --ca-file and is valid for this host
                 """
         }
-        if failures.contains(where: { $0.error.wasSent && $0.error.reason != "Request timed out" })
-        {
+        if failures.contains(where: \.error.wasSent) {
             return """
                 check that this is the HTTP port (by default the Redis port + 1000); a node with \
                 TLS requires --ca-file, and possibly --cert-file

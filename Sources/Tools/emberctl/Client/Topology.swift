@@ -42,3 +42,13 @@ extension TopologyDocument {
         }
     }
 }
+
+extension TopologyDocument {
+    /// Says which nodes a merged result lacks. It prints nothing if there are none.
+    func warn(ofUnreported ids: [String]) {
+        guard !ids.isEmpty else { return }
+        let names = Set(ids).map(name(ofNode:)).sorted().joined(separator: ", ")
+        Terminal.note(
+            "\("warning:", .yellow) these nodes are down or too slow, and are left out: \(names)")
+    }
+}

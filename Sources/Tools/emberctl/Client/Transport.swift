@@ -24,6 +24,8 @@ struct TransportError: Error {
     var certificateHint: String?
     /// The time was over before the host name had an address.
     var isAboutLookup = false
+    /// The node has accepted the connection, but has not answered in time.
+    var isSlow = false
     /// The node has not got the request, because it is no member of the cluster.
     var isOfOtherCluster = false
 }
@@ -172,7 +174,9 @@ extension HTTPFailure {
         case .lookupTimedOut:
             error.reason = "DNS lookup timed out"
             error.isAboutLookup = true
-        case .timedOut: error.reason = "Request timed out"
+        case .timedOut:
+            error.reason = wasAccepted ? "Request timed out" : "Connection timed out"
+            error.isSlow = wasAccepted
         case .untrustedServer, .handshake: error.isAboutTLS = true
         case .unknownHost, .connection: break
         }

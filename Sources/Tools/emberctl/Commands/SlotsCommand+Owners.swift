@@ -64,9 +64,11 @@ extension SlotsCommand {
 
         func run() throws {
             let client = try options.client()
+            var unreported: [String] = []
             let slots = try client.list(
                 "/v1/slots/stats", \SlotStatisticsListDocument.slots,
-                query: ["order_by": by.order.rawValue], limit: limit)
+                query: ["order_by": by.order.rawValue], limit: limit,
+                onPage: { unreported += $0.unreported_node_ids })
             let titles = [
                 try client.hasDatabases() ? "DATABASE" : "SLOT", "KEYS", "MEMORY", "TRAFFIC",
             ]
@@ -78,6 +80,7 @@ extension SlotsCommand {
                 ])
             }
             try options.output.print(slots) { table.lines }
+            if !unreported.isEmpty { try client.topology().warn(ofUnreported: unreported) }
         }
     }
 

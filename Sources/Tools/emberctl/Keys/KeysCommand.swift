@@ -38,14 +38,17 @@ extension Format {
 }
 
 extension KeyNameDocument {
-    /// The name for a terminal. One that is no text has `\xff` for its other bytes.
-    var text: StyledText {
+    /// The name for a terminal.
+    var text: StyledText { "\(escapedKey)\(is_truncated ? "…" : "", .dim)" }
+
+    /// A name that is no text has `\xff` for its other bytes.
+    var escapedKey: String {
         let bytes = encoding == SlotKeyDocument.Encoding.base64.rawValue ? Base64.bytes(key) : nil
         let escaped = bytes?.map { byte in
             (0x20..<0x7F).contains(byte) && byte != UInt8(ascii: "\\")
                 ? String(Unicode.Scalar(byte))
                 : "\\x" + Format.padded(String(byte, radix: 16), to: 2, with: "0")
         }
-        return "\(escaped?.joined() ?? key)\(is_truncated ? "…" : "", .dim)"
+        return escaped?.joined() ?? key
     }
 }

@@ -280,6 +280,8 @@ enum Exchanges {
         Exchange("listDatabases", 200, .get("/v1/databases")),
         Exchange("getHotKeys", 400, .get("/v1/keys/hot?window=10ms&database=1")),
         Exchange("getHotKeys", 200, .get("/v1/keys/hot?window=10ms")),
+        Exchange("getSlowCommands", 200, .get("/v1/slow_commands")),
+        Exchange("getSlowCommands", 404, .get("/v1/slow_commands?node_id=\(unknown)")),
         Exchange("getKeySlot", 200, .get("/v1/keyslot?key=bar")),
         Exchange("getKeySlot", 200, .get("/v1/keyslot?key=%FF%00&database=0")),
         Exchange("getKeySlot", 400, .get("/v1/keyslot?key=bar&database=1")),

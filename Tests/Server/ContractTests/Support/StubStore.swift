@@ -50,8 +50,8 @@ struct StubInspection: InspectedKeyspace, Sendable {
     }
 
     /// A client reads `{hello}0` during each measurement.
-    func beginSampling(_ id: UInt64, in database: Database?) -> Bool {
-        guard Self.keyspace.beginSampling(id, in: database) else { return false }
+    func beginSampling(_ id: UInt64, in database: Database?, by order: HotKeyOrder) -> Bool {
+        guard Self.keyspace.beginSampling(id, in: database, by: order) else { return false }
         var reply = ReplyWriter(capacity: 64)
         withCommandFrame(["GET", "{hello}0"].map { Array($0.utf8) }) { frame in
             guard let get = CommandTable.standard.command(named: frame[0]) else { return }

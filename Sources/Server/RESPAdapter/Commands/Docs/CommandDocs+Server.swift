@@ -191,6 +191,10 @@ extension CommandDocs {
         save : 1.0 : Writes this node's keys to an RDB file.
         shutdown [NOSAVE | SAVE] [NOW] [FORCE] [ABORT] : 1.0 : Stops this node.
         slaveof host port : 1.0 : An older alias of REPLICAOF.
+        commandlog : 8.1 : Manages the logs of slow and of very large commands.
+        commandlog|get #count (SLOW | LARGE-REQUEST | LARGE-REPLY) : 8.1 : Lists a log's entries.
+        commandlog|len (SLOW | LARGE-REQUEST | LARGE-REPLY) : 8.1 : Counts the entries in a log.
+        commandlog|reset (SLOW | LARGE-REQUEST | LARGE-REPLY) : 8.1 : Clears a log.
         slowlog : 2.2.12 : Manages the log of slow commands.
         slowlog|get [#count] : 2.2.12 : Lists the latest slow commands.
         slowlog|len : 2.2.12 : Counts the entries in the slow log.
