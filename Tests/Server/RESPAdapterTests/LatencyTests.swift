@@ -1,0 +1,161 @@
+import ClusterService
+import DataPath
+import EmberCluster
+import HostSystem
+import Keyspace
+import Testing
+
+@testable import RESPAdapter
+
+/// The latency that clients have, and its causes (DESIGN D38).
+@Suite struct LatencyTests {
+    /// Ten seconds in which the thread is stalled once, or a queue waits all the time.
+    private func window(
+        stall: Duration = .zero, queue: (LatencySamples.Wait, Duration)? = nil,
+        commands: [String: Double] = [:], busy: Double = 1, diskWrites: Double = 0
+    ) -> LatencyWindow {
+        let length = NodeLatency.window
+        var end = LatencyReading(at: Instant.zero.advanced(by: length))
+        end.samples.add(delay: stall)
+        for _ in 0..<Int((length - stall) / LatencySamples.interval) {
+            end.samples.add(delay: .microseconds(50), queue: queue)
+        }
+        for (name, share) in commands {
+            end.commands[.named(name)] = .init(count: 10, nanoseconds: UInt64(share * 1e10))
+        }
+        end.processorTimes = [("io-0", length * busy)]
+        end.diskWriteNanoseconds = UInt64(diskWrites * 1e10)
+        return LatencyWindow(from: LatencyReading(at: .zero), to: end, waiting: LatencySamples())
+    }
+
+    private func causes(of window: LatencyWindow, _ workloads: [LatencyCause] = []) -> [String] {
+        window.causes { workloads }.map { "\($0.kind)\($0.name.isEmpty ? "" : " \($0.name)")" }
+    }
+
+    @Test func `a stall counts for all the requests that would have arrived during it`() {
+        let window = window(stall: .seconds(1))
+        #expect(window.percentile(permille: 500) < .milliseconds(1))
+        #expect((.milliseconds(900) ... .milliseconds(1_020)) ~= window.percentile(permille: 990))
+    }
+
+    @Test func `the culprit of a stall is named, and its victims are not`() {
+        let stalled = window(stall: .seconds(8), commands: ["eval": 0.8, "get": 0.01])
+        let workloads = [
+            LatencyCause(.script, "report", share: 0.8), LatencyCause(.client, "batch", share: 0.8),
+            LatencyCause(.client, "shop", share: 0.01),
+        ]
+        #expect(causes(of: stalled, workloads) == ["script report", "command eval", "client batch"])
+    }
+
+    @Test func `a stall that no command explains has another cause`() {
+        #expect(causes(of: window(stall: .seconds(8), busy: 0.1)) == ["cpu"])
+        #expect(causes(of: window(stall: .seconds(8), busy: 0.8)) == ["network"])
+        #expect(causes(of: window(stall: .seconds(8), busy: 0, diskWrites: 0.8)) == ["disk"])
+    }
+
+    @Test func `commands are not blamed while requests wait for something else`() {
+        for wait in [LatencySamples.Wait.disk, .replica, .lease, .pause] {
+            let waiting = window(queue: (wait, .milliseconds(200)), commands: ["set": 0.3])
+            #expect(causes(of: waiting) == ["\(wait)"])
+        }
+    }
+
+    // MARK: Staying slow
+
+    /// The seconds of five minutes in which the node is slow.
+    private func slowSeconds(_ slowCount: (_ second: Int) -> Double) -> [Int] {
+        var judge = SlownessJudge()
+        return (0..<300).filter { second in
+            let end = Instant.zero.advanced(by: .seconds(second))
+            judge.add(.init(end: end, sampleCount: 50, slowCount: slowCount(second)))
+            return judge.isSlow
+        }
+    }
+
+    @Test func `a node is slow from 15 s after the waits begin until 30 s after they end`() {
+        #expect(slowSeconds { (100...160).contains($0) ? 1 : 0 } == Array(115..<190))
+    }
+
+    @Test func `a burst, two stalls and rare slow requests do not make a node slow`() {
+        #expect(slowSeconds { (100...110).contains($0) ? 50 : 0 } == [])
+        #expect(slowSeconds { [100, 120].contains($0) ? 50 : 0 } == [])
+        #expect(slowSeconds { $0 % 3 == 0 ? 1 : 0 } == [])
+    }
+
+    @Test func `a stall every 15 s keeps a node slow`() {
+        #expect(slowSeconds { $0 % 15 == 0 ? 40 : 0 } == Array(30..<300))
+    }
+
+    // MARK: Real threads
+
+    /// Returns when the node's own measurement names the cause.
+    private func wait(for kind: LatencyCause.Kind, at node: TestNode) async throws {
+        let end = NodeClock.now().advanced(by: .seconds(60))
+        while true {
+            let latency = node.control.published.latency
+            if latency.p99 > .milliseconds(100),
+                latency.slowness?.causes.contains(where: { $0.kind == kind }) == true
+            {
+                return
+            }
+            try #require(NodeClock.now() < end, "\(kind) is not among the causes: \(latency)")
+            try await Task.sleep(for: .milliseconds(50))
+        }
+    }
+
+    @Test(arguments: [LatencyCause.Kind.replica, .disk])
+    func `a held reply is latency, although the thread is idle`(_ kind: LatencyCause.Kind)
+        async throws
+    {
+        try await withNode { node, client in
+            let effects = node.control.published.effects
+            if kind == .disk { effects.flush(through: 0) } else { effects.release(through: 0) }
+            effects.write(through: 1)
+            try await client.send("SET k 1\r\n")
+            try await wait(for: kind, at: node)
+            effects.flush(through: 1)
+            effects.release(through: 1)
+            try await client.expectReply(is: "+OK\r\n")
+        }
+    }
+
+    @Test func `a paused request is latency`() async throws {
+        try await withNode { node, client in
+            try await client.expect("CLIENT", "PAUSE", "120000", "WRITE", is: "+OK\r\n")
+            try await client.send("SET k 1\r\n")
+            try await wait(for: .pause, at: node)
+            try await node.client().expect("CLIENT", "UNPAUSE", is: "+OK\r\n")
+        }
+    }
+
+    @Test func `a script is named while it still blocks its thread`() async throws {
+        let configure: (inout RESPServerSettings) -> Void = {
+            $0.scripts.busyMilliseconds = 2
+            $0.scripts.limitMilliseconds = 120_000
+        }
+        try await withNode(configure: configure) { node, client in
+            try await client.send(words: ["EVAL", "while true do end", "0"])
+            try await wait(for: .script, at: node)
+            try await node.client().expect("SCRIPT", "KILL", is: "+OK\r\n")
+        }
+    }
+
+    @Test func `the wait for another command's partition is not execution time`() async throws {
+        try await withNode { node, client in
+            let partitions = node.keyspace.partitions
+            for index in 0..<partitions.layout.partitionCount { _ = partitions.lock(index) }
+            let waited: Result<Void, any Error>
+            do {
+                try await client.send("GET k\r\n")
+                waited = .success(try await wait(for: .cpu, at: node))
+            } catch {
+                waited = .failure(error)
+            }
+            for index in 0..<partitions.layout.partitionCount { partitions.unlock(index) }
+            try waited.get()
+            try await client.expectReply(is: "$-1\r\n")
+            let get = try #require(node.server.commands.first { $0.name == "get" })
+            #expect(get.nanoseconds < 100_000_000)
+        }
+    }
+}
