@@ -8,6 +8,8 @@ package struct LatencyCause: Equatable, Sendable {
         case command, script, key, client
         /// They are busy, but not with commands.
         case network
+        /// They wait for partitions that no command holds.
+        case background
         /// They are late without being busy.
         case cpu
         // What requests or replies wait for.
@@ -35,7 +37,7 @@ package struct LatencyCause: Equatable, Sendable {
         case .command, .script: name
         case .key: reader?.mayReadKeys == true ? name : nil
         case .client: reader?.role ?? .viewer >= .operator ? name : nil
-        case .network, .cpu, .disk, .replica, .lease, .pause: nil
+        case .network, .background, .cpu, .disk, .replica, .lease, .pause: nil
         }
     }
 
@@ -53,6 +55,11 @@ package struct LatencyCause: Equatable, Sendable {
             """
             the I/O threads are busy \(time) with other work than commands, such as large \
             replies, messages or new connections
+            """
+        case .background:
+            """
+            background work holds the keys \(time), such as a full sync, a backup, a migration or \
+            a replica's stream
             """
         case .cpu: "the I/O threads do not get a CPU \(time)"
         case .disk: "requests wait for the disk \(time)"

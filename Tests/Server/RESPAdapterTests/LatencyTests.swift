@@ -12,7 +12,8 @@ import Testing
     /// Ten seconds in which the thread is stalled once, or a queue waits all the time.
     private func window(
         stall: Duration = .zero, queue: (LatencySamples.Wait, Duration)? = nil,
-        commands: [String: Double] = [:], busy: Double = 1, diskWrites: Double = 0
+        commands: [String: Double] = [:], busy: Double = 1, diskWrites: Double = 0,
+        lockWaits: Double = 0
     ) -> LatencyWindow {
         let length = NodeLatency.window
         var end = LatencyReading(at: Instant.zero.advanced(by: length))
@@ -25,6 +26,7 @@ import Testing
         }
         end.processorTimes = [("io-0", length * busy)]
         end.diskWriteNanoseconds = UInt64(diskWrites * 1e10)
+        end.lockWaitNanoseconds = UInt64(lockWaits * 1e10)
         return LatencyWindow(from: LatencyReading(at: .zero), to: end, waiting: LatencySamples())
     }
 
@@ -50,6 +52,7 @@ import Testing
     @Test func `a stall that no command explains has another cause`() {
         #expect(causes(of: window(stall: .seconds(8), busy: 0.1)) == ["cpu"])
         #expect(causes(of: window(stall: .seconds(8), busy: 0.8)) == ["network"])
+        #expect(causes(of: window(stall: .seconds(8), busy: 0, lockWaits: 0.8)) == ["background"])
         #expect(causes(of: window(stall: .seconds(8), busy: 0, diskWrites: 0.8)) == ["disk"])
     }
 

@@ -110,7 +110,3 @@ struct LatencyWatch {
             ])
     }
 }
-
-extension ServerContext {
-    fileprivate func workloads(during time: Duration, until now: Instant) -> [LatencyCause] { [] }
-}

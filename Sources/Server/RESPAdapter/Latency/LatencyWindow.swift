@@ -15,6 +15,8 @@ struct LatencyReading: Sendable {
     var processorTimes: [(name: String, time: Duration)] = []
     /// The time in which I/O threads have written to the append-only log.
     var diskWriteNanoseconds: UInt64 = 0
+    /// The time in which they have waited for partitions.
+    var lockWaitNanoseconds: UInt64 = 0
 }
 
 /// What has happened between two readings. Shares are parts of its ``length``.
@@ -28,6 +30,7 @@ struct LatencyWindow {
     let commands: [NodeLatency.Command]
     let threads: [NodeLatency.Thread]
     private let diskWriteShare: Double
+    private let lockWaitShare: Double
 
     /// - Parameter waiting: The probes that still wait for their threads.
     init(from start: LatencyReading, to end: LatencyReading, waiting: LatencySamples) {
@@ -50,6 +53,7 @@ struct LatencyWindow {
         }
         diskWriteShare =
             .nanoseconds(end.diskWriteNanoseconds &- start.diskWriteNanoseconds) / length
+        lockWaitShare = .nanoseconds(end.lockWaitNanoseconds &- start.lockWaitNanoseconds) / length
     }
 
     /// Zero without samples.
@@ -98,9 +102,12 @@ struct LatencyWindow {
             suspects.filter { $0.kind == kind }.prefix(3)
         }
         guard !isStalledByDisk else { return named }
+        let isExplained = suspects.contains { $0.share >= stalled / 4 }
+        if !isExplained, lockWaitShare > stalled / 2 {
+            return [LatencyCause(.background, share: stalled)] + named
+        }
         let busy = threads.reduce(0) { $0 + $1.busy }
         if busy < stalled / 2 { return [LatencyCause(.cpu, share: stalled - busy)] + named }
-        let executing = suspects.map(\.share).max() ?? 0
-        return executing < stalled / 4 ? named + [LatencyCause(.network, share: stalled)] : named
+        return isExplained ? named : named + [LatencyCause(.network, share: stalled)]
     }
 }

@@ -178,7 +178,7 @@ final class IOThread: @unchecked Sendable {
     /// log, and look as busy as its client.
     func timingLockWait(_ wait: () -> Void) {
         let mark = timer.mark
-        defer { timer.leaveOut(since: mark) }
+        defer { counters.add(Int(timer.leaveOut(since: mark)), to: .lockWaitNanoseconds) }
         guard standalone != nil else { return wait() }
         let start = NodeClock.now()
         wait()

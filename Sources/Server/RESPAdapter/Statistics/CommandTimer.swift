@@ -48,11 +48,14 @@ struct CommandTimer {
     var mark: Int64 { ticks() }
 
     /// Takes the time since the mark out of all laps that are under way.
-    mutating func leaveOut(since mark: Int64) {
+    ///
+    /// - Returns: That time, in nanoseconds.
+    mutating func leaveOut(since mark: Int64) -> Int64 {
         let wait = ticks() &- mark
         lapStart &+= wait
         innerLapStart &+= wait
         callStart &+= wait
+        return nanoseconds(wait)
     }
 
     /// A script begins a command. The time in Lua belongs to the script alone.

@@ -173,6 +173,7 @@ final class ServerStatistics: Sendable {
         let (finished, waiting) = latencySamples(at: now)
         var reading = LatencyReading(at: now, samples: finished)
         reading.diskWriteNanoseconds = sum(.diskWriteNanoseconds)
+        reading.lockWaitNanoseconds = sum(.lockWaitNanoseconds)
         for thread in allThreads {
             for spec in ServerCommand.table.all where thread[spec.id, .calls] > 0 {
                 reading.commands[spec.id, default: .init()].count += thread[spec.id, .calls]

@@ -25,6 +25,8 @@ struct ThreadCounters: @unchecked Sendable {
         case interruptedExpiryCycles
         /// The time in which the thread has written to the append-only log.
         case diskWriteNanoseconds
+        /// The time in which it has waited for partitions.
+        case lockWaitNanoseconds
     }
 
     /// The buffers of clients whose recent maximum is kept.

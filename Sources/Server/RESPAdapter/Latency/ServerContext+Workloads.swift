@@ -1,0 +1,74 @@
+import ClusterService
+import DataPath
+import EmberCluster
+import Keyspace
+
+extension ServerContext {
+    /// A finding shows so many bytes of a name.
+    private static let nameByteLimit = 128
+
+    /// The scripts, keys and clients with the most execution time, in descending order. Scripts and
+    /// keys are known only from the command log, so their fast and small commands do not count.
+    func workloads(during time: Duration, until now: Instant) -> [LatencyCause] {
+        var causes = registry.busiestGroups(limit: 3, at: now).map {
+            LatencyCause(.client, Self.name(of: $0.key), share: $0.usage.timeShare)
+        }
+        for kind in CommandLog.Kind.allCases {
+            let logged = loggedShares(of: kind, during: time, until: now)
+            causes += Self.totals(.script, of: logged, by: \.script)
+            causes += Self.totals(.key, of: logged) { $0.key.map(Self.printable) }
+        }
+        // A running script is in no log and in no counter yet.
+        for script in scripts.slow.all {
+            guard let command = script.logged else { continue }
+            let share = min(1, script.startedAt.duration(to: now) / time)
+            let host = command.clientAddress.split(separator: ":", omittingEmptySubsequences: false)
+                .dropLast().joined(separator: ":")
+            let client = ClientGroup.Key(host: host, name: command.clientName, user: command.user)
+            causes += Self.totals(.script, of: [(command, share)], by: \.script)
+            causes.append(LatencyCause(.client, Self.name(of: client), share: share))
+        }
+        // One command can be in several logs, so only the largest share of a name counts.
+        var seen: [LatencyCause.Kind: Set<String>] = [:]
+        return causes.sorted { ($1.share, $0.name) < ($0.share, $1.name) }
+            .filter { seen[$0.kind, default: []].insert($0.name).inserted }
+    }
+
+    /// The recent commands of one log, each with its share of the time that the log covers.
+    private func loggedShares(of kind: CommandLog.Kind, during time: Duration, until now: Instant)
+        -> [(command: LoggedCommand, share: Double)]
+    {
+        let log = published.commandLog
+        // The log can be made very long, and its end is a good enough sample.
+        let limit = min(log.limit(of: kind), 128)
+        let recent = log.latest(limit, of: kind).map(\.entry)
+            .filter { $0.endedAt.duration(to: now) <= time }
+        guard let oldest = recent.last else { return [] }
+        let sinceOldest = oldest.endedAt.duration(to: now) + oldest.command.duration
+        let covered = recent.count < limit ? time : max(sinceOldest, .milliseconds(1))
+        return recent.filter { !$0.hasWaited }.map { ($0.command, $0.command.duration / covered) }
+    }
+
+    private static func totals(
+        _ kind: LatencyCause.Kind, of shares: [(command: LoggedCommand, share: Double)],
+        by name: (LoggedCommand) -> String?
+    ) -> [LatencyCause] {
+        let named = shares.compactMap { command, share in name(command).map { ($0, share) } }
+        return Dictionary(named, uniquingKeysWith: +).map { LatencyCause(kind, $0, share: $1) }
+    }
+
+    private static func name(of client: ClientGroup.Key) -> String {
+        let name = client.name.isEmpty ? "" : "name \(printable(Array(client.name.utf8))), "
+        return "\(client.host) (\(name)user \(printable(Array(client.user.utf8))))"
+    }
+
+    /// The name goes to terminals, so other bytes than printable ASCII become escapes.
+    private static func printable(_ name: [UInt8]) -> String {
+        let characters = name.prefix(nameByteLimit).map { byte in
+            (0x20..<0x7F).contains(byte)
+                ? String(UnicodeScalar(byte))
+                : "\\x\(byte < 16 ? "0" : "")\(String(byte, radix: 16))"
+        }
+        return characters.joined() + (name.count > nameByteLimit ? "..." : "")
+    }
+}
