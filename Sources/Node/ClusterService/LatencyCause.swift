@@ -49,7 +49,7 @@ package struct LatencyCause: Equatable, Sendable {
         case .command: "the command \(self.name.uppercased()) runs \(time)"
         case .script: "the script \(self.name) runs \(time)"
         case .key:
-            "slow or large commands on \(name.map { "the key '\($0)'" } ?? "one key") run \(time)"
+            "slow or large commands on \(name.map { #"the key "\#($0)""# } ?? "one key") run \(time)"
         case .client: "commands of \(name.map { "the client \($0)" } ?? "one client") run \(time)"
         case .network:
             """

@@ -46,7 +46,8 @@ import Testing
             LatencyCause(.script, "report", share: 0.8), LatencyCause(.client, "batch", share: 0.8),
             LatencyCause(.client, "shop", share: 0.01),
         ]
-        #expect(causes(of: stalled, workloads) == ["script report", "command eval", "client batch"])
+        #expect(
+            causes(of: stalled, workloads) == ["script report", "command eval", "client batch"])
     }
 
     @Test func `a stall that no command explains has another cause`() {
@@ -150,7 +151,7 @@ import Testing
             let waited: Result<Void, any Error>
             do {
                 try await client.send("GET k\r\n")
-                waited = .success(try await wait(for: .cpu, at: node))
+                waited = .success(try await wait(for: .background, at: node))
             } catch {
                 waited = .failure(error)
             }

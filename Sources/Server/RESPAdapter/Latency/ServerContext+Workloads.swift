@@ -2,6 +2,7 @@ import ClusterService
 import DataPath
 import EmberCluster
 import Keyspace
+import RESPCodec
 
 extension ServerContext {
     /// A finding shows so many bytes of a name.
@@ -64,11 +65,8 @@ extension ServerContext {
 
     /// The name goes to terminals, so other bytes than printable ASCII become escapes.
     private static func printable(_ name: [UInt8]) -> String {
-        let characters = name.prefix(nameByteLimit).map { byte in
-            (0x20..<0x7F).contains(byte)
-                ? String(UnicodeScalar(byte))
-                : "\\x\(byte < 16 ? "0" : "")\(String(byte, radix: 16))"
-        }
-        return characters.joined() + (name.count > nameByteLimit ? "..." : "")
+        var text: [UInt8] = []
+        for byte in name.prefix(nameByteLimit) { appendEscaped(byte, to: &text) }
+        return String(decoding: text, as: UTF8.self) + (name.count > nameByteLimit ? "..." : "")
     }
 }
