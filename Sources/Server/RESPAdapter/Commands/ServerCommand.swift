@@ -132,6 +132,7 @@ extension CommandID {
     static let select = named("select")
     static let setUser = named("acl|setuser")
     static let unpause = named("client|unpause")
+    static let quit = named("quit")
 
     private static let countDistinct = named("pfcount")
 

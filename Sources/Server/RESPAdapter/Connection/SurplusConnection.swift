@@ -139,7 +139,7 @@ final class SurplusConnection: ChannelInboundHandler, RemovableChannelHandler {
             try pipeline.addHandler(RESPConnection(server, info: info, thread: thread))
         } catch {
             // The channel is closed already.
-            return server.registry.remove(info)
+            return server.registry.remove(info, at: NodeClock.now())
         }
         if let handshake { context.fireUserInboundEventTriggered(handshake) }
         context.fireChannelRead(Self.wrapInboundOut(received))
