@@ -22,8 +22,8 @@ struct Emberctl: ParsableCommand {
             CommandGroup(
                 name: "Inspecting",
                 subcommands: [
-                    StatusCommand.self, FindingsCommand.self, WaitCommand.self, EventsCommand.self,
-                    SlowLogCommand.self, ClientsCommand.self, DebugCommand.self,
+                    StatusCommand.self, FindingsCommand.self, TopCommand.self, SlowLogCommand.self,
+                    ClientsCommand.self, WaitCommand.self, EventsCommand.self, DebugCommand.self,
                 ]),
             CommandGroup(
                 name: "Changing",

@@ -32,9 +32,8 @@ import Testing
     }
 
     @Test func `emberctl takes every command line of the runbooks`() throws {
-        let lines = try Repository.text(of: Self.path).matches(of: /`emberctl\s([^`]+)`/).map {
-            String($0.1)
-        }
+        let text = try [Self.path, "deploy/docs/slow.md"].map { try Repository.text(of: $0) }
+        let lines = text.joined().matches(of: /`emberctl\s([^`]+)`/).map { String($0.1) }
         #expect(lines.count > 40)
         for line in Set(lines).sorted() {
             let arguments = line.split(whereSeparator: \.isWhitespace).map { String($0) }

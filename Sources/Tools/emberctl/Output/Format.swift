@@ -77,6 +77,17 @@ enum Format {
         }
     }
 
+    /// `40us`, `1.5ms`, `250ms`, `2.5s`.
+    static func microseconds(_ count: Int) -> String {
+        func tenths(_ number: Int) -> String { "\(number / 10).\(number % 10)" }
+        return switch count {
+        case ..<1_000: "\(count)us"
+        case ..<10_000: "\(tenths(count / 100))ms"
+        case ..<1_000_000: "\(count / 1_000)ms"
+        default: "\(tenths(count / 100_000))s"
+        }
+    }
+
     /// The time from one RFC 3339 date to another, or until now.
     static func duration(from start: String, to end: String? = nil) -> String {
         guard let first = RFC3339.milliseconds(start) else { return "-" }

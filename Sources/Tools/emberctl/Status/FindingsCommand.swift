@@ -69,6 +69,7 @@ enum Remedy {
         "POST cluster/plan": "spec apply", "GET cluster/feature_level": "upgrade status",
         "DELETE cluster/pauses/failover": "pause end",
         "DELETE cluster/pauses/autopilot": "pause end autopilot", "GET backups": "backup list",
+        "GET latency": "top",
     ]
 
     /// The `emberctl` command that does the same, or else the line as it is.
