@@ -28,10 +28,17 @@ from typing import NamedTuple
 
 from Tests.Benchmarks.benchmark import Benchmark
 from Tests.Harness.cluster import Cluster
-from Tests.Harness.culprits import InnocentClient, flood, huge_reads, slow_disk, slow_script
+from Tests.Harness.culprits import (
+    InnocentClient,
+    flood,
+    huge_reads,
+    slow_disk,
+    slow_script,
+    tags_at,
+)
 from Tests.Harness.machines import LibraryFaults
 from Tests.Harness.processes import Repeater, entered, wait_until
-from Tests.Harness.resp import request_rate, slot_of
+from Tests.Harness.resp import request_rate
 from Tests.Harness.tools import Failure, report
 
 COMPARED_ABOVE_MS, FACTOR_BAR = 20, 2
@@ -69,12 +76,6 @@ class Sample(NamedTuple):
     # Of the finding `node_slow`, or empty.
     evidence: str
     health: str
-
-
-def tags_at(cluster, node, count):
-    owners = cluster.owners()
-    found = (tag for tag in map(str, itertools.count()) if owners[slot_of(tag)] is node)
-    return list(itertools.islice(found, count))
 
 
 def slow_findings(cluster):

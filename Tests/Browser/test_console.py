@@ -171,7 +171,7 @@ def test_overview(page, cluster):
 
 def test_charts(page, cluster):
     assert page.run("import('/console/charts.js').then(({quantileOf}) => [0.25, 0.75, 1]"
-                    ".map((share) => quantileOf([[2], [0, 0, 2]], share)))") == [512, 3072, 4096]
+                    ".map((share) => quantileOf([2, 0, 2], share)))") == [512, 3072, 4096]
     page.open("/", "min ago")
     with pytest.raises(Exception, match="unknown command"):
         cluster.nodes[1].ask("NONSENSE")

@@ -7,6 +7,7 @@ little time from the thread that measures.
 import collections
 import contextlib
 import hashlib
+import itertools
 import math
 import select
 import socket
@@ -14,7 +15,7 @@ import time
 from typing import NamedTuple
 
 from Tests.Harness.processes import Repeater, entered
-from Tests.Harness.resp import encode, exchange, pipelines
+from Tests.Harness.resp import encode, exchange, pipelines, slot_of
 from Tests.Harness.tools import Failure
 
 SCRIPT = b"local sum = 0 for i = 1, tonumber(ARGV[1]) do sum = sum + i % 7 end return sum"
@@ -29,6 +30,13 @@ class Culprit(NamedTuple):
 
     def is_named_in(self, text):
         return any(name.lower() in text.lower() for name in self.names)
+
+
+def tags_at(cluster, node, count):
+    """Hash tags, without their braces, of slots that the node serves."""
+    owners = cluster.owners()
+    found = (tag for tag in map(str, itertools.count()) if owners[slot_of(tag)] is node)
+    return list(itertools.islice(found, count))
 
 
 def named_socket(server, name):
@@ -75,7 +83,7 @@ def repeating(server, name, pipeline, connections=1, pause=0):
 
 @contextlib.contextmanager
 def slow_script(server, tag, name="reports", milliseconds=300):
-    """`tag` is a hash tag of the server's slots, without its braces."""
+    """Calibrates a loop, so that the script takes about as long on any machine."""
     def request(loops):
         return encode([b"EVAL", SCRIPT, b"1", f"{{{tag}}}:report".encode(), b"%d" % loops])
 

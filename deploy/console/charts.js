@@ -27,17 +27,19 @@ export function loadCharts(ids) {
       return { time, isAfterGap, value: values.length > 0 ? combine(values) : null };
     });
   const total = (field) => series((usage) => usage[field]);
+  // Among the samples of a hundred nodes, those of one slow node would not show.
   const quantile = (share) =>
     series(
-      (usage) => usage.durations,
-      (histograms) => quantileOf(histograms, share),
+      (usage) => quantileOf(usage.latencies ?? [], share),
+      (values) => Math.max(...values),
     );
+  const scope = ids.length > 1 ? " of the slowest node" : "";
   // Replicas have copies of the same keys.
   const keys = (usage) => (usage.isPrimary || ids.length === 1 ? usage.key_count : null);
   return el(
     "div.charts",
     chart("Requests per second", rate, total("rate")),
-    chart("Latency, 99th percentile", latency, quantile(0.99), {
+    chart(`Client latency, p99${scope}`, latency, quantile(0.99), {
       median: quantile(0.5),
       least: 1_000,
     }),
@@ -50,12 +52,8 @@ export function loadCharts(ids) {
   );
 }
 
-/** In nanoseconds; null without commands. Each histogram is like `duration_counts` of the API. */
-export function quantileOf(histograms, share) {
-  const counts = [];
-  for (const histogram of histograms) {
-    for (const [index, count] of histogram.entries()) counts[index] = (counts[index] ?? 0) + count;
-  }
+/** In nanoseconds; null without samples. `counts` is like `latency_counts` of the API. */
+export function quantileOf(counts, share) {
   let rest = share * sum(counts);
   for (const [index, count] of counts.entries()) {
     const high = 2 ** (10 + index);

@@ -23,6 +23,8 @@ const SHOWN_AT_FIRST = 4;
 
 const isAboutBackups = ({ code }) => /^(archive|backup|restore)_/.test(code);
 
+const isAboutConnections = ({ code }) => code === "clients_rejected";
+
 export const urgentFindings = () =>
   (cluster.findings.value ?? []).filter(({ severity }) => severity !== "info");
 
@@ -31,6 +33,8 @@ export const backupState = (archiveState) =>
   archiveState === "ok" && urgentFindings().some(isAboutBackups) ? "needs_attention" : archiveState;
 
 export const backupFindingsCard = () => cardOf(isAboutBackups);
+
+export const connectionFindingsCard = () => cardOf(isAboutConnections);
 
 /** The card of the findings of the objects with these ids, or of all. Nothing if there is none. */
 export const findingsCard = (ids) =>
@@ -65,6 +69,10 @@ function finding(found) {
   const advice = `${capitalized(withAddresses(remedy))}.`;
   const joined = found.commands_kind === "alternatives" ? withOr : (parts) => parts;
   const controls = (requests ?? []).map((request) => remedyControl(request, advice));
+  if (isAboutConnections(found) && route().section !== "latency") {
+    const href = `#/latency?by=connections&node=${subject.replace("node:", "")}`;
+    controls.unshift(el("a.button", { key: "clients", href }, "See the clients"));
+  }
   return el(
     `div.finding.${toneOf(severity)}`,
     { key: id },

@@ -19,6 +19,11 @@ export const compact = known((value) =>
 /** A rate below ten keeps its fraction. */
 export const rate = known((value) => (value < 10 ? `${Number(value.toFixed(1))}` : compact(value)));
 
+/** A share of 1 is `100%`. */
+export const percentage = known((share) =>
+  share > 0 && share < 0.005 ? "<1%" : `${count(100 * share)}%`,
+);
+
 export const plural = (number, noun) => `${count(number)} ${noun}${number === 1 ? "" : "s"}`;
 
 export const bytes = known((value) => {

@@ -7,6 +7,7 @@ const PATHS = {
   overview: "M2 2h5v7H2zM9.5 2H14v3.5H9.5zM2 11.5h5V14H2zM9.5 8H14v6H9.5z",
   nodes: "M2 2.5h12V7H2zM2 9h12v4.5H2zM4.5 4.75h.1M4.5 11.25h.1",
   shards: "M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3",
+  latency: "M3.2 13a6.25 6.25 0 1 1 9.6 0zM8 9.5l2.5-3.5",
   zones: "M8 14.25S3.25 10 3.25 6.5a4.75 4.75 0 0 1 9.5 0C12.75 10 8 14.25 8 14.25zM8 6.5h.1",
   spec: `${RING}M8 5a3 3 0 1 0 0 6a3 3 0 1 0 0-6M8 8h.1`,
   maintenance:

@@ -8,6 +8,7 @@ import { functionsPage, libraryPage } from "./functions.js";
 import { icon } from "./icons.js";
 import { onShortcut, openHelp, openSearch } from "./keyboard.js";
 import { keysPage } from "./keys.js";
+import { latencyPage } from "./latency.js";
 import { live, readSummary, redraw, start } from "./live.js";
 import { maintenancesPage } from "./maintenances.js";
 import { cluster, readCluster, slotWord } from "./model.js";
@@ -30,6 +31,7 @@ const SECTIONS = [
   { name: "overview", letter: "o", page: overviewPage },
   { name: "nodes", letter: "n", page: nodesPage, item: nodePage },
   { name: "shards", letter: "s", page: shardsPage, item: shardPage },
+  { name: "latency", letter: "l", page: latencyPage },
   { name: "zones", letter: "z", page: zonesPage },
   { name: "spec", letter: "d", page: specPage },
   { name: "maintenance", letter: "m", page: maintenancesPage },

@@ -177,10 +177,10 @@ function addSample(resource, primaries) {
 function ratesOf(usage, before, seconds) {
   if (!(usage.commands_total >= before?.commands_total)) return {};
   const errors = usage.errors_total - before.errors_total;
-  const since = (count, index) => Math.max(0, count - (before.duration_counts?.[index] ?? 0));
+  const since = (count, index) => Math.max(0, count - (before.latency_counts?.[index] ?? 0));
   return {
     rate: (usage.commands_total - before.commands_total) / seconds,
     errorRate: errors >= 0 ? errors / seconds : null,
-    durations: usage.duration_counts?.map(since),
+    latencies: usage.latency_counts?.map(since),
   };
 }

@@ -109,6 +109,7 @@ const PAGES = {
   "GET /v1/cluster/plan": () => ["See the plan", "spec"],
   "GET /v1/cluster/spec": () => ["See the spec", "spec"],
   "GET /v1/nodes": () => ["See the nodes", "nodes"],
+  "GET /v1/latency": () => ["Find the cause", "latency"],
   "GET /v1/raft": () => ["See the nodes", "nodes"],
   "GET /v1/maintenance_windows": () => ["See the maintenance windows", "maintenance"],
   "GET /v1/maintenance_windows/*": ({ id }) => ["See the maintenance window", `operations/${id}`],

@@ -56,6 +56,9 @@ static const struct ember_static_file files[] = {
     {"console/charts.js", (text){
 #embed "../../../deploy/console/charts.js" suffix(, 0)
     }},
+    {"console/clients.js", (text){
+#embed "../../../deploy/console/clients.js" suffix(, 0)
+    }},
     {"console/console.css", (text){
 #embed "../../../deploy/console/console.css" suffix(, 0)
     }},
@@ -100,6 +103,9 @@ static const struct ember_static_file files[] = {
     }},
     {"console/keys.js", (text){
 #embed "../../../deploy/console/keys.js" suffix(, 0)
+    }},
+    {"console/latency.js", (text){
+#embed "../../../deploy/console/latency.js" suffix(, 0)
     }},
     {"console/live.js", (text){
 #embed "../../../deploy/console/live.js" suffix(, 0)
