@@ -444,6 +444,15 @@ groups:
             Check that the archive volume is mounted. If it is, check --archive-url, stop any copy
             of the cluster, and POST /v1/archive/reset.
 
+      # The node compares its latency with the cluster setting slow_latency_ms.
+      - alert: NodeSlow
+        expr: ember_node_slow == 1
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#nodeslow
+          summary: "Clients of {{ $labels.instance }} wait longer than slow_latency_ms allows"
+          action: "Run emberctl top, or check GET /v1/latency, to find the cause."
       # The check fails for 15 seconds after each refusal, so a single burst pages nobody.
       - alert: ClientsRejected
         expr: ember_node_check_ok{check="connections"} == 0

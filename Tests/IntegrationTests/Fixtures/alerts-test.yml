@@ -556,6 +556,25 @@ tests:
         exp_samples:
           - { labels: '{alertname="NodeImpaired"}', value: 1 }
 
+  - name: one node stays slow, and another one is slow for a minute
+    interval: 1m
+    input_series:
+      - series: 'ember_node_slow{job="slow",instance="a"}'
+        values: '0 1x5 0x3'
+      - series: 'ember_node_slow{job="slow",instance="b"}'
+        values: '0 0 0 1 0x5'
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing",job="slow"})
+        eval_time: 2m
+        exp_samples: []
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing",job="slow"})
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="NodeSlow",instance="a"}', value: 1 }
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing",job="slow"})
+        eval_time: 7m
+        exp_samples: []
+
   - name: an archive never gets a backup
     interval: 1m
     input_series:
