@@ -208,8 +208,10 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
 
     /// Whether a replica has a whole copy, and the log does not list it as in sync.
     var hasUnlistedReplicas: Bool {
-        replicator.replicas.contains { link in
-            link.isComplete && !inSync.committed.contains { $0 == link.member }
+        // By index, because a copy of a link costs more than the whole check.
+        replicator.replicas.indices.contains { index in
+            guard replicator.replicas[index].isComplete else { return false }
+            return replicator.replicas[index].member.map(inSync.committed.contains) != true
         }
     }
 

@@ -69,12 +69,14 @@ package final class SocketOutput {
 
     package func noteQueued() { isQueueing = true }
 
-    /// For another thread that sends the next bytes. Only one of the two may write at a time.
-    ///
-    /// - Returns: A descriptor for the caller to close; nil while earlier bytes wait, after
-    ///   ``share()``, or without a free descriptor.
+    /// Whether another thread may send the next bytes. Only one of the two may write at a time.
+    /// It is false while earlier bytes wait, and after ``share()``.
+    package var isLendable: Bool { socket != nil && channel.isActive && isDrained }
+
+    /// - Returns: A descriptor for the caller to close; nil unless ``isLendable``, or without a
+    ///   free descriptor.
     package func duplicateDescriptor() -> NIOBSDSocket.Handle? {
-        guard let socket, channel.isActive, isDrained else { return nil }
+        guard let socket, isLendable else { return nil }
         return try? duplicate(socket)
     }
 

@@ -176,18 +176,26 @@ private final class KeysOnDisk: KeyPersistence {
     }
 
     private let flushing: PersistenceStatus.Flushing
-    /// Every flush of a client's connection reads this, so there is no lock.
-    private let loaded = AtomicLazyReference<Loaded>()
+    /// Set once, and then owned by this object. Every flush of a client's connection reads it, and
+    /// an `AtomicLazyReference` would cost 600 instructions each time.
+    private let reference = Atomic<Unmanaged<Loaded>?>(nil)
 
     init(_ flushing: PersistenceStatus.Flushing) { self.flushing = flushing }
 
-    func loaded(by keyDisk: any KeyDisk) { _ = loaded.storeIfNil(Loaded(keyDisk)) }
+    deinit { reference.load(ordering: .acquiring)?.release() }
 
-    func commit() -> Bool { loaded.load()?.keyDisk.commit() ?? true }
-    var isDamaged: Bool { loaded.load()?.keyDisk.isDamaged ?? false }
-    var knownSetAside: [SetAsideData] { loaded.load()?.keyDisk.knownSetAside ?? [] }
-    var hasUnsavedOrphans: Bool { loaded.load()?.keyDisk.hasUnsavedOrphans ?? false }
-    var status: PersistenceStatus { loaded.load()?.keyDisk.status ?? PersistenceStatus(flushing) }
+    func loaded(by keyDisk: any KeyDisk) {
+        let former = reference.exchange(.passRetained(Loaded(keyDisk)), ordering: .releasing)
+        precondition(former == nil, "the keys were loaded twice")
+    }
+
+    private var loaded: Loaded? { reference.load(ordering: .acquiring)?.takeUnretainedValue() }
+
+    func commit() -> Bool { loaded?.keyDisk.commit() ?? true }
+    var isDamaged: Bool { loaded?.keyDisk.isDamaged ?? false }
+    var knownSetAside: [SetAsideData] { loaded?.keyDisk.knownSetAside ?? [] }
+    var hasUnsavedOrphans: Bool { loaded?.keyDisk.hasUnsavedOrphans ?? false }
+    var status: PersistenceStatus { loaded?.keyDisk.status ?? PersistenceStatus(flushing) }
 
     func requestBase() throws(ClusterError) { try loadedKeyDisk().requestBase() }
 
@@ -200,7 +208,7 @@ private final class KeysOnDisk: KeyPersistence {
     }
 
     private func loadedKeyDisk() throws(ClusterError) -> any KeyPersistence {
-        guard let loaded = loaded.load() else {
+        guard let loaded else {
             throw .notReady(
                 "the node is loading its data from disk")
         }

@@ -37,7 +37,7 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
     private var processor = ProcessorYield()
     private let pauses: PollPauses
     private var timer: NIOScheduledCallback?
-    private var migrations = MigrationMetrics()
+    private var migrations: (totals: MigrationTotals, backlog: UInt64)?
 
     /// - Parameter keyDisk: Nil when the keys are in memory only.
     init(
@@ -201,10 +201,10 @@ extension DataLoop: DataPorts {
                 "a slot migration was interrupted and will resume automatically",
                 metadata: ["reason": "\(reason)"])
         case .stepped:
-            let mover = driver.mover
-            let metrics = MigrationMetrics(mover.totals, backlogByteCount: mover.backlogByteCount)
-            if metrics != migrations { outputs.migrations(metrics) }
-            migrations = metrics
+            let next = (totals: driver.mover.totals, backlog: driver.mover.backlogByteCount)
+            if let migrations, migrations == next { return }
+            migrations = next
+            outputs.migrations(MigrationMetrics(next.totals, backlogByteCount: next.backlog))
         }
     }
 }

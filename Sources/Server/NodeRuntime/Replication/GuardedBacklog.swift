@@ -35,7 +35,7 @@ package final class GuardedBacklog: BacklogAccess {
 
     package func append(_ unit: EffectUnit) {
         let isAwaited = backlog.withLock { backlog in
-            defer { publish(backlog) }
+            defer { publish(&backlog) }
             return backlog.append(unit)
         }
         if isAwaited { wakeReader() }
@@ -45,7 +45,7 @@ package final class GuardedBacklog: BacklogAccess {
 
     package func withBacklog<Result>(_ body: (inout Backlog) -> sending Result) -> sending Result {
         backlog.withLock { backlog in
-            defer { publish(backlog) }
+            defer { publish(&backlog) }
             return body(&backlog)
         }
     }
@@ -58,7 +58,9 @@ package final class GuardedBacklog: BacklogAccess {
 
     package func wakeReader() { waker.withLock { $0.wake }() }
 
-    private func publish(_ backlog: Backlog) {
+    /// It changes nothing. Without `inout` each call would copy the whole backlog's fields.
+    @inline(__always)
+    private func publish(_ backlog: inout Backlog) {
         witnessed?.set(backlog.end)
         // No reply waits for a mark.
         effects.write(through: backlog.effectsEnd)

@@ -102,13 +102,13 @@ extension RESPConnection {
     /// this one.
     ///
     /// - Parameter offset: Of the last effect that the reply depends on.
-    /// - Returns: A descriptor for the caller to close; nil if this thread has to send the reply.
-    func delegateSend(after offset: UInt64) -> NIOBSDSocket.Handle? {
+    /// - Returns: False if this thread has to send the reply.
+    func delegateSend(after offset: UInt64) -> Bool {
         guard inbound.keepsUp, !outbound.isAnnouncing, !outbound.awaitsLease,
             outbound.heldByteCount <= server.settings.outputPauseBytes
-        else { return nil }
+        else { return false }
         server.serving.effects.send(through: offset)
-        return server.persistence?.commit() == false ? nil : socket.duplicateDescriptor()
+        return server.persistence?.commit() != false && socket.isLendable
     }
 
     /// The effects that the replies depend on are safe.

@@ -111,7 +111,7 @@ final class RESPConnection: ChannelInboundHandler {
     func handlerRemoved(context: ChannelHandlerContext) {
         self.context = nil
         countDisconnection()
-        if outbound.hasHeldReplies { thread.held.endDelegation() }
+        thread.held.forget(self)
         blocked.task?.cancel()
         releaseWaiter()
         // The waiter refers to this connection.

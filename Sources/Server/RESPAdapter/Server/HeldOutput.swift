@@ -22,7 +22,6 @@ final class HeldOutput: @unchecked Sendable {
     }
 
     private enum Delegation {
-        /// The descriptor is a duplicate, because NIO may close its own at any time.
         case unsent(ByteBuffer, ReplyCondition, socket: NIOBSDSocket.Handle)
         /// The kernel has taken so many bytes of the reply.
         case sent(count: Int)
@@ -37,6 +36,9 @@ final class HeldOutput: @unchecked Sendable {
     private var replies = HeldReplies<Output>()
     /// Of the first reply. Until that is removed, its connection writes nothing.
     private let delegation = Mutex<Delegation?>(nil)
+    /// A descriptor of the connection whose reply was delegated last. It is a duplicate, because
+    /// NIO may close its own at any time. A client that writes alone uses it for each reply.
+    private var duplicate: (client: UInt64, socket: NIOBSDSocket.Handle)?
     private var isCheckDue = false
     /// Whether the next release of effects has to wake the loop.
     private let awaitsRelease = Atomic<Bool>(false)
@@ -108,9 +110,27 @@ final class HeldOutput: @unchecked Sendable {
 
     private func delegateOnlyReply() {
         guard let (output, condition) = replies.only,
-            let socket = output.connection.delegateSend(after: condition.offset)
+            output.connection.delegateSend(after: condition.offset)
         else { return }
+        let client = output.connection.info.id
+        if duplicate?.client != client {
+            closeDuplicate()
+            duplicate = output.connection.socket.duplicateDescriptor().map { (client, $0) }
+        }
+        guard let socket = duplicate?.socket else { return }
         delegation.withLock { $0 = .unsent(output.bytes, condition, socket: socket) }
+    }
+
+    /// The connection is closed. Its client would not notice that while a duplicate is open.
+    func forget(_ connection: RESPConnection) {
+        guard duplicate?.client == connection.info.id else { return }
+        endDelegation()
+        closeDuplicate()
+    }
+
+    /// No reply may be delegated.
+    private func closeDuplicate() {
+        if let socket = duplicate.take()?.socket { closeSocket(socket) }
     }
 
     /// Removes the delegated reply if it has left. The loop is not woken for that, so a connection
@@ -121,15 +141,11 @@ final class HeldOutput: @unchecked Sendable {
         }
     }
 
-    /// Takes the delegated reply back, or removes it if it has left. Until then its socket is open.
+    /// Takes the delegated reply back, or removes it if it has left.
     func endDelegation() {
-        switch delegation.withLock({ $0.take() }) {
-        case .unsent(_, _, let socket)?: closeSocket(socket)
-        case .sent(let count)?:
-            let output = replies.removeFirst()
-            output.connection.writeHeld(output.bytes, from: count, isOfWrite: output.isOfWrite)
-        case nil: break
-        }
+        guard case .sent(let count)? = delegation.withLock({ $0.take() }) else { return }
+        let output = replies.removeFirst()
+        output.connection.writeHeld(output.bytes, from: count, isOfWrite: output.isOfWrite)
     }
 
     // MARK: Other threads
@@ -156,7 +172,6 @@ final class HeldOutput: @unchecked Sendable {
             case .awaitLease, .close: return false
             case .write:
                 let count = bytes.withUnsafeReadableBytes { sendWithoutBlocking($0, on: socket) }
-                closeSocket(socket)
                 delegation = .sent(count: count)
                 return count == bytes.readableBytes
             }
