@@ -14,12 +14,13 @@ extension RealProcesses {
             }
         }
 
-        @Test func `requests for keys that wait for a script hold up no others`() async throws {
+        @Test func `requests for keys give up behind a script, and hold up no others`() async throws
+        {
             let options = ["--busy-reply-threshold-ms", "0", "--script-time-limit-ms", "600000"]
             try await withPrimary(options) { node in
                 let client = node.client
-                let waiting = [
-                    "/v1/keys", "/v1/keys/hot", "/v1/slots/7629", "/v1/slots/7629/keys",
+                let failing = [
+                    "/v1/keys", "/v1/slots/7629", "/v1/slots/7629/keys",
                     "/v1/slots/stats?node_id=self",
                 ].flatMap { [$0, $0, $0] }
                 try await withThrowingTaskGroup(of: Void.self) { group in
@@ -30,19 +31,16 @@ extension RealProcesses {
                     try await eventually(
                         "the script is slow",
                         holds: { try await !metrics(client).contains("ember_keyspace_keys") })
-                    let urls = waiting.map { "http://127.0.0.1:\(client.httpPort)\($0)" }
-                    group.addTask {
-                        _ = try? await run(["curl", "-s", "-Z", "--parallel-immediate"] + urls)
-                    }
-                    let line = "ember_http_requests_suspended \(waiting.count)\n"
-                    try await eventually(
-                        "all wait", holds: { try await metrics(client).contains(line) })
+                    let urls = failing.map { "http://127.0.0.1:\(client.httpPort)\($0)" }
+                    async let replies = run(["curl", "-s", "-Z", "--parallel-immediate"] + urls)
                     for path in [
-                        "/livez", "/readyz", "/v1/topology", "/v1/nodes/stats",
-                        "/v1/cluster?consistency=linearizable",
+                        "/livez", "/readyz", "/v1/topology", "/v1/nodes/stats", "/v1/keys/hot",
+                        "/v1/cluster?consistency=linearizable", "/v1/slow_commands",
                     ] {
                         #expect(try await client.get(path).status == 200, "\(path)")
                     }
+                    let refusals = try await replies.text.ranges(of: "busy running a slow")
+                    #expect(refusals.count == failing.count)
                 }
             }
         }

@@ -46,8 +46,8 @@ class Recording:
         for step in (self.form, self.import_keys, self.configure, self.analyze_keys,
                      self.close_clients, self.back_up_and_restore, self.fail_over,
                      self.rebalance_and_drain,
-                     self.begin_long_operations, self.read_everything, self.end_long_operations,
-                     self.provoke_errors, self.reassign_a_slot):
+                     self.begin_long_operations, self.log_a_script, self.read_everything,
+                     self.end_long_operations, self.provoke_errors, self.reassign_a_slot):
             step()
         return self.replies
 
@@ -155,6 +155,10 @@ class Recording:
         wait_until(lambda: self.cluster.operation(job)["migration"]["moves"][0].get("progress"),
                    "the source reports its progress", 60)
         self.change("PUT", "/v1/cluster/spec", {"shards": 3, "replicas_per_shard": 1})
+
+    def log_a_script(self):
+        """Its reply is large, so that the list of slow commands is not empty."""
+        self.cluster.primaries()[0].ask("EVAL", "return string.rep('v', 2 ^ 20)", 0)
 
     def read_everything(self):
         """The reads come from the contract, so a new one cannot be forgotten."""

@@ -141,6 +141,32 @@ private func text(_ bytes: some Collection<UInt8>) -> String {
         #expect((2_700...3_300).contains(hottest.counts.reads))
     }
 
+    @Test func `by bytes, one read of a huge value beats a flood of small requests`() throws {
+        let store = StoreHarness(partitionCount: 1)
+        _ = store.send("SET", "huge", String(repeating: "v", count: 200_000))
+        #expect(store.keyspace.beginSampling(1, by: .bytes))
+        #expect(store.keyspace.beginSampling(2, by: .requests))
+        for number in 0..<24_000 {
+            _ = store.send("GET", number % 8 == 0 ? "hot" : "\(number)")
+            // Most small commands are no longer sampled by now, and many other names follow.
+            if number == 12_001 { _ = store.send("GET", "huge") }
+        }
+        let largest = store.keyspace.endSampling(1, limit: 2)
+        #expect(largest.keys.map { text($0.name) } == ["huge", "hot"])
+        let huge = try #require(largest.keys.first).counts
+        #expect(huge.reads == 1 && (200_000...200_100).contains(huge.byteCount))
+        #expect((800_000...1_000_000).contains(largest.byteCount))
+        #expect(store.keyspace.endSampling(2, limit: 1).keys.map { text($0.name) } == ["hot"])
+    }
+
+    @Test func `the keys of one command share its bytes`() {
+        let store = StoreHarness()
+        #expect(store.keyspace.beginSampling(1, by: .bytes))
+        _ = store.send("MSET", "{a}1", String(repeating: "v", count: 10_000), "{a}2", "v")
+        let sizes = store.keyspace.endSampling(1, limit: 9).keys.map(\.counts.byteCount)
+        #expect(sizes.count == 2 && sizes.allSatisfy { $0 > 5_000 && $0 < 5_100 })
+    }
+
     @Test func `only some measurements run at a time`() {
         let store = StoreHarness()
         #expect(

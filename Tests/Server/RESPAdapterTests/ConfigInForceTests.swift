@@ -137,6 +137,19 @@ import Testing
         fixed(
             "latency-tracking-info-percentiles", "50 99 99.9", "INFO latencystats",
             shows: "p99.9="),
+        set(
+            "commandlog-request-larger-than", "22", "PING", "ECHO 12345678901234567890",
+            "CONFIG SET commandlog-request-larger-than -1", "COMMANDLOG GET 1 LARGE-REQUEST",
+            shows: "12345678901234567890"),
+        set(
+            "commandlog-reply-larger-than", "9", "ECHO 123", "COMMANDLOG GET 1 LARGE-REPLY",
+            shows: "\r\n123\r\n"),
+        set(
+            "commandlog-large-request-max-len", "1", "CONFIG SET commandlog-request-larger-than 0",
+            "PING", "PING", "COMMANDLOG LEN LARGE-REQUEST", shows: ":1"),
+        set(
+            "commandlog-large-reply-max-len", "1", "CONFIG SET commandlog-reply-larger-than 0",
+            "PING", "PING", "COMMANDLOG LEN LARGE-REPLY", shows: ":1"),
         set("script-time-limit", "100", "EVAL \"while true do end\" 0", shows: "-ERR"),
         set("slowlog-log-slower-than", "0", "ECHO slow", "SLOWLOG GET", shows: "slow\r\n"),
         set(

@@ -1,3 +1,5 @@
+import ClusterService
+import Keyspace
 import TestKit
 import Testing
 
@@ -68,6 +70,27 @@ import Testing
             try await client.run("SLOWLOG RESET")
             try await client.expectInline("SLOWLOG GET", is: "*0\r\n")
             #expect(node.server.slowCommands == 3)
+        }
+    }
+
+    /// The end of a measurement of hot keys relies on this.
+    @Test func `work that times out behind a long command is still done, in order`() async throws {
+        try await withNode { node, _ in
+            let keyspace = node.keyspace
+            let keys = KeyspaceSlotKeys(keyspace, following: node.control.published)
+            _ = keyspace.partitions.lock(1)
+            let begun = await keys.perform(within: .milliseconds(10), isShort: true) {
+                keyspace.beginSampling(1)
+            }
+            let ended = await keys.perform(within: .zero, isShort: true) {
+                keyspace.endSampling(1, limit: 1)
+            }
+            keyspace.partitions.unlock(1)
+            #expect(begun == nil && ended == nil)
+            let hasRoom = await keys.perform(within: .seconds(60), isShort: true) {
+                (0..<HotKeys.samplerLimit).allSatisfy { keyspace.beginSampling(UInt64(2 + $0)) }
+            }
+            #expect(hasRoom == true)
         }
     }
 

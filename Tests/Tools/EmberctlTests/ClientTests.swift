@@ -64,6 +64,18 @@ import Testing
         #expect(pauses == [.milliseconds(50), .milliseconds(100)])
     }
 
+    @Test func `a node that is only slow is not called unreachable`() throws {
+        var slow = TransportError(reason: "Request timed out", wasSent: true, isAboutTLS: false)
+        slow.isSlow = true
+        var read = retry("GET")
+        try read.record(
+            TransportError(reason: "refused", wasSent: false, isAboutTLS: false), at: node)
+        try read.record(slow, at: node)
+        let error = #expect(throws: CommandError.self) { try read.endRound() }
+        #expect(error?.message == "a node accepted the connection, but did not answer in time")
+        #expect(error?.hint?.contains("overloaded") == true)
+    }
+
     @Test func `only a refusal that may pass is retried, also one with an unknown code`() throws {
         var state = retry("POST")
         try state.record(refusal(503, "new_code", retryable: true))

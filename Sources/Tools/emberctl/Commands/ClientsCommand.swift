@@ -82,9 +82,7 @@ struct ClientsCommand: ParsableCommand {
                     "Total: \(Format.count(clients.connection_count, "open connection"))."
                 return table.isEmpty ? ["No connection matches."] : table + ["", total]
             }
-            guard !clients.unreported_node_ids.isEmpty else { return }
-            let names = topology.names(ofNodes: clients.unreported_node_ids)
-            Terminal.note("\("warning:", .yellow) no response from these nodes: \(names)")
+            topology.warn(ofUnreported: clients.unreported_node_ids)
         }
     }
 
