@@ -18,19 +18,18 @@ extension FailoverDocument {
     package init?(of operation: JobID, in state: ClusterState) {
         guard let revision = state.failoverRevision(of: operation) else { return nil }
         if let record = state.failovers[revision] {
-            self.init(record, state.failoverEstimates[revision])
-            let hadNoData = record.account.candidates.first.map { $0.position == nil } ?? false
-            is_restarted_empty = hadNoData || state.emptyRestarts[revision] != nil
+            self.init(record, in: state)
         } else if let skipped = state.skippedFailovers[revision] {
             self.init(skipped)
-            is_restarted_empty = false
         } else {
             return nil
         }
     }
 
-    private init(_ record: FailoverRecord, _ estimate: FailoverEstimate?) {
+    private init(_ record: FailoverRecord, in state: ClusterState) {
         let account = record.account
+        let estimate = state.failoverEstimates[record.id]
+        let hadNoData = record.fork == nil && !account.candidates.isEmpty
         let estimated = record.estimatedLostBytes(by: estimate)
         let accuracy: LossAccuracy =
             account.lostBytes != nil ? .exact : estimated != nil ? .estimate : .lowerBound
@@ -46,7 +45,8 @@ extension FailoverDocument {
             lost_bytes: estimated ?? record.knownLostBytes,
             writes_kept_until: account.lostBytes == 0
                 ? nil : estimate?.keptUntil.map { RFC3339.string(milliseconds: $0) },
-            is_acknowledged: record.isAcknowledged, lost_bytes_accuracy: accuracy.rawValue)
+            is_acknowledged: record.isAcknowledged, lost_bytes_accuracy: accuracy.rawValue,
+            is_restarted_empty: hadNoData || state.emptyRestarts[record.id] != nil)
     }
 
     private init(_ skipped: SkippedFailover) {
@@ -57,7 +57,7 @@ extension FailoverDocument {
             candidates: skipped.candidates.map { FailoverCandidateDocument($0) },
             started_at: RFC3339.string(milliseconds: skipped.at), fencing_ms: 0, collecting_ms: 0,
             lost_bytes: 0, is_acknowledged: skipped.isAcknowledged,
-            lost_bytes_accuracy: LossAccuracy.lowerBound.rawValue)
+            lost_bytes_accuracy: LossAccuracy.lowerBound.rawValue, is_restarted_empty: false)
     }
 }
 

@@ -146,6 +146,8 @@ import Testing
                 everywhere[0], everywhere[1], everywhere[2], everywhere[3], everywhere[4],
                 "10.0.0.1") == [])
         #expect(warnings() == [])
+        #expect(warnings("--announce-host", "10.0.0.1").first?.contains("set --bind") == true)
+        #expect(warnings("--announce-host", "a.localhost") == [])
     }
 
     @Test func `memory has no limit, or one that keys fit into`() {

@@ -1,4 +1,5 @@
 package import EmberCluster
+import SecretHashing
 
 /// A client whose credentials were accepted. ``AccessTable/renewed(_:)`` says whether they still
 /// hold.

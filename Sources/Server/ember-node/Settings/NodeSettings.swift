@@ -149,6 +149,15 @@ struct SettingsReader {
                 machines cannot reach; set --announce-host to a reachable address
                 """)
         }
+        // Names that end in .localhost are loopback addresses, too (RFC 6761).
+        let host = settings.announceHost
+        if isLocal, !NodeSettings.isLoopback(host), !host.hasSuffix(".localhost") {
+            warnings.append(
+                """
+                this node sends clients to \(host), but listens only on \(settings.bind); unless \
+                a proxy forwards their connections, set --bind to an address that they can reach
+                """)
+        }
     }
 
     private mutating func completeFounders() {
