@@ -84,6 +84,9 @@ extension RealProcesses {
                 try await expectLog(Self.rejected + ": the certificate expired at", of: nodes[0])
                 try await expect(#"{check="certificate_accepted"} 0"#, in: "/metrics", of: nodes[0])
                 try await expect(#""status":"ok""#, in: "/readyz", of: nodes[0])
+                try await eventually("the cluster is not healthy") {
+                    try await emberctl(nodes[0], "status --insecure").ending == .exited(3)
+                }
                 let refused = try await emberctl(nodes[0], "status")
                 #expect(refused.errors.contains("the certificate expired at 20"), "\(refused)")
                 let shown = try await emberctl(nodes[0], "findings --insecure")
