@@ -82,7 +82,8 @@ struct RecentLoad {
 /// Only the connection's I/O thread writes, so a plain load and store add to a counter. Any thread
 /// reads.
 struct ClientMeter: ~Copyable {
-    private struct History {
+    /// Not private: Swift 6.3 then crashes in a debug build of the file that stores a meter.
+    struct History {
         var recent = RecentLoad()
         /// The part of the totals that `recent` has got. The rest belongs to its latest period.
         var included = ClientLoad()
