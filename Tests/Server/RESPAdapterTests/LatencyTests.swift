@@ -146,6 +146,8 @@ import Testing
 
     @Test func `the wait for another command's partition is not execution time`() async throws {
         try await withNode { node, client in
+            // The first request starts the probes.
+            try await client.expect("PING", is: "+PONG\r\n")
             let partitions = node.keyspace.partitions
             for index in 0..<partitions.layout.partitionCount { _ = partitions.lock(index) }
             let waited: Result<Void, any Error>
