@@ -86,13 +86,22 @@ package struct ClientQuery: Hashable, Sendable {
 
     /// The first ``count`` of these groups. Among equal ones, the larger group comes first.
     package func first(of groups: [ClientGroup.Key: ClientUsage]) -> [ClientGroup] {
-        groups.map { (value: order.value(of: $1), group: ClientGroup(key: $0, usage: $1)) }
-            .sorted { one, other in
-                guard one.value == other.value else { return one.value > other.value }
-                let difference = one.group.usage.connectionCount - other.group.usage.connectionCount
-                return difference == 0 ? one.group.key < other.group.key : difference > 0
-            }
-            .prefix(count).map(\.group)
+        // There may be a group for each connection, and most take only one comparison this way.
+        var first: [ClientGroup] = []
+        for (key, usage) in groups {
+            let group = ClientGroup(key: key, usage: usage)
+            if first.count == count, let last = first.last, precedes(last, group) { continue }
+            first.insert(group, at: first.partitioningIndex { precedes(group, $0) })
+            if first.count > count { first.removeLast() }
+        }
+        return first
+    }
+
+    private func precedes(_ one: ClientGroup, _ other: ClientGroup) -> Bool {
+        let lead = order.value(of: one.usage) - order.value(of: other.usage)
+        guard lead == 0 else { return lead > 0 }
+        let surplus = one.usage.connectionCount - other.usage.connectionCount
+        return surplus == 0 ? one.key < other.key : surplus > 0
     }
 }
 

@@ -36,8 +36,7 @@ extension RESPConnection {
         reply.version = options.version
         reply.byteLimit = server.replyByteLimit.load(ordering: .relaxed)
         var consumed = 0
-        var commands = 0
-        var time: Int64 = 0
+        var load = ClientLoad()
         var pause = BatchEnd.inputUsed
         reading: while consumed < input.count {
             let rest = UnsafeRawBufferPointer(rebasing: input[consumed...])
@@ -54,10 +53,10 @@ extension RESPConnection {
                     break reading
                 }
                 consumed &+= count
-                commands &+= 1
+                load.commands &+= 1
                 if reply.hasOverflowed { replaceOverflow(since: mark, in: &reply) }
                 let lap = thread.timer.lap()
-                time &+= lap
+                load.nanoseconds &+= Int(truncatingIfNeeded: lap)
                 countRequest(id, frame, of: count, reply.bytes, since: mark, nanoseconds: lap)
                 if options.isCachingReversed { endReversedCaching(after: id) }
                 if options.replyMode != .on { keepOrDropReply(since: mark, in: &reply) }
@@ -90,7 +89,7 @@ extension RESPConnection {
         }
         if !isLoggedIn, !countUnauthenticatedReplies(reply.count) { pause = .phaseChanged }
         server.keyEvents.deliver(in: server)
-        countBatch(of: commands, nanoseconds: time)
+        countBatch(load)
         return (consumed, pause)
     }
 

@@ -79,11 +79,11 @@ extension RESPConnection {
 
     /// Counts a batch that has ended.
     @inline(__always)
-    func countBatch(of commands: Int, nanoseconds: Int64) {
-        thread.counters.add(commands, to: .commands)
+    func countBatch(_ load: ClientLoad) {
+        thread.counters.add(load.commands, to: .commands)
         info.touch(lastCommand, at: thread.gate.refreshedAt)
         info.meter.advance(to: thread.gate.refreshedAt)
-        info.meter.addCommands(commands, nanoseconds: nanoseconds)
+        info.meter.addCommands(load.commands, nanoseconds: Int64(load.nanoseconds))
     }
 
     /// Counts a request whose reply begins at `mark`.

@@ -132,7 +132,9 @@ extension ConnectionRegistry: NodeClients {
                 }
             }
             let next = rest.dropFirst(closeBatchLimit)
-            next.first?.channel.eventLoop.scheduleTask(in: .milliseconds(1)) { closeNext(of: next) }
+            guard let loop = next.first?.channel.eventLoop else { return }
+            // NIO finishes each close in a task of its own, so the pause begins behind those.
+            loop.execute { loop.scheduleTask(in: .milliseconds(1)) { closeNext(of: next) } }
         }
         for part in Dictionary(grouping: clients, by: { ObjectIdentifier($0.channel.eventLoop) }) {
             part.value[0].channel.eventLoop.execute { closeNext(of: part.value[...]) }
