@@ -28,6 +28,8 @@ class BusyCluster(Cluster):
 
     def launch(self):
         super().launch()
+        # The browser competes with six nodes for the CPU, which must not make them `degraded`.
+        self.configure(slow_latency_ms=0)
         self.write(f"user:{number}" for number in range(40_000))
         self.stack.enter_context(Repeater(self.write_some, pause=0.5))
 

@@ -49,7 +49,8 @@ const USAGE = [
 const GROUP_SIZE = {
   title: "Connections",
   kind: "number.minor",
-  cell: ({ connection_count, idle_count }) => [
+  cell: ({ connection_count, idle_count, disconnects_per_second }) => [
+    disconnects_per_second >= 1 && muted(`${rate(disconnects_per_second)}/s closed, `),
     idle_count > 0 && muted(`${count(idle_count)} idle of `),
     count(connection_count),
   ],
@@ -81,6 +82,7 @@ export function clientsCard(list, node) {
     // The API refuses to close all connections without a name.
     cell: (row) =>
       Boolean(row.id || row.host || row.name || row.user) &&
+      row.connection_count !== 0 &&
       actionButton(closeClients(selection(row, node))),
   };
   const columns = [WHO, ...(groups.length > 0 ? [GROUP_SIZE] : CONNECTION), ...USAGE, close];
@@ -98,9 +100,8 @@ function closeClients(body) {
     // As a word of its own, a name that begins with a hyphen would be taken for an option.
     .flatMap(([name, value]) => (value === "" ? [`--${name}`, ""] : [`--${name}=${value}`]));
   return {
-    label: "Close",
-    title: body.id ? "Close connection" : "Close connections",
-    confirmation: body.id ? "Close connection" : "Close connections",
+    label: "Disconnect",
+    title: "Disconnect client",
     about: "The client can connect again. To keep it out, stop it or disable its user.",
     worksWithoutLeader: true,
     request: () => ({ method: "POST", path: "/v1/clients/close", body }),

@@ -208,12 +208,14 @@ function nodesCard(nodes, chosen) {
         ),
     },
   ];
+  // Most replicas get no requests, and have no latency.
+  const shown = nodes.filter(({ max_us, is_slow }) => max_us > 0 || is_slow).slice(0, NODE_LIMIT);
   return card(
     "Slowest nodes",
-    { tools: nodes.length > NODE_LIMIT && muted(`${NODE_LIMIT} of ${count(nodes.length)}`) },
-    table(columns, nodes.slice(0, NODE_LIMIT), {
+    { tools: !chosen && muted(`${shown.length} of ${count(nodes.length)}`) },
+    table(columns, shown, {
       key: (row) => row.node_id,
-      none: "The node did not respond.",
+      none: nodes.length > 0 ? "No requests have arrived lately." : "The node did not respond.",
     }),
   );
 }
@@ -245,24 +247,33 @@ const busiestCommands = ({ commands }) =>
 
 // Slow commands
 
-/** Repeats of a command are one row. The one that took the most time in all comes first. */
-export function groupedCommands(commands) {
+/**
+ * The repeats of a client's command are one row, which has the key of the longest. The row with the
+ * highest total time comes first.
+ */
+function groupedCommands(commands) {
   const newest = Math.max(...commands.map(({ started_at }) => Date.parse(started_at)));
   const recent = commands.filter(
     (one) => one.is_running || Date.parse(one.started_at) >= newest - INCIDENT_SPAN,
   );
-  const groups = Map.groupBy(recent, ({ node_id, command, script, slot, key, ...client }) =>
-    JSON.stringify([node_id, command, script, slot, key, client.user, clientOf(client)]),
+  const groups = Map.groupBy(recent, (one) =>
+    JSON.stringify([one.node_id, one.command, one.script, clientOf(one)]),
   );
   return [...groups]
-    .map(([id, all]) => ({
-      ...all[0],
-      id,
-      repeats: all.length,
-      total: sum(all.map((one) => one.duration_us)),
-      longest: Math.max(...all.map((one) => one.duration_us)),
-      size: Math.max(...all.map((one) => one.request_bytes + one.reply_bytes)),
-    }))
+    .map(([id, all]) => {
+      const [{ key, slot, duration_us }] = all.toSorted((a, b) => b.duration_us - a.duration_us);
+      return {
+        ...all[0],
+        id,
+        key,
+        slot,
+        longest: duration_us,
+        repeats: all.length,
+        hasOtherKeys: all.some((one) => one.slot !== slot || one.key?.key !== key?.key),
+        total: sum(all.map((one) => one.duration_us)),
+        size: Math.max(...all.map((one) => one.request_bytes + one.reply_bytes)),
+      };
+    })
     .sort((a, b) => b.total - a.total);
 }
 
@@ -284,7 +295,14 @@ const SLOW_COLUMNS = [
       is_running && [" ", badge("running", "warn")],
     ],
   },
-  { title: "Key", kind: "text.minor", cell: ({ key, slot }) => keyOrSlot(key, slot) },
+  {
+    title: "Key",
+    kind: "text.minor",
+    cell: ({ key, slot, hasOtherKeys }) => [
+      keyOrSlot(key, slot),
+      hasOtherKeys && muted(" and others"),
+    ],
+  },
   { title: "Client", kind: "text", cell: (row) => [clientOf(row), " ", muted(`user ${row.user}`)] },
   { title: "Node", kind: "minor", cell: ({ node_id }) => nodeLink(node_id) },
   { title: "Count", kind: "number.minor", cell: ({ repeats }) => count(repeats) },

@@ -40,7 +40,7 @@ struct TopTests {
         """
         {"node_id": "a", "kinds": ["slow"], "is_running": false, "command": "\(name)",
          "started_at": "2026-01-01T\(time).000Z", "duration_us": \(milliseconds * 1_000),
-         "script": null, "slot": 7, "request_bytes": 1, "reply_bytes": 1, "client_id": \(port),
+         "script": null, "slot": \(port), "request_bytes": 1, "reply_bytes": 1, "client_id": \(port),
          "client_address": "10.0.0.9:\(port)", "client_name": "", "user": "u"}
         """
     }
@@ -100,6 +100,7 @@ struct TopTests {
             rows.map { $0.split(separator: " ").prefix(3) } == [
                 ["hvals", "2", "40ms"], ["keys", "1", "50ms"],
             ])
-        #expect(rows.allSatisfy { $0.hasSuffix("node-a 10.0.0.9 (in slot 7)") })
+        #expect(rows.first?.hasSuffix("node-a 10.0.0.9 (in slot 3) and others") == true)
+        #expect(rows.last?.hasSuffix("node-a 10.0.0.9 (in slot 1)") == true)
     }
 }

@@ -131,7 +131,8 @@ struct TopScreen {
 
     // MARK: Slow commands
 
-    /// The repeats of each recent command, newest first. The most time in all comes first.
+    /// The recent repeats of each client's command, newest first. The group with the highest total
+    /// time comes first.
     private func repeats(in commands: [SlowCommandDocument]) -> [[SlowCommandDocument]] {
         func start(_ command: SlowCommandDocument) -> Int64 {
             RFC3339.milliseconds(command.started_at) ?? 0
@@ -139,7 +140,7 @@ struct TopScreen {
         let earliest = (commands.map(start).max() ?? 0) - Self.incidentMilliseconds
         let recent = commands.filter { $0.is_running || start($0) >= earliest }
         let groups = Dictionary(grouping: recent) {
-            [$0.node_id, $0.command, $0.script, $0.slot?.description, $0.key?.key, $0.client]
+            [$0.node_id, $0.command, $0.script, $0.client]
         }
         func total(_ group: [SlowCommandDocument]) -> Int {
             group.reduce(0) { $0 + $1.duration_us }
@@ -155,14 +156,16 @@ struct TopScreen {
             ["SLOW COMMAND"] + numbers + ["NODE", "CLIENT", "KEY"], rightAligned: Set(numbers))
         for group in repeats(in: commands).prefix(rowLimit) {
             let last = group[0]
+            let longest = group.max { $0.duration_us < $1.duration_us } ?? last
+            let hasOtherKeys = group.contains { $0.slot != last.slot || $0.key != last.key }
             let script = last.script.map { $0.count == 40 ? Format.id($0) : Self.short($0) }
             table.add([
                 "\(last.command)\(script.map { " " + $0 } ?? "")", "\(group.count)",
-                "\(Self.time(group.map(\.duration_us).max() ?? 0))",
+                "\(Self.time(longest.duration_us))",
                 "\(Format.bytes(group.map { $0.request_bytes + $0.reply_bytes }.max() ?? 0))",
                 "\(last.is_running ? "running" : Format.duration(from: last.started_at))",
                 "\(name(last.node_id))", "\(Self.short(last.client))",
-                Self.key(last.key, in: last.slot),
+                "\(Self.key(longest.key, in: longest.slot))\(hasOtherKeys ? " and others" : "", .dim)",
             ])
         }
         return table.lines
