@@ -218,7 +218,7 @@ final class Transfer {
         let wasSent = ember_curl_get_long(curl, CURLINFO_REQUEST_SIZE) > 0
         return HTTPFailure(
             cause: cause(of: code, detail: detail), message: message, wasSent: wasSent,
-            wasAccepted: wasSent || ember_curl_get_long(curl, CURLINFO_CONNECT_TIME_T) > 0)
+            wasAccepted: wasSent || ember_curl_get_long(curl, CURLINFO_NUM_CONNECTS) > 0)
     }
 
     private func cause(of code: CURLcode, detail: String) -> HTTPFailure.Cause {

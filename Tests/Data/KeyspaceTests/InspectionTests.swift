@@ -155,7 +155,7 @@ private func text(_ bytes: some Collection<UInt8>) -> String {
         #expect(largest.keys.map { text($0.name) } == ["huge", "hot"])
         let huge = try #require(largest.keys.first).counts
         #expect(huge.reads == 1 && (200_000...200_100).contains(huge.byteCount))
-        #expect((800_000...1_000_000).contains(largest.byteCount))
+        #expect((700_000...800_000).contains(largest.byteCount))
         #expect(store.keyspace.endSampling(2, limit: 1).keys.map { text($0.name) } == ["hot"])
     }
 

@@ -58,12 +58,10 @@ import Testing
             try await client.expectInline("COMMANDLOG GET -1 slow", is: slowLog)
             let badCount = "-ERR count should be greater than or equal to -1\r\n"
             try await client.expectInline("COMMANDLOG GET x y", is: badCount)
+            let badType =
+                "-ERR type should be one of the following: slow, large-request, large-reply"
             for line in ["GET 1 other", "LEN other", "RESET other"] {
-                try await client.expectInline(
-                    "COMMANDLOG \(line)",
-                    is:
-                        "-ERR type should be one of the following: slow, large-request, large-reply\r\n"
-                )
+                try await client.expectInline("COMMANDLOG \(line)", is: badType + "\r\n")
             }
         }
     }

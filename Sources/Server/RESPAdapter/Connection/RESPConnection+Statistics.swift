@@ -101,7 +101,7 @@ extension RESPConnection {
         // One comparison finds a large request, a large reply and a missing reply: the bits of two
         // sizes together are at least the larger size, and a missing reply sets all bits.
         let sizes = UInt(bitPattern: byteCount | (replies.count &- mark &- 1))
-        guard let id, nanoseconds < thread.slowNanoseconds, sizes < thread.smallByteLimit,
+        guard let id, nanoseconds < thread.unusual.nanoseconds, sizes < thread.unusual.byteCount,
             replies[mark] != UInt8(ascii: "-"), !isInTransaction
         else {
             let reply = UnsafeRawBufferPointer(rebasing: replies[mark...])
@@ -146,7 +146,9 @@ extension RESPConnection {
         showToMonitors(id, frame)
         countExecution(of: id, nanoseconds: nanoseconds, errorCode: code)
         let size = UInt(max(frame.requestByteCount, reply.count))
-        guard nanoseconds >= thread.slowNanoseconds || size > thread.smallByteLimit else { return }
+        guard nanoseconds >= thread.unusual.nanoseconds || size > thread.unusual.byteCount else {
+            return
+        }
         logCall(id, frame, replyByteCount: reply.count, nanoseconds: nanoseconds)
     }
 
@@ -154,7 +156,7 @@ extension RESPConnection {
     func countScripted(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer) {
         let nanoseconds = thread.timer.endCall()
         countExecution(of: id, nanoseconds: nanoseconds, errorCode: Self.errorCode(of: reply))
-        guard nanoseconds >= thread.slowNanoseconds else { return }
+        guard nanoseconds >= thread.unusual.nanoseconds else { return }
         server.monitors.show(id, frame, from: "lua", in: options.database)
         logCall(id, frame, replyByteCount: reply.count, nanoseconds: nanoseconds, isScripted: true)
     }

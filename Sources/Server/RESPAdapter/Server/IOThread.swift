@@ -114,11 +114,9 @@ final class IOThread: @unchecked Sendable {
     var timer = CommandTimer()
     /// The slot that gets the time of the present request; nil if that has no keys.
     var timedSlot: HashSlot?
-    /// A command that takes so many nanoseconds may be an event of `SLOWLOG` or `LATENCY`. For
-    /// `MONITOR` every command is one.
-    private(set) var slowNanoseconds: Int64 = 0
-    /// A request or a reply of more bytes may enter `COMMANDLOG`.
-    private(set) var smallByteLimit: UInt = 0
+    /// A command that takes so many nanoseconds, or whose request or reply has more bytes, may be
+    /// an event of `COMMANDLOG` or `LATENCY`. For `MONITOR` every command is one.
+    private(set) var unusual: (nanoseconds: Int64, byteCount: UInt) = (0, 0)
 
     private var expiry = ActiveExpiry()
     /// The timer of the next expiry cycle, while no key has an expiry time.
@@ -162,9 +160,9 @@ final class IOThread: @unchecked Sendable {
         wallMilliseconds = NodeClock.wallMilliseconds()
         pause = server.pause.scope(at: gate.refreshedAt)
         let logged = server.commandLog.bounds
-        slowNanoseconds = min(logged.nanoseconds, server.latency.threshold)
-        smallByteLimit = max(logged.byteCount, 1) &- 1
-        if !server.monitors.isEmpty { slowNanoseconds = .min }
+        unusual.nanoseconds = min(logged.nanoseconds, server.latency.threshold)
+        unusual.byteCount = max(logged.byteCount, 1) &- 1
+        if !server.monitors.isEmpty { unusual.nanoseconds = .min }
         timer.restart()
         guard progress == 0 else { return }
         dependencies.lease = gate.replyLease

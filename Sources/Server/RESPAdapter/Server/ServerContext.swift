@@ -30,7 +30,6 @@ final class ServerContext: Sendable {
     let reserve: ConnectionReserve
     let access: ServerAccess
     let statistics = ServerStatistics()
-    let commandLog: CommandLog
     let latency: LatencyMonitor
     let pause = ClientPause()
     let keyEvents = KeyEventDispatcher()
@@ -66,9 +65,8 @@ final class ServerContext: Sendable {
         published = service.published
         serving = service.published.serving
         persistence = service.persistence
-        commandLog = service.published.commandLog
-        commandLog.setThreshold(of: .slow, to: settings.slowLogMicroseconds)
-        commandLog.setLimit(of: .slow, to: settings.slowLogLimit)
+        published.commandLog.setThreshold(of: .slow, to: settings.slowLogMicroseconds)
+        published.commandLog.setLimit(of: .slow, to: settings.slowLogLimit)
         latency = LatencyMonitor(threshold: Int(settings.latencyThreshold.wholeMilliseconds))
         defragmenter = Defragmenter(keyspace.partitions)
         memory = ClientMemory(settings)
@@ -79,6 +77,7 @@ final class ServerContext: Sendable {
         reserve = ConnectionReserve(size: settings.reservedConnections)
     }
 
+    var commandLog: CommandLog { published.commandLog }
     var scripts: ScriptRegistry { serving.scripts }
     /// It takes a lock. The path of a request asks the gate of its thread.
     var keyspaceKind: KeyspaceKind { serving.routing.keyspace }

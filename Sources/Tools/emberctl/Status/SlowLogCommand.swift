@@ -20,8 +20,8 @@ struct SlowLogCommand: ParsableCommand {
             see keys and arguments.
             """)
 
-    /// Characters of the arguments in a row. `-o json` has more.
-    private static let argumentWidth = 60
+    /// Characters of a command with its arguments. `-o json` has more.
+    private static let commandWidth = 80
 
     @Option(help: ArgumentHelp("Shows only the commands of this node.", valueName: "node"))
     var node: String?
@@ -87,8 +87,7 @@ struct SlowLogCommand: ParsableCommand {
             return "\(name.joined(separator: " "))\(slot, .dim)"
         }
         let shown = arguments.dropFirst(command.script == nil ? 0 : 1).map(\.escapedKey)
-        let rest =
-            shown.isEmpty ? [] : [Format.cut(shown.joined(separator: " "), to: argumentWidth)]
-        return "\((name + rest).joined(separator: " "))"
+        let text = (name + shown).joined(separator: " ")
+        return "\(String(text.prefix(commandWidth)))\(text.count > commandWidth ? "…" : "", .dim)"
     }
 }
