@@ -75,6 +75,8 @@ extension RealProcesses {
                 let created = try await emberctl(nodes[0], "cluster create \(addresses) --yes")
                 try #require(created.succeeded, "\(created)")
                 try await Cluster.wait(at: url(nodes[0]), ["--healthy", "--ca-file", ca.file])
+                let backup = ca.folder + "/backup"
+                #expect(try await emberctl(nodes[0], "backup create \(backup)").succeeded)
 
                 try renew(nodes, with: ca.issue("node", seconds: -100..<8))
                 try await eventually("each node has one finding") {
@@ -91,6 +93,8 @@ extension RealProcesses {
                 #expect(refused.errors.contains("the certificate expired at 20"), "\(refused)")
                 let shown = try await emberctl(nodes[0], "findings --insecure")
                 #expect(shown.text.contains("the certificate expired at 20"), "\(shown)")
+                let restore = try await emberctl(nodes[0], "restore \(backup) --insecure --yes")
+                #expect(restore.errors.contains("replace them first"), "\(restore)")
 
                 _ = try await nodes[1].terminate()
                 try nodes[1].launch()
@@ -117,6 +121,7 @@ extension RealProcesses {
 
                 _ = try await node.terminate()
                 try node.launch()
+                try await expect(#""ok""#, in: "/readyz", of: node)
                 try await eventually {
                     try await findings(at: node) == ["critical certificate_rejected"]
                 }

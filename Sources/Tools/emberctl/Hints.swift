@@ -65,6 +65,8 @@ extension BlockerDocument {
             to promote a replica without contacting the primary, run 'emberctl failover --mode \
             forced'
             """
+        case .nodeUnreachable? where message.contains("the certificate"):
+            "the nodes verify each other's certificates for this operation; replace them first"
         case .nodeUnreachable?:
             "check that the node is running, and that the other nodes can reach its port"
         case .sourceUnreadable? where message.contains("AUTH") || message.contains("WRONGPASS"):

@@ -85,22 +85,22 @@ final class Transport: Sendable {
         case .failure(let failure):
             let error = failure.clientError(at: endpoint)
             guard var error = error as? TransportError else { throw error }
-            explain(&error, cause: failure.cause, of: request, at: endpoint)
+            explain(&error, failure, of: request, at: endpoint)
             throw error
         }
     }
 
     /// Adds what the certificates of both sides reveal about the error.
     private func explain(
-        _ error: inout TransportError, cause: HTTPFailure.Cause, of request: HTTPRequest,
+        _ error: inout TransportError, _ failure: HTTPFailure, of request: HTTPRequest,
         at endpoint: Endpoint
     ) {
-        switch cause {
+        switch failure.cause {
         case .untrustedServer:
             guard let fault = certificateFault(at: endpoint, after: request) else { return }
             error.reason = fault.description
             error.certificateHint = fault.kind.hint
-        case .connection where error.wasSent && endpoint.usesTLS:
+        case .connection where endpoint.usesTLS && failure.wasAccepted:
             // A node that rejects a client certificate closes the connection without a reason.
             guard let file = request.certFile else { return }
             if let fault = CertificateFault.ofClient(file: file) {
