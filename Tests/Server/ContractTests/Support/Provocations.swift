@@ -74,9 +74,6 @@ struct Provocation {
             return (troubleArchive(code) ?? whole, code == .archiveDiverged)
         case .keysFlushed, .slotsEmptied, .dataSetAside: return (loseKeys(code), true)
         case .shardRestartedEmpty: return (restartEmpty(), true)
-        case .clientsRejected:
-            fail(["connections"], for: 0)
-            return (peer, false)
         case .openSlot: return (openSlot(), false)
         case .failoverDisabled, .failoverPaused:
             stopFailovers()
@@ -84,11 +81,9 @@ struct Provocation {
         case .joining:
             seal()
             return ("node:\(nodes[0])", false)
-        case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed:
-            fail(["disk_space", "memory", "certificate", "witness"], for: 60_000)
-            return (peer, false)
-        case .certificateRejected:
-            fail(["certificate", "certificate_accepted"], for: 0)
+        case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed,
+            .certificateRejected, .clientsRejected:
+            failChecks(of: code)
             return (peer, false)
         case .leaseTooShort, .leaseAtRisk: reportTiming(code)
         case .leaseRaised: cluster.apply(.automate(.adaptLease(.seconds(5))))
@@ -98,6 +93,14 @@ struct Provocation {
         case .reportsMissing: cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }
         }
         return (whole, false)
+    }
+
+    private func failChecks(of code: Finding.Code) {
+        switch code {
+        case .certificateRejected: fail(["certificate", "certificate_accepted"], for: 0)
+        case .clientsRejected: fail(["connections"], for: 0)
+        default: fail(["disk_space", "memory", "certificate", "witness"], for: 60_000)
+        }
     }
 
     /// - Returns: The subject of the only shard with a replica, which stays on the first host.
