@@ -1,5 +1,6 @@
 import EmberCluster
 import KeyImport
+import NIOConcurrencyHelpers
 import Testing
 
 @testable import RESPAdapter
@@ -29,6 +30,18 @@ import Testing
         #expect(observe(at: 0, isFull: true) == .refusing(.limit))
         #expect(observe(at: 1, isFull: true, failedAccepts: 1) == nil)
         #expect(watch.cause == .descriptors)
+    }
+
+    @Test func `maxclients follows a change of the open file limit`() async throws {
+        let capacity = NIOLockedValueBox(5)
+        try await withNode(configure: {
+            $0.connectionCapacity = { capacity.withLockedValue { $0 } }
+        }) {
+            node, client in
+            try await client.expect("CONFIG", "GET", "maxclients", shows: "\r\n5\r\n")
+            capacity.withLockedValue { $0 = 50_000 }
+            try await client.wait { node.server.connectionLimit == 10_000 }
+        }
     }
 
     @Test func `the greeting of an import is recognized in any pieces, and has a limit`() {
