@@ -1,6 +1,6 @@
 import EmberCluster
 import KeyImport
-import NIOConcurrencyHelpers
+import Synchronization
 import Testing
 
 @testable import RESPAdapter
@@ -33,13 +33,13 @@ import Testing
     }
 
     @Test func `maxclients follows a change of the open file limit`() async throws {
-        let capacity = NIOLockedValueBox(5)
+        let capacity = Mutex(5)
         try await withNode(configure: {
-            $0.connectionCapacity = { capacity.withLockedValue { $0 } }
+            $0.connectionCapacity = { capacity.withLock { $0 } }
         }) {
             node, client in
             try await client.expect("CONFIG", "GET", "maxclients", shows: "\r\n5\r\n")
-            capacity.withLockedValue { $0 = 50_000 }
+            capacity.withLock { $0 = 50_000 }
             try await client.wait { node.server.connectionLimit == 10_000 }
         }
     }

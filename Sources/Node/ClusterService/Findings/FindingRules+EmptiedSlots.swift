@@ -1,6 +1,7 @@
 // An operator who gives the slots of a lost shard to another one makes the cluster healthy again,
 // but without those keys. The audit remembers that, so that the restore is not forgotten. A shard
-// whose primary has come back without its data is healthy and empty in the same way.
+// whose primary has come back without its data is healthy and empty in the same way, and so is one
+// whose restore has not finished.
 
 import EmberCluster
 
@@ -34,6 +35,25 @@ extension FindingRules {
                     dismiss this finding
                     """,
                 recovery: .request(method: "GET", path: "/v1/archive"))
+        }
+    }
+
+    var restoreUnfinished: [Finding] {
+        var reported: [Job] = []
+        // Of several attempts at the same restore, the newest stands for all.
+        for job in state.unfinishedRestores where !reported.contains(where: { $0.covers(job) }) {
+            reported.append(job)
+        }
+        return reported.compactMap { job in
+            guard let end = job.endedAt, wallTime - end < Self.lossMemory else { return nil }
+            return Finding(
+                .restoreUnfinished, of: "operation:\(job.id)", since: end,
+                "the restore \(job.id) has not finished, so keys may be missing",
+                remedy: """
+                    run the same emberctl restore command again, or dismiss this finding to \
+                    accept the loss
+                    """,
+                recovery: .request(method: "GET", path: "/v1/operations/\(job.id)"))
         }
     }
 

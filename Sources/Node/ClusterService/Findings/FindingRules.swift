@@ -214,25 +214,6 @@ package struct FindingRules: Sendable {
         ]
     }
 
-    private var restoreUnfinished: [Finding] {
-        var reported: [Job] = []
-        // Of several attempts at the same restore, the newest stands for all.
-        for job in state.unfinishedRestores where !reported.contains(where: { $0.covers(job) }) {
-            reported.append(job)
-        }
-        return reported.compactMap { job in
-            guard let end = job.endedAt, wallTime - end < Self.lossMemory else { return nil }
-            return Finding(
-                .restoreUnfinished, of: "operation:\(job.id)", since: end,
-                "the restore \(job.id) has not finished, so keys may be missing",
-                remedy: """
-                    run the same emberctl restore command again, or dismiss this finding to \
-                    accept the loss
-                    """,
-                recovery: .request(method: "GET", path: "/v1/operations/\(job.id)"))
-        }
-    }
-
     private var notFormed: [Finding] {
         let own = view.condition.notFormed
         var waiting = state.waitingNewcomers.filter { own == nil || $0 != view.selfID }

@@ -103,7 +103,7 @@ enum ConfigCommands {
         case .variable(let parse, let set):
             do throws(ParameterError) {
                 let value = try parse(text)
-                if let reason = parameter.obstacle(request.server, value) {
+                if let reason = parameter.blocker(request.server, value) {
                     throw ParameterError(reason)
                 }
                 return Change(parameter: parameter, value: value) { set($0, value) }

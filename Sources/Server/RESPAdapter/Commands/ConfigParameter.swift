@@ -29,7 +29,7 @@ struct ConfigParameter: Sendable {
     let kind: Kind
     let value: @Sendable (ServerContext) -> String
     /// Why this node cannot put a valid value in force; nil if it can.
-    var obstacle: @Sendable (ServerContext, String) -> String? = { _, _ in nil }
+    var blocker: @Sendable (ServerContext, String) -> String? = { _, _ in nil }
 
     /// Only the hash of `requirepass` is kept. A tool that writes this back changes nothing.
     static let hiddenPassword = "(redacted)"

@@ -85,14 +85,16 @@ final class SurplusConnection: ChannelInboundHandler, RemovableChannelHandler {
         self.kind = kind
     }
 
+    private var reserve: ConnectionReserve { server.connectionLimit.reserve }
+
     func channelActive(context: ChannelHandlerContext) {
         if kind.tls == nil { awaitGreeting(context) }
-        server.reserve.add(context.channel)?.pipeline.fireUserInboundEventTriggered(Displaced())
+        reserve.add(context.channel)?.pipeline.fireUserInboundEventTriggered(Displaced())
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
         deadline?.cancel()
-        server.reserve.remove(context.channel)
+        reserve.remove(context.channel)
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
@@ -129,7 +131,7 @@ final class SurplusConnection: ChannelInboundHandler, RemovableChannelHandler {
 
     private func admit(_ context: ChannelHandlerContext) {
         let channel = context.channel
-        guard server.reserve.admit(channel),
+        guard reserve.admit(channel),
             let info = server.registry.admit(channel, of: kind, at: NodeClock.now())
         else { return refuse(context) }
         isDecided = true

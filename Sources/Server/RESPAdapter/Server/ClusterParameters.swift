@@ -97,7 +97,7 @@ final class ClusterParameters: Sendable {
             // An earlier release may have logged a value that has another form here.
             if case .variable(let parse, _)? = row?.kind, (try? parse(value)) == own { return nil }
             guard own != value else { return nil }
-            let reason = row?.obstacle(server, value).map { ", because \($0)" } ?? ""
+            let reason = row?.blocker(server, value).map { ", because \($0)" } ?? ""
             return "\(name) is '\(own)' on this node but '\(value)' cluster-wide\(reason)"
         }
         let message = differences.joined(separator: "; ")

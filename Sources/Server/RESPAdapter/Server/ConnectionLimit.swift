@@ -6,11 +6,13 @@ final class ConnectionLimit: Sendable {
     private let limit: Atomic<Int>
     /// See ``RESPServerSettings/connectionCapacity``.
     let capacity: @Sendable () -> Int
+    let reserve: ConnectionReserve
     /// Counts the accepts that have failed for lack of file descriptors.
     let failedAccepts = Atomic<UInt64>(0)
 
     init(_ settings: RESPServerSettings) {
         capacity = settings.connectionCapacity
+        reserve = ConnectionReserve(size: settings.reservedConnections)
         wanted = Mutex(settings.connectionLimit)
         limit = Atomic(min(settings.connectionLimit, capacity()))
     }
@@ -38,7 +40,7 @@ extension ConfigParameter {
         } set: {
             $0.connectionLimit.update(to: $1)
         }
-        row.obstacle = { server, text in
+        row.blocker = { server, text in
             let capacity = server.connectionLimit.capacity()
             guard Int(text) ?? 0 > capacity else { return nil }
             return """

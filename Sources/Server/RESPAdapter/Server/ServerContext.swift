@@ -27,7 +27,6 @@ final class ServerContext: Sendable {
     let logger: Logger
     let registry = ConnectionRegistry()
     let connectionLimit: ConnectionLimit
-    let reserve: ConnectionReserve
     let access: ServerAccess
     let statistics = ServerStatistics()
     let latency: LatencyMonitor
@@ -74,7 +73,6 @@ final class ServerContext: Sendable {
         broker = Broker(service.published.serving.messages, limits: pushLimits, logger: logger)
         access = ServerAccess(service.published.access)
         connectionLimit = ConnectionLimit(settings)
-        reserve = ConnectionReserve(size: settings.reservedConnections)
     }
 
     var commandLog: CommandLog { published.commandLog }
