@@ -40,7 +40,7 @@ struct TopTests {
         """
         {"node_id": "a", "kinds": ["slow"], "is_running": false, "command": "\(name)",
          "started_at": "2026-01-01T\(time).000Z", "duration_us": \(milliseconds * 1_000),
-         "script": null, "slot": \(port), "request_bytes": 1, "reply_bytes": 1, "client_id": \(port),
+         "script": null, "slot": \(port), "request_bytes": 1, "reply_bytes": 1, "client_id": 1,
          "client_address": "10.0.0.9:\(port)", "client_name": "", "user": "u"}
         """
     }

@@ -158,6 +158,7 @@ struct TopScreen {
             let last = group[0]
             let longest = group.max { $0.duration_us < $1.duration_us } ?? last
             let hasOtherKeys = group.contains { $0.slot != last.slot || $0.key != last.key }
+            let others = hasOtherKeys ? " and others" : ""
             let script = last.script.map { $0.count == 40 ? Format.id($0) : Self.short($0) }
             table.add([
                 "\(last.command)\(script.map { " " + $0 } ?? "")", "\(group.count)",
@@ -165,7 +166,7 @@ struct TopScreen {
                 "\(Format.bytes(group.map { $0.request_bytes + $0.reply_bytes }.max() ?? 0))",
                 "\(last.is_running ? "running" : Format.duration(from: last.started_at))",
                 "\(name(last.node_id))", "\(Self.short(last.client))",
-                "\(Self.key(longest.key, in: longest.slot))\(hasOtherKeys ? " and others" : "", .dim)",
+                "\(Self.key(longest.key, in: longest.slot))\(others, .dim)",
             ])
         }
         return table.lines
