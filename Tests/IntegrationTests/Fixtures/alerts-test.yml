@@ -299,11 +299,11 @@ tests:
       - series: 'up{job="c",instance="c"}'
         values: '1 1 1 0x7'
     promql_expr_test:
-      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="CertificateRejected"})
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing",alertname="CertificateRejected"})
         eval_time: 8m
         exp_samples:
-          - { labels: '{instance="a"}', value: 1 }
-          - { labels: '{instance="b"}', value: 1 }
+          - { labels: '{alertname="CertificateRejected",instance="a"}', value: 1 }
+          - { labels: '{alertname="CertificateRejected",instance="b"}', value: 1 }
   - name: a shard has one of two replicas, and another one has none
     interval: 1m
     input_series:
