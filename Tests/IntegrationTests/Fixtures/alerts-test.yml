@@ -215,7 +215,7 @@ tests:
           - { labels: '{alertname="FailureToleranceLost"}', value: 1 }
           - { labels: '{alertname="LeaderFlapping"}', value: 1 }
           - { labels: '{alertname="NodeDead"}', value: 1 }
-          - { labels: '{alertname="NodeCheckFailed"}', value: 1 }
+          - { labels: '{alertname="NodeCheckFailed"}', value: 2 }
           - { labels: '{alertname="TopologyOutdated"}', value: 1 }
           - { labels: '{alertname="NoRedundancy"}', value: 1 }
           - { labels: '{alertname="FullSyncLoop"}', value: 1 }
