@@ -45,11 +45,11 @@ package struct LatencyCause: Equatable, Sendable {
     package func description(for reader: Principal?) -> String {
         let time = "\(min(100, max(1, Int(share * 100)))) % of the time"
         let name = name(for: reader)
+        let key = name.map { "the key \"\($0)\"" } ?? "one key"
         return switch kind {
         case .command: "the command \(self.name.uppercased()) runs \(time)"
         case .script: "the script \(self.name) runs \(time)"
-        case .key:
-            "slow or large commands on \(name.map { #"the key "\#($0)""# } ?? "one key") run \(time)"
+        case .key: "slow or large commands on \(key) run \(time)"
         case .client: "commands of \(name.map { "the client \($0)" } ?? "one client") run \(time)"
         case .network:
             """

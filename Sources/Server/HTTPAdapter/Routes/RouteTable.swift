@@ -100,7 +100,7 @@ extension ControlHandlers {
             Row(
                 .get, "/v1/nodes/stats", "listNodeStatistics", .viewer, .later(listNodeStatistics),
                 [.polls, .standalone]),
-            Row(.get, "/v1/latency", "getLatency", .viewer, .later(getLatency), .standalone),
+            Row(.get, "/v1/latency", "getLatency", .viewer, .later(getLatency)),
             Row(.get, "/v1/nodes/{id}", "getNode", .viewer, .read(getNode), .standalone),
             Row(
                 .delete, "/v1/nodes/{id}", "removeNode", .operator,

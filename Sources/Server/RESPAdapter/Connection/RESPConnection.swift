@@ -133,7 +133,7 @@ final class RESPConnection: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var input = Self.unwrapInboundIn(data)
         countInput(input.readableBytes)
-        if !thread.isProbed { thread.probe.start(on: thread) }
+        thread.probe.noteRequest(on: thread)
         if backlog.readableBytes == 0, inbound.acceptsRequests {
             serve(&input, context)
             if input.readableBytes > 0 { backlog = input }

@@ -21,6 +21,8 @@ final class LatencyProbe: Sendable {
     private static let idleTime = Duration.seconds(5)
 
     private let state = Mutex(State())
+    /// Whether a timer is set. Each read of a socket checks this, so it needs no lock.
+    private let isRunning = Atomic(false)
 
     /// The samples since the start, and those of the probes that still wait for the thread. The
     /// second kind is a lower bound, and a later reading has these probes again.
@@ -33,9 +35,14 @@ final class LatencyProbe: Sendable {
 
     // MARK: The I/O thread
 
+    @inline(__always)
+    func noteRequest(on thread: IOThread) {
+        if !isRunning.load(ordering: .relaxed) { start(on: thread) }
+    }
+
     @inline(never)
-    func start(on thread: IOThread) {
-        thread.isProbed = true
+    private func start(on thread: IOThread) {
+        isRunning.store(true, ordering: .relaxed)
         let now = NodeClock.now()
         schedule(at: now.advanced(by: LatencySamples.interval), Activity(at: now), on: thread)
     }
@@ -69,8 +76,7 @@ final class LatencyProbe: Sendable {
         let isActive = readCount != last.readCount || queue != nil
         let activity = isActive ? Activity(at: now, readCount: readCount) : last
         guard activity.at.duration(to: now) < Self.idleTime else {
-            thread.isProbed = false
-            return
+            return isRunning.store(false, ordering: .relaxed)
         }
         let count = Int(delay / LatencySamples.interval) + 1
         schedule(at: due.advanced(by: LatencySamples.interval * count), activity, on: thread)

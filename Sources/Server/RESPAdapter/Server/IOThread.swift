@@ -84,8 +84,6 @@ final class IOThread: @unchecked Sendable {
     let busy: BusyResponder
     let counters: ThreadCounters
     let probe: LatencyProbe
-    /// Whether ``probe`` has a timer.
-    var isProbed = false
     /// Of the last `FLUSHALL` or `FLUSHDB` on this thread, for the audit.
     let flushReport = FlushReport()
     let commitActions = CommitActions()
@@ -233,8 +231,8 @@ final class IOThread: @unchecked Sendable {
                 thread.pushes.dropMovedChannels(thread.gate)
             }
         }
-        server.serving.threads.add(name, reading: meter.read) { [eventLoop] in eventLoop.execute($0)
-        }
+        let loop = eventLoop
+        server.serving.threads.add(name, reading: meter.read) { loop.execute($0) }
         eventLoop.execute {
             self.meter.attach()
             self.gate.report(as: reader)

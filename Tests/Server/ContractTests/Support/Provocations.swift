@@ -39,10 +39,7 @@ struct Provocation {
             freeLastSlots()
             return (whole, true)
         case .slotsUnserved, .nodeDown, .lowFailureTolerance:
-            cluster.publish { $0.losing(StubCluster.nodeIDs[1]) }
-            if code != .lowFailureTolerance {
-                return (code == .nodeDown ? peer : "shard:\(shards[1])", false)
-            }
+            return (losePeer(for: code) ?? whole, false)
         case .nodeMissing: return (removeReplica(), true)
         case .domainDown: loseZone()
         case .underMaintenance, .maintenanceExpired:
@@ -93,6 +90,13 @@ struct Provocation {
         case .reportsMissing: cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }
         }
         return (whole, false)
+    }
+
+    /// - Returns: The subject of the finding, unless that is the cluster.
+    private func losePeer(for code: Finding.Code) -> String? {
+        cluster.publish { $0.losing(StubCluster.nodeIDs[1]) }
+        guard code != .lowFailureTolerance else { return nil }
+        return code == .nodeDown ? "node:\(nodes[1])" : "shard:\(shards[1])"
     }
 
     private func failChecks(of code: Finding.Code) {
