@@ -128,6 +128,9 @@ import Testing
         case .changed: #expect(after != before, comment)
         case .job(let id): #expect(after.jobs[id] != nil, comment)
         }
+        // The first keys of a shard concern only its primary.
+        var before = before
+        before.automation.keyOrigins.shards = after.automation.keyOrigins.shards
         let hasMoved =
             after.nodes != before.nodes
             || after.shards.map(\.visible) != before.shards.map(\.visible)

@@ -69,19 +69,17 @@ struct Provocation {
         case .archiveDiverged, .archiveUnavailable, .archiveBehind, .archiveDamaged,
             .archiveMaintenanceFailed, .backupFailed, .backupOverdue:
             return (troubleArchive(code) ?? whole, code == .archiveDiverged)
-        case .keysFlushed, .slotsEmptied, .dataSetAside: return (loseKeys(code), true)
-        case .shardRestartedEmpty: return (restartEmpty(), true)
+        case .keysFlushed, .slotsEmptied, .shardRestartedEmpty: return (loseKeys(code), true)
+        case .dataSetAside: return (setDataAside(), true)
         case .openSlot: return (openSlot(), false)
         case .failoverDisabled, .failoverPaused:
             stopFailovers()
             return (whole, true)
         case .joining:
-            seal()
-            return ("node:\(nodes[0])", false)
+            return (seal(), false)
         case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed,
             .certificateRejected, .clientsRejected:
-            failChecks(of: code)
-            return (peer, false)
+            return (failChecks(of: code), false)
         case .leaseTooShort, .leaseAtRisk: reportTiming(code)
         case .leaseRaised: cluster.apply(.automate(.adaptLease(.seconds(5))))
         case .noCredentials: break  // The stub is open from its start.
@@ -99,12 +97,14 @@ struct Provocation {
         return code == .nodeDown ? "node:\(nodes[1])" : "shard:\(shards[1])"
     }
 
-    private func failChecks(of code: Finding.Code) {
+    /// - Returns: The subject of the second node.
+    private func failChecks(of code: Finding.Code) -> String {
         switch code {
         case .certificateRejected: fail(["certificate", "certificate_accepted"], for: 0)
         case .clientsRejected: fail(["connections"], for: 0)
         default: fail(["disk_space", "memory", "certificate", "witness"], for: 60_000)
         }
+        return "node:\(nodes[1])"
     }
 
     /// - Returns: The subject of the only shard with a replica, which stays on the first host.
@@ -116,7 +116,7 @@ struct Provocation {
     }
 
     private func loseKeys(_ code: Finding.Code) -> String {
-        if code == .dataSetAside { return setDataAside() }
+        if code == .shardRestartedEmpty { return restartEmpty() }
         return code == .keysFlushed ? Exchanges.flushKeys(cluster) : Exchanges.emptySlots(cluster)
     }
 
@@ -304,12 +304,13 @@ struct Provocation {
     }
 
     /// Only a cluster of one joins another.
-    private func seal() {
+    private func seal() -> String {
         var alone = ClusterState(id: state.id)
         _ = alone.apply(.form(founder: nodes[0], address: StubCluster.address(0)), at: 1)
         let target = ClusterID(high: 5, middle: 2, low: 3)
         _ = alone.apply(
             .seal(ClusterSeal(target: target, contact: StubCluster.address(8), nonce: 1)), at: 2)
         cluster.publish { [alone] _ in StubCluster.view(alone, applied: 20) }
+        return "node:\(nodes[0])"
     }
 }
