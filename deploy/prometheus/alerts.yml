@@ -454,8 +454,11 @@ groups:
           summary: "Clients of {{ $labels.instance }} wait longer than slow_latency_ms allows"
           action: "Run emberctl top, or check GET /v1/latency, to find the cause."
       # The check fails for 15 seconds after each refusal, so a single burst pages nobody.
+      # Three bursts within 15 minutes do.
       - alert: ClientsRejected
-        expr: ember_node_check_ok{check="connections"} == 0
+        expr: >
+          ember_node_check_ok{check="connections"} == 0
+          or changes(ember_node_check_ok{check="connections"}[15m]) >= 5
         for: 1m
         labels: { severity: page }
         annotations:

@@ -6,7 +6,7 @@ package struct LatencyCause: Equatable, Sendable {
     package enum Kind: UInt8, CaseIterable, Sendable {
         // What keeps the I/O threads busy.
         case command, script, key, client
-        /// They are busy, but not with commands.
+        /// They are busy, but not with commands; or TLS handshakes queue up.
         case network
         /// They wait for partitions that no command holds.
         case background
@@ -34,9 +34,9 @@ package struct LatencyCause: Equatable, Sendable {
     /// - Parameter reader: Nil stands for a viewer.
     package func name(for reader: Principal?) -> String? {
         switch kind {
-        case .command, .script: name
+        case .command: name
         case .key: reader?.mayReadKeys == true ? name : nil
-        case .client: reader?.role ?? .viewer >= .operator ? name : nil
+        case .script, .client: reader?.role ?? .viewer >= .operator ? name : nil
         case .network, .background, .cpu, .disk, .replica, .lease, .pause: nil
         }
     }
@@ -48,13 +48,13 @@ package struct LatencyCause: Equatable, Sendable {
         let key = name.map { "the key \"\($0)\"" } ?? "one key"
         return switch kind {
         case .command: "the command \(self.name.uppercased()) runs \(time)"
-        case .script: "the script \(self.name) runs \(time)"
+        case .script: "\(name.map { "the script \($0)" } ?? "one script") runs \(time)"
         case .key: "slow or large commands on \(key) run \(time)"
         case .client: "commands of \(name.map { "the client \($0)" } ?? "one client") run \(time)"
         case .network:
             """
             the I/O threads are busy \(time) with other work than commands, such as large \
-            replies, messages or new connections
+            replies, messages, new connections or TLS handshakes
             """
         case .background:
             """

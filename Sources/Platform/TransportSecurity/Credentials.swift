@@ -87,7 +87,9 @@ final class Credentials: Sendable {
     func faults(at now: Int64) -> [CertificateFault] {
         guard let chain = server?.chain else { return [] }
         let faults = chain.faults(asServer: settings.announcedHost, cas: caFiles, at: now)
-        guard settings.clientAuthentication != .off, settings.caFile != nil else { return faults }
+        guard settings.clientAuthentication == .required, settings.caFile != nil else {
+            return faults
+        }
         let ofCAs = CertificateFault.unlessValid(caFiles[0].all, at: now, kind: .clientCA) {
             "the CA for client certificates '\($0.subject)'"
         }

@@ -14,6 +14,10 @@ import Testing
             #"T notice audit detail="action=count pattern=(redacted)" user=root"#
         ),
         ("T notice script log message text=secret", "T notice script log message (redacted)"),
+        (
+            #"  "evidence": "slow or large commands on the key \"secret\" run","#,
+            #"  "evidence": "slow or large commands on the key (redacted)","#
+        ),
         ("T info node started\n", "T info node started\n"),
     ])
     func `a debug bundle has no text that may name a key`(text: String, saved: String) {

@@ -33,7 +33,7 @@ package struct HotKeys: Sendable {
     /// Longer names are cut, and those with the same beginning are counted as one.
     package static let nameByteLimit = 1_024
     /// So many measurements run at a time. Each takes up to 256 KiB for a partition.
-    package static let samplerLimit = 4
+    package static let samplerLimit = 16
 
     /// The hottest first. A name has one byte more than the limit if it is cut.
     package fileprivate(set) var keys: [HeavyHitters<KeyAccesses>.Item] = []

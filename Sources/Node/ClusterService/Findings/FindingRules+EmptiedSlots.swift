@@ -69,7 +69,8 @@ extension FindingRules {
 
     private func finding(about restart: EmptyRestart) -> Finding {
         let lost =
-            state.hasDatabases ? "all its keys" : "the keys of its \(restart.slots.count) slots"
+            state.hasDatabases
+            ? "any keys that it had" : "any keys that were in its \(restart.slots.count) slots"
         let recovery =
             state.archive.isOn
             ? """

@@ -127,7 +127,7 @@ public struct LatencyCauseDocument: Codable, Hashable, Sendable {
     /// requests or replies wait for.
     public var kind: String
     /// The command, the script's hash or name, the key, or the client. Omitted for other kinds.
-    /// Only operators and admins get a client, and only admins get a key.
+    /// Only operators and admins get a script or a client, and only admins get a key.
     public var name: String?
     /// The share of the time in which it runs, or in which requests wait for it.
     public var time_share: Double

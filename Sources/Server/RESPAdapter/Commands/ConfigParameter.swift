@@ -28,6 +28,8 @@ struct ConfigParameter: Sendable {
     let names: [StaticString]
     let kind: Kind
     let value: @Sendable (ServerContext) -> String
+    /// The value that was set, for a parameter whose value in force can be another one.
+    var wanted: (@Sendable (ServerContext) -> String)?
     /// Why this node cannot put a valid value in force; nil if it can.
     var blocker: @Sendable (ServerContext, String) -> String? = { _, _ in nil }
 

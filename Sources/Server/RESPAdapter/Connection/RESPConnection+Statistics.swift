@@ -26,6 +26,8 @@ struct CallState {
     private var isMonitored = false
     private var late: LateCall?
     private var lateCommands: [CommandID] = []
+    /// Since when a request or a reply has waited for a lease, a slot or room.
+    var awaitsServiceSince = Instant.zero
 
     /// The error of the present script is one that its command has counted.
     mutating func noteErrorCounted() { isErrorCounted = true }
@@ -234,6 +236,7 @@ extension RESPConnection {
         let nanoseconds = duration.wholeNanoseconds
         countExecution(
             of: call.id, nanoseconds: nanoseconds, errorCode: result.flatMap(Self.errorCode))
+        thread.counters.increment(.lateNanoseconds, of: call.id, by: Int(nanoseconds))
         if !ServerCommand.table[call.id].flags.contains(.skipSlowlog) {
             let kinds = server.commandLog.kinds(
                 for: duration, request: call.command.requestByteCount, reply: 0)
@@ -242,6 +245,7 @@ extension RESPConnection {
         if case .success(.several(let results)) = result {
             for (id, result) in zip(commands, results) {
                 countExecution(of: id, nanoseconds: nanoseconds, errorCode: Self.errorCode(result))
+                thread.counters.increment(.lateNanoseconds, of: id, by: Int(nanoseconds))
             }
         }
     }

@@ -7,6 +7,8 @@ package struct LatencySamples: Sendable {
         /// The I/O thread does other work, waits for a partition, or gets no CPU.
         case thread
         case disk, replica, lease, pause
+        /// The TLS handshakes of other new clients.
+        case handshake
     }
 
     /// A prime number of milliseconds, so that probes do not keep step with a paced client or a CPU

@@ -42,10 +42,12 @@ struct LatencyWindow {
         commands = end.commands.compactMap { id, total in
             let before = start.commands[id] ?? LatencyReading.Executions()
             guard total.count > before.count else { return nil }
+            // A reading may have found a late call in only one of its two counters.
+            let nanoseconds = max(0, Int64(bitPattern: total.nanoseconds &- before.nanoseconds))
             return NodeLatency.Command(
                 ServerCommand.table[id].fullName,
                 callsPerSecond: Double(total.count - before.count) / (length / .seconds(1)),
-                timeShare: .nanoseconds(total.nanoseconds &- before.nanoseconds) / length)
+                timeShare: .nanoseconds(nanoseconds) / length)
         }.sorted { ($1.timeShare, $0.name) < ($0.timeShare, $1.name) }
         threads = end.processorTimes.map { name, time in
             let before = start.processorTimes.first { $0.name == name }?.time ?? .zero
@@ -74,21 +76,14 @@ struct LatencyWindow {
             let share = samples.share(of: wait, during: length)
             switch wait {
             case .thread: causes += causesOfStalls(taking: share, workloads())
-            case .disk: causes.append(LatencyCause(.disk, share: max(share, diskWriteShare)))
+            case .disk: causes.append(LatencyCause(.disk, share: share))
+            case .handshake: causes.append(LatencyCause(.network, share: share))
             case .replica: causes.append(LatencyCause(.replica, share: share))
             case .lease: causes.append(LatencyCause(.lease, share: share))
             case .pause: causes.append(LatencyCause(.pause, share: share))
             }
         }
-        let isDiskNamed = causes.contains { $0.kind == .disk }
-        if !isDiskNamed, waits.contains(.thread), isStalledByDisk {
-            causes.insert(LatencyCause(.disk, share: diskWriteShare), at: 0)
-        }
-        return causes
-    }
-
-    private var isStalledByDisk: Bool {
-        diskWriteShare > samples.share(of: .thread, during: length) / 4
+        return causes.distinct
     }
 
     /// - Parameter stalled: The share in which the threads were late.
@@ -101,7 +96,9 @@ struct LatencyWindow {
         let named = [LatencyCause.Kind.script, .command, .key, .client].flatMap { kind in
             suspects.filter { $0.kind == kind }.prefix(3)
         }
-        guard !isStalledByDisk else { return named }
+        if diskWriteShare > stalled / 4 {
+            return [LatencyCause(.disk, share: diskWriteShare)] + named
+        }
         let isExplained = suspects.contains { $0.share >= stalled / 4 }
         if !isExplained, lockWaitShare > stalled / 2 {
             return [LatencyCause(.background, share: stalled)] + named
@@ -109,5 +106,13 @@ struct LatencyWindow {
         let busy = threads.reduce(0) { $0 + $1.busy }
         if busy < stalled / 2 { return [LatencyCause(.cpu, share: stalled - busy)] + named }
         return isExplained ? named : named + [LatencyCause(.network, share: stalled)]
+    }
+}
+
+extension [LatencyCause] {
+    /// The first cause of each kind and name.
+    var distinct: [LatencyCause] {
+        var seen: [LatencyCause.Kind: Set<String>] = [:]
+        return filter { seen[$0.kind, default: []].insert($0.name).inserted }
     }
 }

@@ -30,9 +30,7 @@ extension ServerContext {
             causes.append(LatencyCause(.client, Self.name(of: client), share: share))
         }
         // One command can be in several logs, so only the largest share of a name counts.
-        var seen: [LatencyCause.Kind: Set<String>] = [:]
-        return causes.sorted { ($1.share, $0.name) < ($0.share, $1.name) }
-            .filter { seen[$0.kind, default: []].insert($0.name).inserted }
+        return causes.sorted { ($1.share, $0.name) < ($0.share, $1.name) }.distinct
     }
 
     /// The recent commands of one log, each with its share of the time that the log covers.

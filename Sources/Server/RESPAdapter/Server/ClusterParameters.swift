@@ -67,7 +67,7 @@ final class ClusterParameters: Sendable {
                 guard case .variable(let parse, let set) = row.kind,
                     shared[name] != state.shared[name]
                 else { continue }
-                let own = state.own[name] ?? row.value(server)
+                let own = state.own[name] ?? row.wanted?(server) ?? row.value(server)
                 state.own[name] = shared[name] == nil ? nil : own
                 // A later release may have proposed a value that this one does not know.
                 let value = shared[name].flatMap { try? parse($0) } ?? own

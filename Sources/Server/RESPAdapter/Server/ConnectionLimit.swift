@@ -2,7 +2,7 @@ import Synchronization
 
 /// `maxclients`: what the operator has asked for, as far as the open file limit allows it.
 final class ConnectionLimit: Sendable {
-    private let wanted: Mutex<Int>
+    let wanted: Mutex<Int>
     private let limit: Atomic<Int>
     /// See ``RESPServerSettings/connectionCapacity``.
     let capacity: @Sendable () -> Int
@@ -40,6 +40,7 @@ extension ConfigParameter {
         } set: {
             $0.connectionLimit.update(to: $1)
         }
+        row.wanted = { $0.connectionLimit.wanted.withLock { "\($0)" } }
         row.blocker = { server, text in
             let capacity = server.connectionLimit.capacity()
             guard Int(text) ?? 0 > capacity else { return nil }

@@ -23,7 +23,7 @@ final class WaitQueues {
     /// Connections with more requests than fit one turn, in the order in which they resume.
     private var yielding: [RESPConnection] = []
     /// TLS handshakes whose hello waits for its answer, in the order of their arrival.
-    private var handshakes: [TLSHandler] = []
+    private var handshakes: [(handler: TLSHandler, since: Instant)] = []
     /// Set from the request for a turn of ``yielding`` and ``handshakes`` until its end.
     private var isTurnDue = false
     /// Connections that wait for a lease, for slots that change hands, or for room.
@@ -53,14 +53,19 @@ final class WaitQueues {
 
     /// The longest wait of a request that its client has not asked for; nil if none waits.
     func longestWait(at now: Instant) -> (wait: LatencySamples.Wait, time: Duration)? {
-        let queues: [(LatencySamples.Wait, [RESPConnection])] = [
-            (.lease, waiting), (.replica, throttled), (.pause, paused),
-        ]
-        return queues.compactMap { wait, connections in
-            guard let first = connections.first(where: { $0.context != nil }) else { return nil }
-            let isForDisk = wait == .lease && first.thread.gate.disk.isRewriting
-            return (wait: isForDisk ? .disk : wait, time: first.info.idleTime(at: now))
-        }.max { $0.time < $1.time }
+        var waits: [(wait: LatencySamples.Wait, time: Duration)] = []
+        if let first = waiting.first(where: { $0.context != nil }) {
+            let wait: LatencySamples.Wait = first.thread.gate.disk.isRewriting ? .disk : .lease
+            waits.append((wait, first.calls.awaitsServiceSince.duration(to: now)))
+        }
+        for (wait, queue) in [(LatencySamples.Wait.replica, throttled), (.pause, paused)] {
+            guard let first = queue.first(where: { $0.context != nil }) else { continue }
+            waits.append((wait, first.info.idleTime(at: now)))
+        }
+        if let oldest = handshakes.first(where: \.handler.awaitsTurn) {
+            waits.append((.handshake, oldest.since.duration(to: now)))
+        }
+        return waits.max { $0.time < $1.time }
     }
 
     /// Clients that have left must not pile up during a long wait.
@@ -78,8 +83,11 @@ final class WaitQueues {
     /// Lets the handshake go on after the loop has polled its sockets.
     func resumeLater(_ handshake: TLSHandler) {
         // Clients that have left must not pile up below newer ones.
-        if handshakes.count > 2 * server.registry.count { handshakes.removeAll { !$0.awaitsTurn } }
-        handshakes.append(handshake)
+        if handshakes.count > 2 * server.registry.count {
+            handshakes.removeAll { !$0.handler.awaitsTurn }
+        }
+        handshakes.append((handshake, NodeClock.now()))
+        if let thread = IOThread.current { thread.probe.noteRequest(on: thread) }
         scheduleTurn()
     }
 
@@ -119,7 +127,7 @@ final class WaitQueues {
     /// too late, and hardly anybody would get in.
     func continueHandshakes(for time: Duration) {
         let end = NodeClock.now().advanced(by: time)
-        while let handshake = handshakes.popLast() {
+        while let handshake = handshakes.popLast()?.handler {
             guard handshake.awaitsTurn else { continue }
             handshake.takeTurn()
             if NodeClock.now() >= end { return }
@@ -130,7 +138,10 @@ final class WaitQueues {
     func resumeWhenServing(_ connection: RESPConnection) {
         let gate = connection.thread.gate
         let isFirst = waiting.isEmpty && !connection.isInServiceQueue
-        if !connection.isInServiceQueue { waiting.append(connection) }
+        if !connection.isInServiceQueue {
+            waiting.append(connection)
+            connection.calls.awaitsServiceSince = gate.refreshedAt
+        }
         if gate.mustWait || gate.disk.isRewriting || !gate.hasPausedSlots {
             routingOfWait = nil
         } else if isFirst {
@@ -148,8 +159,17 @@ final class WaitQueues {
             }
             let connections = self.waiting
             self.waiting = []
-            for connection in connections { connection.resumeService() }
+            for connection in connections { Self.retry(connection) }
         }
+    }
+
+    /// A request that must wait again keeps the time of its first attempt.
+    private static func retry(_ connection: RESPConnection) {
+        let since = connection.calls.awaitsServiceSince
+        let commandCount = connection.info.meter.totals.commands
+        connection.resumeService()
+        guard connection.info.meter.totals.commands == commandCount else { return }
+        connection.calls.awaitsServiceSince = since
     }
 
     /// Resumes the connection when the pause or the routing has changed.

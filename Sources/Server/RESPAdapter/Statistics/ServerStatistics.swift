@@ -178,6 +178,7 @@ final class ServerStatistics: Sendable {
             for spec in ServerCommand.table.all where thread[spec.id, .calls] > 0 {
                 reading.commands[spec.id, default: .init()].count += thread[spec.id, .calls]
                 reading.commands[spec.id]?.nanoseconds &+= thread[spec.id, .nanoseconds]
+                reading.commands[spec.id]?.nanoseconds &-= thread[spec.id, .lateNanoseconds]
             }
         }
         return (reading, waiting)

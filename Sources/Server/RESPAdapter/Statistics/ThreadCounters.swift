@@ -40,10 +40,12 @@ struct ThreadCounters: @unchecked Sendable {
         case nanoseconds
         case rejected
         case failed
+        /// The part of the nanoseconds in which a call has waited, and delayed no other client.
+        case lateNanoseconds
     }
 
     private static var rowLength: Int { 256 }
-    private static var histogramStart: Int { 4 }
+    private static var histogramStart: Int { 5 }
 
     private let words: UnsafeMutablePointer<Atomic<UInt64>>
     private let slotStart: Int
@@ -77,8 +79,8 @@ struct ThreadCounters: @unchecked Sendable {
         add(Int(truncatingIfNeeded: nanoseconds), at: slotStart &+ slot.index)
     }
 
-    func increment(_ field: Field, of id: CommandID) {
-        add(1, at: Self.row(of: id) + field.rawValue)
+    func increment(_ field: Field, of id: CommandID, by amount: Int = 1) {
+        add(amount, at: Self.row(of: id) + field.rawValue)
     }
 
     /// A word has the number of its period above the size, so a later period is always larger.

@@ -162,8 +162,8 @@ final class DebugBundle: Sendable {
 
 extension DebugBundle {
     /// What follows these, up to the end of its string, is the pattern of a key operation: in an
-    /// operation, and in the audit or its log line.
-    private static let patternMarks = [#""pattern": ""#, " pattern="]
+    /// operation, and in the audit or its log line. After the last one a finding names a key.
+    private static let patternMarks = [#""pattern": ""#, " pattern=", "commands on the key "]
     /// The rest of such a log line is the script's own text.
     private static let scriptMark = "script log message"
 
