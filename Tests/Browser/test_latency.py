@@ -84,7 +84,7 @@ def test_the_finding_leads_to_the_culprit(page, cluster):
         page.wait("!$('tr:has(strong) button')")
     # On a busy machine, the nodes may stay slow without the script.
     cluster.configure(slow_latency_ms=0)
-    page.see("No slow node")
+    page.see("No latency threshold")
 
 
 def test_keys_by_bytes(page, cluster):

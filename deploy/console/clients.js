@@ -50,9 +50,9 @@ const GROUP_SIZE = {
   title: "Connections",
   kind: "number.minor",
   cell: ({ connection_count, idle_count, disconnects_per_second }) => [
-    disconnects_per_second >= 1 && muted(`${rate(disconnects_per_second)}/s closed, `),
-    idle_count > 0 && muted(`${count(idle_count)} idle of `),
     count(connection_count),
+    idle_count > 0 && muted(` (${count(idle_count)} idle)`),
+    disconnects_per_second >= 1 && muted(` (${rate(disconnects_per_second)} closed/s)`),
   ],
 };
 const CONNECTION = [

@@ -136,12 +136,13 @@ function verdict({ threshold_ms, window_ms }, nodes) {
   if (nodes.length === 0) return null;
   const slow = nodes.filter(({ is_slow }) => is_slow).length;
   const isAbove = threshold_ms > 0 && nodes[0].p99_us > threshold_ms * 1_000;
+  const calm = threshold_ms > 0 ? ["good", "No slow node"] : ["info", "No latency threshold"];
   const [tone, title] =
     slow > 0
       ? ["warn", `${plural(slow, "node")} ${slow === 1 ? "is" : "are"} slow`]
       : isAbove
         ? ["warn", "Latency is high"]
-        : ["good", "No slow node"];
+        : calm;
   const explained = nodes
     .filter(({ causes }) => causes.length > 0)
     .toSorted((a, b) => b.is_slow - a.is_slow)
