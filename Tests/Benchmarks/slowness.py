@@ -182,7 +182,9 @@ def measure(part, names, options, table):
         seen = compare_latency(table, innocent, samples, began)
         judge_finding(table, culprits, samples, began, is_due=min(seen) > options.threshold_ms)
         table.limit("  healthy and without the finding after", ended, " s", ENDED_BAR)
-        table.zero("  errors of the innocent client", innocent.errors)
+        table.zero("  errors of the innocent client", innocent.errors.total())
+        for error, count in innocent.errors.most_common(3):
+            report(f"  {count} times: {error}")
         if "replicas" in shape:
             table.zero("  failovers", count_failovers(cluster))
 

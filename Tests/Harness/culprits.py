@@ -9,6 +9,7 @@ import contextlib
 import hashlib
 import itertools
 import math
+import re
 import select
 import socket
 import time
@@ -88,9 +89,10 @@ def slow_script(server, tag, name="reports", milliseconds=300):
         return encode([b"EVAL", SCRIPT, b"1", f"{{{tag}}}:report".encode(), b"%d" % loops])
 
     with named_socket(server, name) as connection:
-        start = time.monotonic()
         send_checked(connection, request(1_000_000))
-        loops = 1_000 * milliseconds / (time.monotonic() - start)
+    # The round trip would include the wait for other culprits.
+    statistics = server.info("commandstats")["cmdstat_eval"]
+    loops = 1e9 * milliseconds / float(re.search(r"usec_per_call=([\d.]+)", statistics)[1])
     with repeating(server, name, request(loops), pause=0.05):
         yield Culprit("script", (hashlib.sha1(SCRIPT).hexdigest()[:8], name))
 
@@ -139,7 +141,7 @@ class InnocentClient(Repeater):
         self.unanswered = collections.deque()
         # When each reply arrived, and after how many milliseconds.
         self.waits = []
-        self.errors = 0
+        self.errors = collections.Counter()
 
     def __exit__(self, *failure):
         with self.connection:
@@ -159,7 +161,7 @@ class InnocentClient(Repeater):
         if not (replies := self.connection.recv(1 << 16)):
             raise Failure("a node has closed the connection of the innocent client")
         now = time.monotonic()
-        self.errors += (b"\n" + replies).count(b"\n-")
+        self.errors.update(line for line in replies.decode().splitlines() if line.startswith("-"))
         for _ in range(replies.count(b"\n")):
             self.waits.append((now, (now - self.unanswered.popleft()) * 1e3))
 
