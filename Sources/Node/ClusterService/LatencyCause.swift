@@ -48,7 +48,7 @@ package struct LatencyCause: Equatable, Sendable {
         let key = name.map { "the key \"\($0)\"" } ?? "one key"
         return switch kind {
         case .command: "the command \(self.name.uppercased()) runs \(time)"
-        case .script: "\(name.map { "the script \($0)" } ?? "one script") runs \(time)"
+        case .script: "slow calls of \(name.map { "the script \($0)" } ?? "one script") run \(time)"
         case .key: "slow or large commands on \(key) run \(time)"
         case .client: "commands of \(name.map { "the client \($0)" } ?? "one client") run \(time)"
         case .network:
@@ -64,7 +64,7 @@ package struct LatencyCause: Equatable, Sendable {
         case .cpu: "the I/O threads do not get a CPU \(time)"
         case .disk: "requests wait for the disk \(time)"
         case .replica: "requests wait for a replica or a migration's target \(time)"
-        case .lease: "requests wait for the lease, for moving slots or for evictions \(time)"
+        case .lease: "requests wait for the lease, for moving keys or for evictions \(time)"
         case .pause: "CLIENT PAUSE holds requests back \(time)"
         }
     }

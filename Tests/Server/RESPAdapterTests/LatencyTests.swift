@@ -83,11 +83,21 @@ import Testing
     @Test func `a burst, two stalls and rare slow requests do not make a node slow`() {
         #expect(slowSeconds { (100...110).contains($0) ? 50 : 0 } == [])
         #expect(slowSeconds { [100, 120].contains($0) ? 50 : 0 } == [])
+        #expect(slowSeconds { [100, 101, 102, 140].contains($0) ? 50 : 0 } == [])
         #expect(slowSeconds { $0 % 3 == 0 ? 1 : 0 } == [])
     }
 
     @Test func `a stall every 15 s keeps a node slow`() {
         #expect(slowSeconds { $0 % 15 == 0 ? 40 : 0 } == Array(30..<300))
+    }
+
+    @Test func `a job that stalls a node once a minute keeps it slow until the job stops`() {
+        #expect(slowSeconds { $0 < 200 && $0 % 60 < 10 ? 50 : 0 } == Array(64..<266))
+    }
+
+    @Test func `a few slow requests after an incident neither prolong nor renew it`() {
+        let seconds = slowSeconds { $0 < 20 ? 50 : [40, 70, 72].contains($0) ? 4 : 0 }
+        #expect(seconds == Array(15..<49))
     }
 
     // MARK: Real threads

@@ -44,7 +44,7 @@ package struct Finding: Hashable, Sendable {
         case nodeImpaired = "node_impaired"
         /// More than 1 % of the requests to a node have waited longer than `slow_latency_ms`, for
         /// at least 15 seconds. The evidence names the causes that the node has measured. It ends
-        /// 30 seconds after the waits.
+        /// 30 seconds after the waits, or up to 100 seconds after stalls with long pauses.
         case nodeSlow = "node_slow"
         /// Two members are alive, but reach each other only through a third one. The evidence names
         /// the most important of these links, and what each of them prevents.

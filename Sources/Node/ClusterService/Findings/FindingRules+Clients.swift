@@ -24,8 +24,10 @@ extension FindingRules {
             """
         if let slowness = latencies[node]?.slowness {
             let waited = "the 99th percentile has reached \(slowness.p99.wholeMilliseconds) ms"
+            // The last seconds can be milder than the period that has made the node slow.
+            let measured = slowness.p99 > state.settings.slowLatency ? [waited] : []
             let causes = slowness.causes.map { $0.description(for: reader) }
-            evidence = ([evidence, waited] + causes).joined(separator: "; ")
+            evidence = ([evidence] + measured + causes).joined(separator: "; ")
         }
         let remedy = """
             find the busiest commands, clients and keys with 'emberctl top', and stop or change \

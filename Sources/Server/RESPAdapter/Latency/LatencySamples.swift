@@ -18,7 +18,7 @@ package struct LatencySamples: Sendable {
     /// A longer delay is counted as this long, which bounds the work after a suspended machine.
     private static let delayLimit = Duration.seconds(600)
     /// A shorter wait is no sign of a problem.
-    private static let notableWait = Duration.milliseconds(1)
+    private static let notableWait = Duration.milliseconds(5)
 
     package private(set) var histogram = LatencyHistogram()
     /// For each kind of wait, its total nanoseconds and the samples in which it was notable.

@@ -19,6 +19,7 @@ struct LatencyWatch {
     private var readings: [LatencyReading] = []
     private var judge = SlownessJudge()
     private var slowness: NodeLatency.Slowness?
+    private var explainedAt = Instant.zero
 
     init(_ server: ServerContext) { self.server = server }
 
@@ -41,11 +42,14 @@ struct LatencyWatch {
         }
         let threshold = server.published.view.state.settings.slowLatency
         let wasSlow = judge.isSlow
-        let hasSlowSamples = addInterval(previous, reading, waiting, by: threshold)
+        let isProlonged = addInterval(previous, reading, waiting, by: threshold)
         let window = LatencyWindow(from: readings[0], to: reading, waiting: waiting)
         let p99 = window.percentile(permille: 990)
-        // When the culprit has stopped, a new explanation would blame the remaining clients.
-        if judge.isSlow ? hasSlowSamples : needsExplanation(p99, threshold) {
+        let isNews =
+            judge.isSlow
+            ? isProlonged && replacesExplanation(p99, at: now) : needsExplanation(p99, threshold)
+        if isNews {
+            explainedAt = now
             let causes = window.causes { server.workloads(during: window.length, until: now) }
             slowness = NodeLatency.Slowness(p99: p99, causes: causes)
         } else if !judge.isSlow {
@@ -55,11 +59,17 @@ struct LatencyWatch {
         if judge.isSlow != wasSlow { logChange(threshold) }
     }
 
+    /// When the culprit has just stopped, a much smaller stall would blame an innocent client.
+    private func replacesExplanation(_ p99: Duration, at now: Instant) -> Bool {
+        p99 >= (slowness?.p99 ?? .zero) / 2
+            || explainedAt.duration(to: now) >= SlownessJudge.recoveryTimes.lowerBound
+    }
+
     private func needsExplanation(_ p99: Duration, _ threshold: Duration) -> Bool {
         p99 >= Self.explainedLatencyMin || threshold > .zero && p99 > threshold
     }
 
-    /// - Returns: Whether there were samples above the threshold since the previous reading.
+    /// - Returns: Whether the time since the previous reading has begun or prolonged the slowness.
     private mutating func addInterval(
         _ previous: LatencyReading, _ reading: LatencyReading, _ waiting: LatencySamples,
         by threshold: Duration
@@ -76,10 +86,9 @@ struct LatencyWatch {
         let slowCount =
             Double(samples.histogram.count(above: threshold))
             + min(stuckCount, length / LatencySamples.interval)
-        judge.add(
+        return judge.add(
             SlownessJudge.Interval(
                 end: reading.at, sampleCount: samples.count(during: length), slowCount: slowCount))
-        return slowCount > 0
     }
 
     private func publish(_ window: LatencyWindow) {

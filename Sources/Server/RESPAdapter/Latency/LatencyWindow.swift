@@ -104,7 +104,7 @@ struct LatencyWindow {
             return [LatencyCause(.background, share: stalled)] + named
         }
         let busy = threads.reduce(0) { $0 + $1.busy }
-        if busy < stalled / 2 { return [LatencyCause(.cpu, share: stalled - busy)] + named }
+        if busy < stalled / 2 { return named + [LatencyCause(.cpu, share: stalled - busy)] }
         return isExplained ? named : named + [LatencyCause(.network, share: stalled)]
     }
 }

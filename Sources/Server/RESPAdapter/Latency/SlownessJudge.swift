@@ -2,14 +2,15 @@ import EmberCluster
 
 /// Decides whether a node *stays* slow (DESIGN D38).
 ///
-///     normal → slow    over at least `lastingTime`, more than 1 % of the samples were too slow
-///     slow → normal    that has not been so for `recoveryTime`
+///     normal → slow    a slow period ends now
+///     slow → normal    none has ended for the recovery time
 ///
-/// A fixed window would not do. A short one misses a command that stalls the node every 15 seconds,
-/// and a long one keeps showing a single stall. So the judge tries each period that begins and ends
-/// with slow samples.
+/// A fixed window would not do. A short one misses a job that stalls the node once a minute, and a
+/// long one keeps showing a single stall. So the judge goes back from the present, stall by stall,
+/// for as long as more than 1 % of the samples are too slow. That period counts if it is long enough
+/// and has more than a coincidence in it.
 struct SlownessJudge: Sendable {
-    /// The samples between two checks.
+    /// The samples between two checks. A *stall* is a run of intervals with slow samples.
     struct Interval: Sendable {
         let end: Instant
         let sampleCount: Double
@@ -19,44 +20,66 @@ struct SlownessJudge: Sendable {
 
     /// Lower: a burst makes the cluster `degraded`. Higher: the operator is told later.
     static let lastingTime = Duration.seconds(15)
-    static let recoveryTime = Duration.seconds(30)
-    /// The longest period that is tried.
-    private static let memory = Duration.seconds(60)
-    /// Two stalls can be a coincidence.
-    private static let slowIntervalCountMin = 3
+    /// The node recovers when it has missed its next stall, but within these limits.
+    static let recoveryTimes = Duration.seconds(30)...Duration.seconds(100)
+    /// It holds three runs of a job that runs once a minute.
+    private static let memory = Duration.seconds(150)
+    /// Two stalls can be a coincidence, unless they fill as many intervals as ``lastingTime`` has.
+    private static let stallCountMin = 3
+    private static let slowIntervalCountMin = 15
 
     private var intervals: [Interval] = []
-    /// When the node was last found slow; nil while it is not.
-    private var slowAt: Instant?
+    /// Nil while the node is not slow.
+    private var slowUntil: Instant?
 
-    var isSlow: Bool { slowAt != nil }
+    var isSlow: Bool { slowUntil != nil }
 
-    mutating func add(_ interval: Interval) {
+    /// - Returns: Whether the interval has begun or prolonged the slowness.
+    @discardableResult
+    mutating func add(_ interval: Interval) -> Bool {
         intervals.removeAll { $0.end.duration(to: interval.end) > Self.memory }
         intervals.append(interval)
-        if interval.slowCount > 0, hasSlowPeriod(until: interval.end) {
-            slowAt = interval.end
-        } else if let slowAt, slowAt.duration(to: interval.end) >= Self.recoveryTime {
-            // Otherwise the next slow sample would prolong the incident that has just ended.
-            self = SlownessJudge()
+        guard interval.slowCount > 0, let pause = longestPauseOfSlowPeriod(until: interval.end)
+        else {
+            if let end = slowUntil, end <= interval.end { slowUntil = nil }
+            return false
         }
+        let limits = Self.recoveryTimes
+        let recovery = min(max(pause * 3 / 2, limits.lowerBound), limits.upperBound)
+        slowUntil = max(slowUntil ?? .zero, interval.end.advanced(by: recovery))
+        return true
     }
 
-    private func hasSlowPeriod(until end: Instant) -> Bool {
+    /// The longest time between two stalls of the shortest slow period; nil if there is none.
+    private func longestPauseOfSlowPeriod(until end: Instant) -> Duration? {
         var sampleCount = 0.0
         var slowCount = 0.0
+        var stallCount = 0
         var slowIntervalCount = 0
+        var isInStall = false
+        var lastSlowEnd = end
+        var longestPause = Duration.zero
         for interval in intervals.reversed() {
+            let wasInStall = exchange(&isInStall, with: interval.slowCount > 0)
+            if isInStall, !wasInStall {
+                // An earlier incident must not make a few slow requests count.
+                guard stallCount == 0 || slowCount > sampleCount / 100 else { return nil }
+                stallCount += 1
+                longestPause = max(longestPause, interval.end.duration(to: lastSlowEnd))
+            }
             sampleCount += interval.sampleCount
             slowCount += interval.slowCount
-            guard interval.slowCount > 0 else { continue }
+            guard isInStall else { continue }
             slowIntervalCount += 1
-            if slowIntervalCount >= Self.slowIntervalCountMin, slowCount > sampleCount / 100,
-                interval.end.duration(to: end) >= Self.lastingTime
+            lastSlowEnd = interval.end
+            let isRepeated =
+                stallCount >= Self.stallCountMin || slowIntervalCount >= Self.slowIntervalCountMin
+            if isRepeated, interval.end.duration(to: end) >= Self.lastingTime,
+                slowCount > sampleCount / 100
             {
-                return true
+                return longestPause
             }
         }
-        return false
+        return nil
     }
 }
