@@ -1,8 +1,8 @@
 /// A member that Redis clients cannot use properly, although it does its job in the cluster
 /// (DESIGN D38).
 ///
-/// It changes the cluster's health and nothing else. Unlike an ``Impairment`` it causes no
-/// failover, because the load, or the same certificate, would also be at the successor.
+/// It changes the cluster's health. Unlike an ``Impairment`` it causes no failover, because the
+/// load, or the same certificate, would also be at the successor.
 public struct ClientProblem: Identifiable, Hashable, Sendable {
     /// What the clients of a node experience.
     public struct Symptoms: OptionSet, Hashable, Sendable {

@@ -7,6 +7,8 @@ package struct SuccessorRank: Comparable, Sendable {
     package var isUnderMaintenance = false
     /// It would serve clients badly (DESIGN D34).
     package var isImpaired = false
+    /// New clients could not connect to it (DESIGN D38).
+    package var locksClientsOut = false
     /// Keys would expire at the wrong time.
     package var hasWrongClock = false
     /// It would soon have to hand the shard over again.
@@ -27,6 +29,7 @@ package struct SuccessorRank: Comparable, Sendable {
         let zones = state.automation.spec?.preferredZones ?? []
         isUnderMaintenance = state.nodesUnderMaintenance[id] != nil
         isImpaired = state.impairments[id] != nil
+        locksClientsOut = state.clientProblems[id]?.symptoms.contains(.lockedOut) == true
         hasWrongClock = state.clockSkews[id] != nil
         isLeaving = node?.isLeaving ?? true
         promotion = node?.promotion ?? .neutral
@@ -37,6 +40,7 @@ package struct SuccessorRank: Comparable, Sendable {
     package static func < (left: SuccessorRank, right: SuccessorRank) -> Bool {
         if left.isUnderMaintenance != right.isUnderMaintenance { return right.isUnderMaintenance }
         if left.isImpaired != right.isImpaired { return right.isImpaired }
+        if left.locksClientsOut != right.locksClientsOut { return right.locksClientsOut }
         if left.hasWrongClock != right.hasWrongClock { return right.hasWrongClock }
         if left.isLeaving != right.isLeaving { return right.isLeaving }
         if left.promotion != right.promotion { return left.promotion.rank < right.promotion.rank }

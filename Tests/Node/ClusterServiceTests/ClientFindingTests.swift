@@ -23,6 +23,11 @@ import Testing
         #expect(views.map { rules($0).lockout != nil } == [false, false, true])
     }
 
+    @Test func `a replica that locks clients out is a worse successor, and a slow one is not`() {
+        let ranks = [nil, .slow, .lockedOut].map { SuccessorRank(of: node(2), in: view($0).state) }
+        #expect(ranks[0] == ranks[1] && ranks[0] < ranks[2])
+    }
+
     @Test(arguments: [
         (AccessRole.viewer, ["HVALS"]), (.operator, ["HVALS", "batch"]),
         (.admin, ["HVALS", "batch", "secret"]),

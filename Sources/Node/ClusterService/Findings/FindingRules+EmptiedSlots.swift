@@ -71,13 +71,16 @@ extension FindingRules {
         let lost =
             state.hasDatabases
             ? "any keys that it had" : "any keys that were in its \(restart.slots.count) slots"
-        let recovery =
+        var recovery =
             state.archive.isOn
             ? """
-            restore the shard to the last restorable time before the restart, with on_conflict \
-            set to keep
+            restore the shard from the last backup or restorable time before the restart, with \
+            on_conflict set to keep
             """
             : "restore a backup"
+        if let holder = state.shards[restart.shard]?.replicas.first(where: state.holdsLostKeys) {
+            recovery = "promote \(name(holder)), which still has them (see node_impaired)"
+        }
         return Finding(
             .shardRestartedEmpty, of: "restart:\(restart.id)", since: restart.time,
             "shard \(restart.shard.short) has restarted empty, and has lost \(lost)",

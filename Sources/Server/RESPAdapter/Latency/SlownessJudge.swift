@@ -7,8 +7,8 @@ import EmberCluster
 ///
 /// A fixed window would not do. A short one misses a job that stalls the node once a minute, and a
 /// long one keeps showing a single stall. So the judge goes back from the present, stall by stall,
-/// for as long as more than 1 % of the samples are too slow. That period counts if it is long enough
-/// and has more than a coincidence in it.
+/// for as long as more than 1 % of the samples are too slow. That period counts if it is long
+/// enough, and has more than a coincidence in it.
 struct SlownessJudge: Sendable {
     /// The samples between two checks. A *stall* is a run of intervals with slow samples.
     struct Interval: Sendable {

@@ -298,8 +298,10 @@ package final class RESPServer: Sendable {
         let now = NodeClock.now()
         var info = registry.admit(
             channel, of: kind, at: now, limit: context.connectionLimit.inForce)
-        // Nobody is refused while an anonymous client holds a connection.
+        // An anonymous client cannot keep a new one out. It may have been about to log in, so it
+        // counts as refused.
         if info == nil, let unauthenticated = context.access.removeOldestUnauthenticated() {
+            context.statistics.connectionsRejected.wrappingAdd(1, ordering: .relaxed)
             info = registry.admit(channel, of: kind, at: now)
             unauthenticated.close(promise: nil)
         }
