@@ -66,6 +66,7 @@ DOCUMENTS = {
     "/v1/nodes": lambda: {"nodes": [node(number) for number in range(500)]},
     "/v1/shards": lambda: {"shards": [shard(number) for number in range(SHARDS)]},
     "/v1/nodes/stats": statistics,
+    "/v1/latency": lambda: {"nodes": []},
     "/v1/cluster/findings": lambda: {"findings": []},
     "/v1/operations": lambda: {"operations": []},
 }

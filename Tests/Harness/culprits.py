@@ -9,7 +9,6 @@ import contextlib
 import hashlib
 import itertools
 import math
-import re
 import select
 import socket
 import time
@@ -19,7 +18,12 @@ from Tests.Harness.processes import Repeater, entered
 from Tests.Harness.resp import encode, exchange, pipelines, slot_of
 from Tests.Harness.tools import Failure
 
-SCRIPT = b"local sum = 0 for i = 1, tonumber(ARGV[1]) do sum = sum + i % 7 end return sum"
+# It watches the clock, so that it takes equally long on any machine.
+SCRIPT = b"""
+local function now() local time = redis.call('TIME') return time[1] * 1e3 + time[2] / 1e3 end
+local deadline = now() + ARGV[1]
+while now() < deadline do for i = 1, 1e5 do end end
+"""
 PONG = b"+PONG\r\n"
 
 
@@ -84,16 +88,8 @@ def repeating(server, name, pipeline, connections=1, pause=0):
 
 @contextlib.contextmanager
 def slow_script(server, tag, name="reports", milliseconds=300):
-    """Calibrates a loop, so that the script takes about as long on any machine."""
-    def request(loops):
-        return encode([b"EVAL", SCRIPT, b"1", f"{{{tag}}}:report".encode(), b"%d" % loops])
-
-    with named_socket(server, name) as connection:
-        send_checked(connection, request(1_000_000))
-    # The round trip would include the wait for other culprits.
-    statistics = server.info("commandstats")["cmdstat_eval"]
-    loops = 1e9 * milliseconds / float(re.search(r"usec_per_call=([\d.]+)", statistics)[1])
-    with repeating(server, name, request(loops), pause=0.05):
+    request = encode([b"EVAL", SCRIPT, b"1", f"{{{tag}}}:report".encode(), b"%d" % milliseconds])
+    with repeating(server, name, request, pause=0.05):
         yield Culprit("script", (hashlib.sha1(SCRIPT).hexdigest()[:8], name))
 
 

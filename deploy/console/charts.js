@@ -14,33 +14,35 @@ let pointer = null;
 
 /** Each is of all nodes with these ids together. */
 export function loadCharts(ids) {
-  const hasData = cluster.samples.some(({ usages }) => ids.some((id) => usages.has(id)));
+  const hasData = cluster.samples.some(({ usages, reports }) =>
+    ids.some((id) => usages.has(id) || reports?.has(id)),
+  );
   if (!hasData) return null;
   const silent = ids.filter((id) => !cluster.nodes.get(id)?.usage).length;
-  const series = (measure, combine = sum) =>
+  const series = (measure) =>
     cluster.samples.map(({ time, isAfterGap, usages }) => {
       const values = ids
         .map((id) => usages.get(id))
         .filter(Boolean)
         .map(measure)
         .filter((value) => value != null);
-      return { time, isAfterGap, value: values.length > 0 ? combine(values) : null };
+      return { time, isAfterGap, value: values.length > 0 ? sum(values) : null };
     });
   const total = (field) => series((usage) => usage[field]);
-  // Among the samples of a hundred nodes, those of one slow node would not show.
-  const quantile = (share) =>
-    series(
-      (usage) => quantileOf(usage.latencies ?? [], share),
-      (values) => Math.max(...values),
-    );
+  // Among the probes of a hundred nodes, those of one slow node would not show.
+  const highest = (share, field) =>
+    cluster.samples.map((sample) => {
+      const values = ids.flatMap((id) => latencyOf(id, sample, share, field) ?? []);
+      return { ...sample, value: values.length > 0 ? Math.max(...values) : null };
+    });
   const scope = ids.length > 1 ? " of the slowest node" : "";
   // Replicas have copies of the same keys.
   const keys = (usage) => (usage.isPrimary || ids.length === 1 ? usage.key_count : null);
   return el(
     "div.charts",
     chart("Requests per second", rate, total("rate")),
-    chart(`Client latency, p99${scope}`, latency, quantile(0.99), {
-      median: quantile(0.5),
+    chart(`Client latency, p99${scope}`, latency, highest(0.99, "p99_us"), {
+      median: highest(0.5, "p50_us"),
       least: 1_000,
     }),
     chart("Errors per second", rate, total("errorRate"), { isBad: true }),
@@ -50,6 +52,15 @@ export function loadCharts(ids) {
     silent > 0 &&
       el("p.hint", `The charts lack data from ${plural(silent, "node")} that did not respond.`),
   );
+}
+
+/**
+ * In nanoseconds. A node reports no usage while a slow script holds its keys, which is when its
+ * latency matters most. Then the `field` of its report in `/v1/latency` stands in.
+ */
+function latencyOf(id, { usages, reports }, share, field) {
+  const counts = usages.get(id)?.latencies;
+  return counts ? quantileOf(counts, share) : reports?.get(id)?.[field] * 1_000 || null;
 }
 
 /** In nanoseconds; null without samples. `counts` is like `latency_counts` of the API. */

@@ -51,7 +51,7 @@ const microseconds = (value) => latency(value * 1_000);
 
 export function latencyPage() {
   const node = cluster.nodes.has(route().query.node) ? route().query.node : undefined;
-  const report = read("/v1/latency", { every: 2_000, isCostly: true });
+  const report = cluster.latency;
   const nodes = report.value?.nodes.filter(({ node_id }) => !node || node_id === node);
   const details = hasRole("operator") ? readDetails(node) : null;
   return [

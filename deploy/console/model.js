@@ -25,9 +25,10 @@ let needsHistory = true;
  *   and as a replica `link`. A shard also has `members`, with the primary first, `color`,
  *   and `state`, which is what clients experience.
  * - `spares`: the nodes without slots, replicas or a primary. Each has a shard of its own.
- * - `findings`: the result of `read`.
+ * - `findings`, `latency`: the results of `read`.
  * - `operations`: those that run, but for the open `maintenances`, which have the oldest first.
- * - `samples`: `{time, isAfterGap, usages}`, oldest first. `usages` is a map by node id.
+ * - `samples`: `{time, isAfterGap, usages}`, oldest first. `usages` is a map by node id. Those that
+ *   this page has taken also have `reports`, the nodes of `/v1/latency` by id.
  */
 export const cluster = { samples: [] };
 
@@ -38,7 +39,8 @@ const SHARDS = "/v1/shards?include_spares=true";
 export function readCluster() {
   const list = (path, options) => read(path, { isList: true, ...options }).value;
   const [summary, nodes, shards] = [readSummary().value, list("/v1/nodes"), list(SHARDS)];
-  // For these two the node asks all others.
+  // For these three the node asks all others.
+  cluster.latency = read("/v1/latency", { every: USAGE_INTERVAL, isCostly: true });
   const load = read("/v1/nodes/stats", { isList: true, every: USAGE_INTERVAL, isCostly: true });
   cluster.findings = read("/v1/cluster/findings", { isList: true, gap: 1_500 });
   const running = list("/v1/operations?state=running") ?? [];
@@ -170,7 +172,9 @@ function addSample(resource, primaries) {
       }),
   );
   cluster.samples = cluster.samples.filter((sample) => sample.time > time - HISTORY_LIMIT);
-  cluster.samples.push({ time, isAfterGap, usages });
+  const { value, error } = cluster.latency;
+  const reports = new Map((error ? [] : value?.nodes)?.map((node) => [node.node_id, node]));
+  cluster.samples.push({ time, isAfterGap, usages, reports });
 }
 
 /** What has happened between two reports of a node. Its counters begin again when it restarts. */
