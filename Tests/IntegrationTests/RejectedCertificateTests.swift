@@ -118,6 +118,9 @@ extension RealProcesses {
                     try await findings(at: node) == ["warning certificate_expiring"]
                 }
                 #expect(try await emberctl(node, "findings").text.contains(cause))
+                try await expectLog("a restart would load these files", of: node)
+                try await expect(
+                    "a restart would load these files", in: "/v1/cluster/findings", of: node)
 
                 _ = try await node.terminate()
                 try node.launch()
@@ -126,6 +129,57 @@ extension RealProcesses {
                     try await findings(at: node) == ["critical certificate_rejected"]
                 }
                 #expect(try await emberctl(node, "status").errors.contains(cause))
+            }
+        }
+
+        /// Runs `emberctl rolling-restart`, and restarts the first `count` nodes that it names.
+        private func roll(_ nodes: [TestNode], count: Int, _ options: [String]) async throws
+            -> Output
+        {
+            let file = try ca.write("ports")
+            let command =
+                [Tool.built("emberctl"), "rolling-restart", "--yes", "--insecure"]
+                + ["-e", url(nodes[0]), "--timeout", "60s", "--exec", "echo $NODE_PORT >>\(file)"]
+            async let output = run(command + options)
+            for index in 0..<count {
+                try await eventually("restart \(index + 1) is asked for") {
+                    try Self.ports(in: file).count > index
+                }
+                let port = try Self.ports(in: file)[index]
+                let node = try #require(nodes.first { $0.client.port == port })
+                _ = try await node.terminate()
+                try node.launch()
+            }
+            let result = try await output
+            #expect(try Self.ports(in: file).count == count, "\(result)")
+            return result
+        }
+
+        private static func ports(in file: String) throws -> [Int] {
+            try String(contentsOfFile: file, encoding: .utf8).split(separator: "\n")
+                .compactMap { Int($0) }
+        }
+
+        @Test func `a rolling restart stops at a node that has loaded refused files`() async throws
+        {
+            try await withTLSNodes(3, showing: ca.issue("node")) { nodes in
+                let addresses = nodes.map(\.client.address).joined(separator: " ")
+                let created = try await emberctl(
+                    nodes[0], "cluster create \(addresses) --replicas-per-shard 2 --yes")
+                try #require(created.succeeded, "\(created)")
+                try await Cluster.wait(at: url(nodes[0]), ["--healthy", "--ca-file", ca.file])
+                try renew(nodes, with: ca.issue("node", names: "DNS:other"))
+                let stopped = try await roll(nodes, count: 1, [])
+                #expect(stopped.ending == .exited(3), "\(stopped)")
+                #expect(stopped.errors.contains("not valid for 127.0.0.1"), "\(stopped)")
+
+                // The first node fails already, so only the second one stops this run.
+                let again = try await roll(nodes, count: 2, ["--resume"])
+                #expect(again.ending == .exited(3), "\(again)")
+
+                try renew(nodes, with: ca.issue("node"))
+                let finished = try await roll(nodes, count: 2, ["--resume"])
+                #expect(finished.succeeded, "\(finished)")
             }
         }
 

@@ -81,11 +81,7 @@ extension Certificates {
             CertificateFault.unlessValid([leaf], at: now) { _ in "the certificate" }
                 ?? faultOfIssuers(among: all + cas.flatMap(\.all), at: now)
         ].compactMap { $0 }
-        if let host, !isFor(host: host) {
-            faults.append(
-                CertificateFault(
-                    kind: .name, description: "the certificate is not valid for \(host)"))
-        }
+        if let fault = faultOfName(host) { faults.append(fault) }
         if !isForServers {
             faults.append(
                 CertificateFault(
@@ -98,6 +94,12 @@ extension Certificates {
         return faults
     }
 
+    func faultOfName(_ host: String?) -> CertificateFault? {
+        guard let host, !isFor(host: host) else { return nil }
+        return CertificateFault(
+            kind: .name, description: "the certificate is not valid for \(host)")
+    }
+
     func faultAsClient(at now: Int64) -> CertificateFault? {
         CertificateFault.unlessValid([leaf], at: now) { _ in "the client certificate" }
     }
@@ -108,7 +110,7 @@ extension Certificates {
         var subjects = [leaf]
         // The limit ends the walk if two CAs have signed each other.
         for _ in known {
-            if subjects.isEmpty || subjects.contains(where: { $0.isIssued(by: $0) }) { break }
+            if subjects.isEmpty || subjects.contains(where: \.isSelfSigned) { break }
             let issuers = known.filter { issuer in subjects.contains { $0.isIssued(by: issuer) } }
             let fault = CertificateFault.unlessValid(issuers, at: now) {
                 "the certificate's issuer '\($0.subject)'"

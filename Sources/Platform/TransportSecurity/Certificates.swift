@@ -17,6 +17,11 @@ struct Certificate {
         return String(decoding: name ?? [], as: UTF8.self)
     }
 
+    var isCA: Bool { gnutls_x509_crt_get_ca_status(handle, nil) > 0 }
+    var isSelfSigned: Bool { isIssued(by: self) }
+
+    func isSame(as other: Certificate) -> Bool { gnutls_x509_crt_equals(handle, other.handle) != 0 }
+
     func isValid(at now: Int64) -> Bool { validFrom <= now && now < validUntil }
 
     /// Compares names and key identifiers. It does not check the signature.
@@ -99,6 +104,10 @@ final class Certificates: @unchecked Sendable {
         // Certificates omit the dot that ends a fully qualified name.
         let name = host.hasSuffix(".") ? String(host.dropLast()) : host
         return gnutls_x509_crt_check_hostname(handles[0], name) != 0
+    }
+
+    var hasAlternativeNames: Bool {
+        Self.field { gnutls_x509_crt_get_subject_alt_name(handles[0], 0, $0, $1, nil) } != nil
     }
 
     /// Whether a server may show it, and sign handshakes with its key.

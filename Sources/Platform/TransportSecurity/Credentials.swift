@@ -86,7 +86,9 @@ final class Credentials: Sendable {
     /// Why clients cannot connect to the node at this time, in Unix seconds.
     func faults(at now: Int64) -> [CertificateFault] {
         guard let chain = server?.chain else { return [] }
-        let faults = chain.faults(asServer: settings.announcedHost, cas: caFiles, at: now)
+        // A certificate without alternative names is made for clients that do not check names.
+        let host = chain.hasAlternativeNames ? settings.announcedHost : nil
+        let faults = chain.faults(asServer: host, cas: caFiles, at: now)
         guard settings.clientAuthentication == .required, settings.caFile != nil else {
             return faults
         }
@@ -106,7 +108,41 @@ final class Credentials: Sendable {
         guard !known.contains(.validity) else { return nil }
         if let fault = faults(at: now).first(where: { !known.contains($0.kind) }) { return fault }
         if known.isEmpty, let fault = lostTrust(since: current) { return fault }
-        return current.faultAsClient(at: now) == nil ? faultAsClient(at: now) : nil
+        return lostName(since: current) ?? lostIntermediate(since: current)
+            ?? lostClientCA(since: current)
+            ?? (current.faultAsClient(at: now) == nil ? faultAsClient(at: now) : nil)
+    }
+
+    /// Clients may check a name that is covered now, so alternative names are not optional then.
+    private func lostName(since current: Credentials) -> CertificateFault? {
+        guard current.server?.chain?.faultOfName(settings.announcedHost) == nil else { return nil }
+        return server?.chain?.faultOfName(settings.announcedHost)
+    }
+
+    /// Needs no CA file, because the current chain shows that the issuer is no root.
+    private func lostIntermediate(since current: Credentials) -> CertificateFault? {
+        guard let old = current.server?.chain, let new = server?.chain,
+            !new.all.contains(where: new.leaf.isIssued),
+            let issuer = old.all.first(where: { !$0.isSelfSigned && new.leaf.isIssued(by: $0) })
+        else { return nil }
+        return CertificateFault(
+            kind: .issuer,
+            description: """
+                the intermediate certificate '\(issuer.subject)' is missing; add it to the \
+                certificate file
+                """)
+    }
+
+    /// A file without a CA still admits the very certificates that it holds. That is taken as
+    /// intended if one of them is self-signed, or is in the current file too.
+    private func lostClientCA(since current: Credentials) -> CertificateFault? {
+        guard settings.clientAuthentication != .off, let path = settings.caFile else { return nil }
+        let old = current.caFiles[0].all
+        let admitsClients = caFiles[0].all.contains {
+            $0.isCA || $0.isSelfSigned || old.contains(where: $0.isSame)
+        }
+        guard !admitsClients, old.contains(where: \.isCA) else { return nil }
+        return CertificateFault(kind: .clientCA, description: "\(path) contains no CA certificate")
     }
 
     /// If the node can verify its current chain, its CAs are probably those of its clients. A new

@@ -105,7 +105,10 @@ final class CertificateWatch: Sendable {
         }
         if let failure = status.reloadFailure {
             troubles.append(
-                "cannot reload the certificates, so the previous ones remain in use: \(failure)")
+                """
+                cannot reload the certificates, so the previous ones remain in use, but a restart \
+                would load these files or fail: \(failure)
+                """)
         }
         return HostCondition(
             .certificate, isWell: troubles.isEmpty,

@@ -30,6 +30,23 @@ import TransportSecurity
         try text.dropLast(count).write(toFile: path, atomically: true, encoding: .utf8)
     }
 
+    /// A certificate that is no CA and has no alternative names; self-signed without an issuer.
+    private func generic(by issuer: CertificateAuthority.Pair?) throws -> (
+        certificate: String, key: String
+    ) {
+        let stem = "\(ca.folder)/\(UUID().uuidString)"
+        let command = """
+            openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=generic \
+            -addext basicConstraints=CA:FALSE
+            """
+        let files = ["-keyout", stem + ".key", "-out", stem + ".crt"]
+        let signer = issuer.map { ["-CA", $0.certificate, "-CAkey", $0.key] } ?? []
+        let made = try Tool(command.split(separator: " ").map(String.init) + files + signer)
+            .finish()
+        try #require(made.status == 0, "\(made.text)")
+        return (stem + ".crt", stem + ".key")
+    }
+
     @Test func `a renewed certificate replaces the former one`() throws {
         #expect(context.reload() == .unchanged)
         let pair = try ca.install(ca.issue("node", days: 30))
@@ -60,6 +77,57 @@ import TransportSecurity
         expectRefusal("the certificate is not valid for 127.0.0.1")
         try ca.install(ca.issue("node", purposes: "clientAuth"))
         expectRefusal("not valid for use by servers")
+    }
+
+    @Test func `a certificate without names is no fault, but replaces none that has the name`()
+        throws
+    {
+        func install() throws -> String {
+            let pair = try generic(by: ca.root)
+            try ca.write("node.key", from: pair.key)
+            return try ca.write("node.crt", from: pair.certificate)
+        }
+        let chain = try String(contentsOfFile: install(), encoding: .utf8)
+        expectRefusal("the certificate is not valid for 127.0.0.1")
+        #expect(CertificateFault.ofServer(chain, host: "127.0.0.1", caFile: ca.file)?.kind == .name)
+        let restarted = try TLSContext(context.settings)
+        #expect(restarted.faults(at: TLSContext.now) == [])
+        _ = try install()
+        #expect(restarted.reload() == .replaced(closed: 0))
+    }
+
+    @Test func `a renewal must keep its intermediate, but not its root, without a CA file`() throws
+    {
+        let intermediate = try CertificateAuthority(below: ca)
+        let pair = try ca.install(ca.issue("node"))
+        try ca.write("node.crt", from: pair.certificate, ca.file)
+        let context = try TLSContext(TLSSettings(showing: pair))
+        try ca.install(ca.issue("node"))
+        #expect(context.reload() == .replaced(closed: 0))
+        try ca.install(intermediate.issue("node"))
+        try ca.write("node.crt", from: pair.certificate, intermediate.file)
+        #expect(context.reload() == .replaced(closed: 0))
+        try ca.install(intermediate.issue("node"))
+        #expect("\(context.reload())".contains("is missing; add it to the certificate file"))
+        try ca.write("node.crt", from: pair.certificate, intermediate.file)
+        #expect(context.reload() == .replaced(closed: 0))
+    }
+
+    @Test func `a CA file without a CA is refused, unless it is self-signed`() throws {
+        try ca.write("ca.crt", from: ca.folder + "/node.crt")
+        expectRefusal("ca.crt contains no CA certificate")
+        try ca.write("ca.crt", from: generic(by: nil).certificate)
+        #expect(context.reload() == .replaced(closed: 0))
+    }
+
+    @Test func `pinned client certificates outlast the CA, and can be replaced`() throws {
+        let pinned = try ca.issue("app").certificate
+        try ca.write("ca.crt", from: ca.file, pinned)
+        #expect(context.reload() == .replaced(closed: 0))
+        for file in [pinned, try ca.issue("app").certificate] {
+            try ca.write("ca.crt", from: file)
+            #expect(context.reload() == .replaced(closed: 0))
+        }
     }
 
     @Test func `a certificate is refused until its intermediate follows`() throws {

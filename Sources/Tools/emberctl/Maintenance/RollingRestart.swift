@@ -242,6 +242,8 @@ final class RollingRestart {
         let members = nodes.filter { wave.node_ids.contains($0.id) }
         let number = "\(report.waves.count + 1) of \(report.waves.count + session.held.count)"
         output.say("Wave \(number): restarting \(Format.count(members.count, "node")).")
+        // A node that is down cannot answer, and counts as one whose certificate was accepted.
+        let accepted = members.filter { (try? certificateFault(of: $0, isRetried: false)) == nil }
         let codes = try session.run(members.count, limit: command.parallel ?? .max, under: wave) {
             try ChildProcess(
                 ["/bin/sh", "-c", command.exec], variables: members[$0].variables, output: output)
@@ -253,8 +255,27 @@ final class RollingRestart {
                 details: failures.map { "\(members[$0.key].address): exit code \($0.value)" })
         }
         try session.waitForNodes(of: wave, after: members.boots(of: wave))
+        try checkCertificates(of: accepted)
         pending.subtract(wave.node_ids)
         report.waves.append(wave.node_ids)
+    }
+
+    /// A node starts with files that its reload has refused, and is ready with them. The other
+    /// nodes probably have the same files, so going on would lock clients out of all of them.
+    private func checkCertificates(of restarted: [NodeDocument]) throws {
+        let faults = try restarted.compactMap { try certificateFault(of: $0, isRetried: true) }
+        guard !faults.isEmpty else { return }
+        throw CommandError(
+            "the restart has loaded TLS files that lock clients out", details: faults,
+            hint: "fix the files on all nodes before you continue", status: .unhealthy)
+    }
+
+    private func certificateFault(of node: NodeDocument, isRetried: Bool) throws -> String? {
+        var request = APIRequest("GET", "/v1/nodes/\(node.id)/health")
+        request.isRetried = isRetried
+        let health: HealthReportDocument = try client.send(request).decode()
+        return health.checks.first { $0.name == "certificate_accepted" && !$0.is_ok }
+            .map { "\(node.address): \($0.message)" }
     }
 
     // MARK: Planning again
