@@ -74,7 +74,7 @@ def test_the_finding_leads_to_the_culprit(page, cluster):
             see_in(page, "Slow and large commands", "hidden, in slot", ATTACK)
             assert ":report" not in page.run("$('main').innerText")
         with logged_in_as(page, cluster, "viewer"):
-            page.see(script.names[0], ".verdict")
+            page.see("EVAL", ".verdict")
             page.see("Only an operator")
             assert ATTACK not in page.run("$('main').innerText")
 
