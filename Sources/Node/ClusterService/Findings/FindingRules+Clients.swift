@@ -29,12 +29,26 @@ extension FindingRules {
             let causes = slowness.causes.map { $0.description(for: reader) }
             evidence = ([evidence] + measured + causes).joined(separator: "; ")
         }
-        let remedy = """
-            find the busiest commands, clients and keys with 'emberctl top', and stop or change \
-            the one that causes the waits; if such waits are acceptable, raise slow_latency_ms
-            """
+        let advice = (latencies[node]?.slowness?.causes.first?.kind ?? .command).remedy
         return Finding(
-            .nodeSlow, of: "node:\(node)", evidence, remedy: remedy,
+            .nodeSlow, of: "node:\(node)", evidence,
+            remedy: "\(advice); if such waits are acceptable, raise slow_latency_ms",
             .only(.request(method: "GET", path: "/v1/latency")))
+    }
+}
+
+extension LatencyCause.Kind {
+    /// What to do if this is the main cause, as a clause.
+    fileprivate var remedy: String {
+        switch self {
+        case .command, .script, .key, .client, .network:
+            "find the busiest clients, commands and keys with 'emberctl top', and reduce their load"
+        case .background: "wait until the background work ends, or slow it down"
+        case .cpu: "raise the node's CPU limit, or move other processes off its machine"
+        case .disk: "check the node's disk, or fail over to a replica with a faster one"
+        case .replica: "check the shard's replicas and the network between them"
+        case .lease: "check the other findings, running migrations and the node's free memory"
+        case .pause: "send CLIENT UNPAUSE to the node"
+        }
     }
 }
