@@ -36,7 +36,9 @@ const SPARE_LIMIT = 4;
 
 const replicasOf = (shard) => shard.members.filter(({ id }) => id !== shard.primary_id);
 
+/** Null while the primary reports nothing, because the idle replicas would make it look like 0. */
 function rateOf(shard) {
+  if (shard.primary && !shard.primary.usage) return null;
   const rates = shard.members.map((node) => node.usage?.rate).filter((rate) => rate != null);
   return rates.length > 0 ? sum(rates) : null;
 }
