@@ -130,7 +130,7 @@ package func standardCheckers() -> [any Checker] {
         KeyJobChecker(), MessageChecker(), ScanChecker(), AccessChecker(), FeedChecker(),
         SurveyChecker(), PlannerChecker(), MaintenanceChecker(), ArchiveChecker(),
         WindowChecker(), RestoreChecker(), DamageChecker(), LastingFaultChecker(),
-        StallChecker(),
+        StallChecker(), LockoutChecker(),
     ]
 }
 

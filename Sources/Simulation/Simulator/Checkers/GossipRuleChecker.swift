@@ -222,7 +222,8 @@ final class GossipRuleChecker: Checker {
         case .split, .cut, .loss, .lossy, .lag, .reset, .misdirect: networkTrouble = time
         case .voting, .transfer, .meet, .gather, .handOver, .takeOver, .migrate,
             .cancel, .steer, .ambush, .stall, .stallData, .interrupt, .fillKeys, .hangKeys,
-            .setLease, .setVoters, .request, .maintain, .bucket, .object, .archive, .longCommand:
+            .setLease, .setVoters, .request, .maintain, .bucket, .object, .archive, .longCommand,
+            .lockOut:
             break
         case .kill(let node), .crash(let node), .restart(let node), .pause(let node),
             .drift(let node, _), .jump(let node, _), .slow(let node, _), .failFlush(let node),

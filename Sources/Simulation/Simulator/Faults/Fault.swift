@@ -47,6 +47,8 @@ package struct Fault: Hashable, Sendable {
         case slowWrites(Int, Int)
         /// No fsync returns for the duration. Writes still reach the page cache.
         case hangFlush(Int)
+        /// The node reports for the duration that new clients cannot connect.
+        case lockOut(Int)
         /// The next flush fails; the process ends and is started again.
         case failFlush(Int)
         /// There is no space left, for the duration.
@@ -196,6 +198,7 @@ extension Fault.Action: CustomStringConvertible {
         case .slow(let node, let microseconds): "slow n\(node) \(microseconds)"
         case .slowWrites(let node, let microseconds): "slowwrites n\(node) \(microseconds)"
         case .hangFlush(let node): "hangflush n\(node)"
+        case .lockOut(let node): "lockout n\(node)"
         case .failFlush(let node): "failflush n\(node)"
         case .full(let node): "full n\(node)"
         case .fillKeys(let node, let permille): "fillkeys n\(node) \(permille)"
@@ -310,6 +313,7 @@ extension Fault.Action: CustomStringConvertible {
         case "longcommand": self = .longCommand(node)
         case "failflush": self = .failFlush(node)
         case "hangflush": self = .hangFlush(node)
+        case "lockout": self = .lockOut(node)
         case "full": self = .full(node)
         case "hangkeys": self = .hangKeys(node)
         case "damagekeys": self = .damageKeys(node)

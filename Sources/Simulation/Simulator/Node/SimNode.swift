@@ -55,6 +55,7 @@ package final class SimNode {
     private(set) var writeLatency: Int64 = 0
     /// Whether no fsync returns, neither of the Raft log nor of the keys.
     var areFlushesHanging = false
+    var locksClientsOut = false
 
     init(index: Int, address: NodeAddress, clock: SimClock, random: SplitMix64) {
         self.index = index

@@ -226,6 +226,7 @@ extension World {
         reportKeyDisk(of: node, process)
         process.engine.replication(isStalled: process.published.effects.isReplicationStalled)
         process.engine.primary(hasLostKeys: process.published.effects.hasPrimaryLostKeys)
+        process.engine.clients(have: node.locksClientsOut ? .lockedOut : [])
         let turn = process.engine.takeTurn(
             whileThreadsUse: ports.topologyInUse, offset: ports.streamOffset,
             at: node.clock.now(at: time))

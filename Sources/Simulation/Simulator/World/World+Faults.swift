@@ -56,6 +56,7 @@ extension World {
             nodes[index].extraDiskLatency += Int64(microseconds) * 1_000
         case .slowWrites(let index, let microseconds): nodes[index].slowWrites(by: microseconds)
         case .hangFlush(let index): nodes[index].areFlushesHanging = true
+        case .lockOut(let index): nodes[index].locksClientsOut = true
         case .failFlush(let index): nodes[index].volume.failsNextFlush = true
         case .full(let index):
             nodes[index].volume.byteCountLimit = nodes[index].volume.usedByteCount
@@ -117,6 +118,7 @@ extension World {
             nodes[index].extraDiskLatency -= Int64(microseconds) * 1_000
         case .slowWrites(let index, let microseconds): nodes[index].slowWrites(by: -microseconds)
         case .hangFlush(let index): nodes[index].areFlushesHanging = false
+        case .lockOut(let index): nodes[index].locksClientsOut = false
         case .full(let index): nodes[index].volume.byteCountLimit = nil
         case .fillKeys(let index, _): nodes[index].volume.keys.foreignByteCount = 0
         case .bucket(let failure): storage.archive?.bucket.end(failure)
