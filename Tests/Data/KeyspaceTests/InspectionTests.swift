@@ -169,9 +169,10 @@ private func text(_ bytes: some Collection<UInt8>) -> String {
 
     @Test func `only some measurements run at a time`() {
         let store = StoreHarness()
-        #expect(
-            (1...5).map { store.keyspace.beginSampling($0) } == [true, true, true, true, false])
+        let limit = UInt64(HotKeys.samplerLimit)
+        #expect((1...limit).allSatisfy { store.keyspace.beginSampling($0) })
+        #expect(!store.keyspace.beginSampling(limit + 1))
         _ = store.keyspace.endSampling(2, limit: 1)
-        #expect(store.keyspace.beginSampling(6))
+        #expect(store.keyspace.beginSampling(limit + 2))
     }
 }

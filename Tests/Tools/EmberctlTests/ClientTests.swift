@@ -183,6 +183,7 @@ import Testing
              "blockers": [], "failover": {"shard_id": "c", "former_primary_id": "a",
              "primary_id": "b", "mode": "forced", "cause": "requested", "candidates": [],
              "started_at": "", "fencing_ms": 0, "collecting_ms": 0, "is_acknowledged": false,
+             "is_restarted_empty": false,
              "lost_bytes": \(byteCount), "lost_bytes_accuracy": "\(accuracy)"}}
             """
         let operation: OperationDocument = try reply(200, json).decode()

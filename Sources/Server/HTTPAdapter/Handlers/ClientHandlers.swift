@@ -12,7 +12,7 @@ extension ControlHandlers {
             "node_id", "order_by", "group_by", "top_count", "address", "host", "name", "user",
             "min_idle_ms")
         let reading = localReading
-        let node = try nodeID(ifGiven: query.text("node_id"), at: "node_id", from: reading)
+        let node = try memberID(ifGiven: query.text("node_id"), at: "node_id", from: reading)
         let clients = await service.clients(try ClientQuery(query), of: node, in: reading.view)
         return try reply(ClientsDocument(clients), from: reading)
     }
@@ -21,7 +21,8 @@ extension ControlHandlers {
         _ = try request.query()
         let body = try request.json(CloseClientsRequestDocument.self)
         // The node of a repeat may be gone.
-        let node = try nodeID(ifGiven: service.receipt == nil ? body.node_id : nil, at: "/node_id")
+        let named = service.receipt == nil ? body.node_id : nil
+        let node = try memberID(ifGiven: named, at: "/node_id", from: localReading)
         let filter = try ClientFilter(body, at: "/")
         return try service.closeClients(filter, of: node).replying { sum, unreported in
             let document = ClosedClientsDocument(

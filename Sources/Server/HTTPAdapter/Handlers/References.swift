@@ -50,6 +50,15 @@ extension ControlHandlers {
         return try nodeID(text, at: location, from: reading)
     }
 
+    /// The same, but an id that no member has is refused.
+    func memberID(
+        ifGiven text: String?, at location: String, from reading: Reading
+    ) throws(Problem) -> NodeID? {
+        guard let id = try nodeID(ifGiven: text, at: location, from: reading) else { return nil }
+        guard reading.view.state.nodes[id] != nil else { throw problem(.unknownNode(id)) }
+        return id
+    }
+
     func shardID(
         ifGiven text: String?, at location: String, from reading: Reading? = nil
     ) throws(Problem) -> ShardID? {

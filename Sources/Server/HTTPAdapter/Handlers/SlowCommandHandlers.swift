@@ -16,7 +16,7 @@ extension ControlHandlers {
             order: try parameters.choice("order_by", of: SlowCommandQuery.Order.self) ?? .newest,
             count: try parameters.integer("top_count", in: 1...SlowCommandQuery.countLimit) ?? 20)
         let reading = localReading
-        let only = try nodeID(ifGiven: parameters.text("node_id"), at: "node_id", from: reading)
+        let only = try memberID(ifGiven: parameters.text("node_id"), at: "node_id", from: reading)
         let nodes = only.map { [$0] } ?? reading.view.state.nodes.map(\.id)
         let service = service.acting(for: try caller(of: request))
         let (commands, unreported) = await service.slowCommands(query, of: nodes, in: reading.view)

@@ -168,17 +168,24 @@ final class IOThread: @unchecked Sendable {
         dependencies.hasWrite = false
     }
 
-    /// Runs a wait for a partition. Copies of a database leave it to clients for as long.
+    /// Waits for a partition, and answers clients meanwhile if a script is slow.
     ///
     /// The wait is no execution time. Otherwise the victims of a slow command would fill the slow
     /// log, and look as busy as its client.
-    func timingLockWait(_ wait: () -> Void) {
-        let mark = timer.mark
-        defer { counters.add(Int(timer.leaveOut(since: mark)), to: .lockWaitNanoseconds) }
-        guard standalone != nil else { return wait() }
-        let start = NodeClock.now()
-        wait()
-        server.serving.noteLockWait(start.duration(to: NodeClock.now()))
+    func wait(for lock: borrowing PartitionLock) {
+        let start = standalone == nil ? nil : NodeClock.now()
+        var mark = timer.mark
+        lock.lock {
+            busy.poll(on: self)
+            countLockWait(since: &mark)
+        }
+        countLockWait(since: &mark)
+        // Copies of a database leave the partition to clients for as long.
+        if let start { server.serving.noteLockWait(start.duration(to: NodeClock.now())) }
+    }
+
+    private func countLockWait(since mark: inout Int64) {
+        counters.add(Int(timer.leaveOut(since: &mark)), to: .lockWaitNanoseconds)
     }
 
     /// Works on a copy of the gate, because the store locks its partitions to follow.

@@ -60,7 +60,8 @@ final class WaitQueues {
         }
         for (wait, queue) in [(LatencySamples.Wait.replica, throttled), (.pause, paused)] {
             guard let first = queue.first(where: { $0.context != nil }) else { continue }
-            waits.append((wait, first.info.idleTime(at: now)))
+            let isForDisk = wait == .replica && first.thread.gate.disk.delaysWrites
+            waits.append((isForDisk ? .disk : wait, first.info.idleTime(at: now)))
         }
         if let oldest = handshakes.first(where: \.handler.awaitsTurn) {
             waits.append((.handshake, oldest.since.duration(to: now)))

@@ -47,11 +47,12 @@ struct CommandTimer {
     /// The present reading of the clock, for ``leaveOut(since:)``.
     var mark: Int64 { ticks() }
 
-    /// Takes the time since the mark out of all laps that are under way.
+    /// Takes the time since the mark out of all laps that are under way, and renews the mark.
     ///
     /// - Returns: That time, in nanoseconds.
-    mutating func leaveOut(since mark: Int64) -> Int64 {
+    mutating func leaveOut(since mark: inout Int64) -> Int64 {
         let wait = ticks() &- mark
+        mark &+= wait
         lapStart &+= wait
         innerLapStart &+= wait
         callStart &+= wait

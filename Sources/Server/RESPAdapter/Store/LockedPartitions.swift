@@ -98,7 +98,7 @@ package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
         meter?.beginWait()
         defer { meter?.endWait() }
         guard let thread = IOThread.current else { return locks[index].lock {} }
-        thread.timingLockWait { locks[index].lock { thread.busy.poll(on: thread) } }
+        thread.wait(for: locks[index])
     }
 
     @inline(never)

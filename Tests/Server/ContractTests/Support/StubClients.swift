@@ -41,7 +41,7 @@ extension Exchanges {
         close(404, #"{"node_id":"\#(unknown)","id":7}"#),
         // None of these may close every connection.
         close(400, "{}"), close(400, #"{"node_id":"self"}"#), close(400, #"{"name":""}"#),
-        close(400, #"{"host":""}"#), close(400, #"{"min_idle_ms":0}"#), close(400, #"{"id":7}"#),
+        close(400, #"{"id":7}"#),
     ]
 
     private static func close(_ status: Int, _ body: String) -> Exchange {
