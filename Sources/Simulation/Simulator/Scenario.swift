@@ -362,11 +362,11 @@ package struct Scenario: Sendable {
             var plan = Plan.varied(nodeCount: random.chance(500) ? 3 : 5, &random)
             plan.addFaults([.crash, .pause, .partition], count: 8, &random)
             // Some end among the other faults, and the rest long after them.
-            let calm = plan.schedule.end + 2 * LockoutChecker.delayLimit
+            let end = plan.schedule.end + 2 * LockoutChecker.delayLimit
             for node in 0..<plan.nodeCount {
                 let start = plan.drawMoment(&random)
                 let short = Int64(500 + random.below(4_500)) * 1_000_000
-                let length = random.chance(500) ? short : max(short, calm - start)
+                let length = random.chance(500) ? short : max(short, end - start)
                 plan.schedule.add(Fault(at: start, .lockOut(node), for: length))
             }
             return plan

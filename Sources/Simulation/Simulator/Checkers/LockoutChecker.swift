@@ -17,10 +17,10 @@ final class LockoutChecker: Checker {
         }
         let numbers = Set(world.activeFaults.keys)
         if numbers != faults.numbers { faults = (numbers, world.time) }
-        let isCalm = world.activeFaults.values.allSatisfy {
+        let isHealed = world.activeFaults.values.allSatisfy {
             if case .lockOut = $0.action { true } else { $0.duration == 0 }
         }
-        guard isCalm, world.time - faults.since > Self.delayLimit else { return }
+        guard isHealed, world.time - faults.since > Self.delayLimit else { return }
         let expected = world.nodes.filter(\.locksClientsOut).compactMap(\.identity?.node).sorted()
         let view = process.published.view
         let listed = view.state.nodes(with: .lockedOut)
