@@ -9,10 +9,13 @@ import Keyspace
 import RESPAdapter
 
 enum RESPMetrics {
-    /// Bounds of the histograms, as powers of two of nanoseconds: from 4 microseconds to a second.
-    private static let exponents = Array(stride(from: 12, through: 30, by: 2))
-    /// The same for the clients' latency: from 131 microseconds to 17 seconds.
-    private static let latencyExponents = Array(17...34)
+    /// Bounds of the histograms, in nanoseconds: from 4 microseconds to a second.
+    private static let durationBounds = stride(from: 12, through: 30, by: 2).map { Int64(1) << $0 }
+    /// The same for the clients' latency: from 131 microseconds to 17 seconds. From 8 milliseconds
+    /// to 4 seconds they are closer, so that a percentile is off by less than a half.
+    private static let latencyBounds = (17...34).flatMap { (exponent: Int) -> [Int64] in
+        (23...31).contains(exponent) ? [1 << exponent, 3 << (exponent - 1)] : [1 << exponent]
+    }
 
     static func write(_ resp: RESPServer, to page: inout MetricsText) {
         let totals = resp.totals
@@ -111,7 +114,7 @@ enum RESPMetrics {
             "ember_client_latency_seconds", .histogram,
             "Latency of a request that arrives at a random moment, including its wait for a busy "
                 + "thread, a replica or the disk. It counts probes, not requests.")
-        write(samples.histogram, [:], by: latencyExponents, sum: samples.sum, to: &page)
+        write(samples.histogram, [:], by: latencyBounds, sum: samples.sum, to: &page)
         page.gauge(
             "ember_node_slow",
             "1 while the 99th percentile of the clients' latency stays above slow_latency_ms.",
@@ -176,18 +179,19 @@ enum RESPMetrics {
                 nanoseconds &+= command.nanoseconds
             }
             write(
-                histogram, ["kind": kind.rawValue], by: exponents, sum: .nanoseconds(nanoseconds),
+                histogram, ["kind": kind.rawValue], by: durationBounds,
+                sum: .nanoseconds(nanoseconds),
                 to: &page)
         }
     }
 
     private static func write(
-        _ histogram: LatencyHistogram, _ labels: MetricsText.Labels, by exponents: [Int],
+        _ histogram: LatencyHistogram, _ labels: MetricsText.Labels, by bounds: [Int64],
         sum: Duration, to page: inout MetricsText
     ) {
-        let totals = exponents.map(histogram.count(belowPowerOfTwo:)) + [histogram.total]
+        let totals = bounds.map(histogram.count(below:)) + [histogram.total]
         page.histogram(
-            labels, bounds: exponents.map { Double(1 << $0) / 1e9 },
+            labels, bounds: bounds.map { Double($0) / 1e9 },
             counts: zip(totals, [0] + totals).map { $0 - $1 }, sum: sum / .seconds(1))
     }
 }

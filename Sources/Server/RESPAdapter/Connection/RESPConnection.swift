@@ -232,6 +232,7 @@ final class RESPConnection: ChannelInboundHandler {
     func serveWaiting(_ context: ChannelHandlerContext) {
         serveBacklog(context)
         inbound.closeIfServed()
+        thread.commit()
         flush(context)
         finishBatch(context)
     }
@@ -276,6 +277,7 @@ final class RESPConnection: ChannelInboundHandler {
             if pause == .turnOver { giveWay() }
             if pause != .inputUsed { isClockStale = true }
             guard pause == .outputFull else { break }
+            thread.commit()
             guard release(context) else {
                 if inbound.isServing, input.readableBytes > 0 { giveWay() }
                 break

@@ -150,7 +150,7 @@ final class IOThread: @unchecked Sendable {
     func refresh(at progress: Int = 0) {
         meter.countStep()
         // A commit measures the free space again, before more writes are admitted.
-        if server.serving.effects.isCommitDue { server.persistence?.commit() }
+        if server.serving.effects.isCommitDue { commit() }
         if !gate.refreshLease(server.serving, at: progress, clock: NodeClock.now) {
             loadTopology(at: progress)
         }
@@ -338,6 +338,17 @@ final class IOThread: @unchecked Sendable {
         if unflushed.count == 1 { eventLoop.assumeIsolated().execute { self.flushAll() } }
     }
 
+    /// Hands the effects so far to the kernel, and counts the time as the disk's. A connection does
+    /// the first by itself before it sends a reply. No command may be under way.
+    func commit() {
+        guard let persistence = server.persistence else { return }
+        timer.restart()
+        persistence.commit()
+        let nanoseconds = timer.lap()
+        counters.add(Int(truncatingIfNeeded: nanoseconds), to: .diskWriteNanoseconds)
+        server.latency.add(.appendOnlyLogWrite, nanoseconds: nanoseconds)
+    }
+
     private func flushAll() {
         // A command of this turn may have set the first expiry time.
         if let cycle = idleExpiry.take() {
@@ -347,13 +358,7 @@ final class IOThread: @unchecked Sendable {
         // One write to each replica and one to the disk, for all commands of the turn. Replicas
         // come first, so that they work while this thread writes.
         server.serving.effects.sendAll()
-        if let persistence = server.persistence {
-            timer.restart()
-            persistence.commit()
-            let nanoseconds = timer.lap()
-            counters.add(Int(truncatingIfNeeded: nanoseconds), to: .diskWriteNanoseconds)
-            server.latency.add(.appendOnlyLogWrite, nanoseconds: nanoseconds)
-        }
+        commit()
         held.writeReleased(on: self)
         // Two lists in turn: a connection that flushes may be called back and ask again.
         assert(flushing.isEmpty, "a flush began within a flush")

@@ -23,6 +23,11 @@ package struct LatencyHistogram: Hashable, Sendable {
         for bucket in counts.indices { counts[bucket] += other.counts[bucket] }
     }
 
+    /// The number of durations below the limit, which must be the lower bound of a bucket.
+    package func count(below nanoseconds: Int64) -> UInt64 {
+        counts[..<Self.bucket(of: nanoseconds)].reduce(0, +)
+    }
+
     /// The number of durations below 2^`exponent` nanoseconds, for an exponent from 6 to 36.
     package func count(belowPowerOfTwo exponent: Int) -> UInt64 {
         counts[..<((exponent - Self.lowestExponent) * 8)].reduce(0, +)
