@@ -86,11 +86,19 @@ extension RealProcesses {
             try await withNodes(1, options: ["--max-clients", "3"]) { nodes in
                 let client = nodes[0].client
                 try await Cluster.bootstrap([client])
-                #expect(
-                    try await client.redis("CONFIG", "SET", "script-time-limit", "600000") == "OK")
+                let limits = ["script-time-limit": "600000", "busy-reply-threshold": "100"]
+                for (name, value) in limits {
+                    #expect(try await client.redis("CONFIG", "SET", name, value) == "OK")
+                }
                 let busy = try RawSocket(to: client.port)
+                let observer = try RawSocket(to: client.port)
+                for socket in [busy, observer] { #expect(try ask("PING", on: socket) == "+PONG") }
                 busy.send("EVAL \"while true do end\" 0\r\n".utf8)
-                let others = try (0..<3).map { _ in try RawSocket(to: client.port) }
+                // A connection that is accepted just as the script begins waits until its end.
+                try await eventually("the script keeps the node busy") {
+                    try ask("PING", on: observer).hasPrefix("-BUSY")
+                }
+                let others = try (0..<3).map { _ in try RawSocket(to: client.port) } + [observer]
                 try await waitForFinding("clients_rejected", at: client, saying: "maxclients (3)")
                 #expect(busy.isIdle)
                 withExtendedLifetime(others) {}
