@@ -132,14 +132,11 @@ def compare_latency(table, innocent, samples, began):
 
 
 def judge_finding(table, culprits, samples, began, is_due):
-    delays = {culprit.what: next((each.time for each in samples
-                                  if culprit.is_named_in(each.evidence)), math.inf) - began
-              for culprit in culprits}
-    table.limit("  a finding names a culprit after", min(delays.values()), " s",
-                NAMED_BAR if is_due else None)
-    # Culprits also slow each other down. One that hardly gets a turn is not named.
-    for what, delay in delays.items() if len(delays) > 1 else ():
-        table.limit(f"    the {what}", delay, " s")
+    for culprit in culprits:
+        named = next((each.time for each in samples if culprit.is_named_in(each.evidence)),
+                     math.inf)
+        table.limit(f"  a finding names the {culprit.what} after", named - began, " s",
+                    NAMED_BAR if is_due else None)
     slow = [each for each in samples if each.evidence]
     # The verdict goes through the log, so it may follow the finding by a moment.
     table.zero("  samples with the finding, but not degraded",
