@@ -4,7 +4,7 @@
 /// It changes the cluster's health. Unlike an ``Impairment`` it causes no failover, because the
 /// load, or the same certificate, would also be at the successor.
 public struct ClientProblem: Identifiable, Hashable, Sendable {
-    /// What the clients of a node experience.
+    /// The ways in which a node can fail its clients.
     public struct Symptoms: OptionSet, Hashable, Sendable {
         /// One bit for each symptom.
         public let rawValue: UInt8

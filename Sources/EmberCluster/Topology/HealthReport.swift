@@ -38,7 +38,7 @@ package struct HealthReport: Hashable, Sendable {
     package var neededLease = 0
     /// Whether the last of these stalls was only seconds ago.
     package var isStalling = false
-    /// What the node's clients experience.
+    /// Empty unless the node is slow or locks clients out.
     package var clientSymptoms: ClientProblem.Symptoms = []
 
     package init() {}

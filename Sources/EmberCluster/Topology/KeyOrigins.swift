@@ -1,7 +1,7 @@
 // A primary that restarts without its data looks like one that never had any, and no other node
 // may be left that knows better. So the log remembers which shards have had keys.
 
-/// What a primary knows about the origin of its data.
+/// A primary's report on the origin of its data.
 public struct KeyOriginReport: Hashable, Sendable {
     /// The shard of the primary.
     public let shard: ShardID

@@ -4,7 +4,7 @@
 package import EmberCluster
 import RESPCodec
 
-/// What makes a key hot.
+/// The measure by which hot keys are ranked.
 package enum HotKeyOrder: String, CaseIterable, Sendable {
     case requests
     /// Of requests and replies together.

@@ -42,7 +42,7 @@ package struct ClientFilter: Hashable, Sendable {
 
 /// Asks for the first connections, or groups of connections, in some order.
 package struct ClientQuery: Hashable, Sendable {
-    /// What the connections of a group have in common.
+    /// A property by which connections are grouped.
     package enum Field: String, CaseIterable, Sendable {
         case host, name, user
     }

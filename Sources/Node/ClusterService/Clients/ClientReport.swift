@@ -1,4 +1,4 @@
-/// What one connection uses, or a group of them. Rates are averages of about the last ten seconds.
+/// The load of one connection or of a group. Rates are averages of about the last ten seconds.
 package struct ClientUsage: Hashable, Sendable {
     /// Open connections.
     package var connectionCount = 0

@@ -38,7 +38,7 @@ extension FindingRules {
 }
 
 extension LatencyCause.Kind {
-    /// What to do if this is the main cause, as a clause.
+    /// The advice for a node with this main cause, as a clause.
     fileprivate var remedy: String {
         switch self {
         case .command, .script, .key, .client, .network:

@@ -21,7 +21,7 @@ package struct FindingRules: Sendable {
     package var answers: [ReportAnswer]?
     /// The measurements of the slow members that have answered.
     package var latencies: [NodeID: NodeLatency] = [:]
-    /// Who reads the findings. Nil hides what a viewer may not see.
+    /// The client that has asked for the findings. Nil stands for a viewer.
     package var reader: Principal?
     /// The plan for the spec, from the view alone. Nil without a spec, or if it was not made.
     package var plan: ClusterPlan?
