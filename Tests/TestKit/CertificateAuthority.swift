@@ -8,6 +8,8 @@ package final class CertificateAuthority: Sendable {
         package let key: String
     }
 
+    package static let defaultKey = "ec -pkeyopt ec_paramgen_curve:P-256"
+
     private let directory: TemporaryDirectory
     package var folder: String { directory.path }
     package let root: Pair
@@ -29,13 +31,14 @@ package final class CertificateAuthority: Sendable {
     ///   - names: The alternative names, as `openssl` writes them.
     ///   - days: -1 for a certificate that has expired.
     ///   - seconds: When it is valid, counted from now. It replaces `days`.
+    ///   - key: The arguments of `openssl req -newkey`.
     package func issue(
         _ name: String, names: String = "DNS:localhost,IP:127.0.0.1",
         purposes: String = "serverAuth,clientAuth", days: Int = 90, seconds: Range<Int>? = nil,
-        keyUsage: String? = nil
+        keyUsage: String? = nil, key: String = defaultKey
     ) throws -> Pair {
         try Self.make(
-            name, in: folder, by: root, days: days, seconds: seconds,
+            name, in: folder, by: root, days: days, seconds: seconds, key: key,
             ["subjectAltName=\(names)", "extendedKeyUsage=\(purposes)"]
                 + (keyUsage.map { ["keyUsage=critical,\($0)"] } ?? []))
     }
@@ -50,16 +53,15 @@ package final class CertificateAuthority: Sendable {
 
     private static func make(
         _ name: String, in folder: String, by issuer: Pair?, days: Int, seconds: Range<Int>?,
-        _ extensions: [String]
+        key: String = defaultKey, _ extensions: [String]
     ) throws -> Pair {
         let stem = "\(folder)/\(UUID().uuidString)"
         let pair = Pair(certificate: stem + ".crt", key: stem + ".key")
         try extensions.joined(separator: "\n")
             .write(toFile: stem + ".ext", atomically: true, encoding: .utf8)
-        try openssl([
-            "req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-            "-subj", "/CN=\(name)", "-keyout", pair.key, "-out", stem + ".csr",
-        ])
+        try openssl(
+            "req -new -nodes -newkey \(key)".split(separator: " ").map(String.init)
+                + ["-subj", "/CN=\(name)", "-keyout", pair.key, "-out", stem + ".csr"])
         if let seconds {
             try sign(stem, by: issuer, seconds: seconds)
             return pair

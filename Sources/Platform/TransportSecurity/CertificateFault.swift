@@ -11,6 +11,8 @@ package struct CertificateFault: Hashable, Sendable, CustomStringConvertible {
         case name
         /// Its extensions do not allow it to identify a TLS server.
         case usage
+        /// Its key is too weak, or of a kind that TLS cannot use.
+        case key
         /// No chain leads to a trusted CA.
         case issuer
         /// No CA for client certificates is valid, so the node rejects all of them.
@@ -89,6 +91,15 @@ extension Certificates {
                     description: """
                         the certificate is not valid for use by servers, which need the key usages \
                         digitalSignature and serverAuth
+                        """))
+        }
+        if !leaf.hasUsableKey {
+            faults.append(
+                CertificateFault(
+                    kind: .key,
+                    description: """
+                        the certificate has a weak or unsupported key; use P-256, or RSA with at \
+                        least 2048 bits
                         """))
         }
         return faults

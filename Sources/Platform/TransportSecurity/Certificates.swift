@@ -20,7 +20,27 @@ struct Certificate {
     var isCA: Bool { gnutls_x509_crt_get_ca_status(handle, nil) > 0 }
     var isSelfSigned: Bool { isIssued(by: self) }
 
-    func isSame(as other: Certificate) -> Bool { gnutls_x509_crt_equals(handle, other.handle) != 0 }
+    /// A CA that is renewed with its former key still verifies the same certificates.
+    func hasKey(of other: Certificate) -> Bool { keyID != nil && keyID == other.keyID }
+
+    private var keyID: [UInt8]? {
+        Certificates.field {
+            gnutls_x509_crt_get_key_id(handle, 0, $0.assumingMemoryBound(to: UInt8.self), $1)
+        }
+    }
+
+    /// Whether TLS 1.3 can sign with its key, and current clients find the key strong enough.
+    var hasUsableKey: Bool {
+        var bitCount: UInt32 = 0
+        switch gnutls_x509_crt_get_pk_algorithm(handle, &bitCount) {
+        case Int32(GNUTLS_PK_RSA.rawValue), Int32(GNUTLS_PK_RSA_PSS.rawValue):
+            return bitCount >= 2_048
+        case Int32(GNUTLS_PK_ECDSA.rawValue): return bitCount >= 256
+        case Int32(GNUTLS_PK_EDDSA_ED25519.rawValue), Int32(GNUTLS_PK_EDDSA_ED448.rawValue):
+            return true
+        default: return false
+        }
+    }
 
     func isValid(at now: Int64) -> Bool { validFrom <= now && now < validUntil }
 

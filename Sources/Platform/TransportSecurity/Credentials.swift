@@ -109,7 +109,7 @@ final class Credentials: Sendable {
         if let fault = faults(at: now).first(where: { !known.contains($0.kind) }) { return fault }
         if known.isEmpty, let fault = lostTrust(since: current) { return fault }
         return lostName(since: current) ?? lostIntermediate(since: current)
-            ?? lostClientCA(since: current)
+            ?? lostClientCA(since: current, at: now)
             ?? (current.faultAsClient(at: now) == nil ? faultAsClient(at: now) : nil)
     }
 
@@ -133,16 +133,34 @@ final class Credentials: Sendable {
                 """)
     }
 
-    /// A file without a CA still admits the very certificates that it holds. That is taken as
-    /// intended if one of them is self-signed, or is in the current file too.
-    private func lostClientCA(since current: Credentials) -> CertificateFault? {
+    /// A CA file that has nothing in common with the current one rejects all present clients. The
+    /// connected clients are no guide here, because a replica has none until a failover.
+    ///
+    /// Two such changes are taken as intended: that of a file which only pins certificates, and a
+    /// new CA together with a node certificate from it, as tools renew a whole Secret.
+    private func lostClientCA(since current: Credentials, at now: Int64) -> CertificateFault? {
         guard settings.clientAuthentication != .off, let path = settings.caFile else { return nil }
-        let old = current.caFiles[0].all
-        let admitsClients = caFiles[0].all.contains {
-            $0.isCA || $0.isSelfSigned || old.contains(where: $0.isSame)
+        let old = current.caFiles[0].all.filter { $0.isValid(at: now) }
+        let keepsClients = caFiles[0].all.contains { new in
+            old.contains { $0.hasKey(of: new) || !$0.isSelfSigned && $0.isIssued(by: new) }
         }
-        guard !admitsClients, old.contains(where: \.isCA) else { return nil }
-        return CertificateFault(kind: .clientCA, description: "\(path) contains no CA certificate")
+        guard !keepsClients, old.contains(where: \.isCA), !changesOwnCA(since: current) else {
+            return nil
+        }
+        return CertificateFault(
+            kind: .clientCA,
+            description: """
+                \(path) contains none of the current CAs, so all clients would be locked out; to \
+                replace a CA, first add the new one to the file, and remove the old one later
+                """)
+    }
+
+    /// Whether the node's own certificate has moved from the former CA file to this one.
+    private func changesOwnCA(since current: Credentials) -> Bool {
+        guard let old = current.server?.chain, let new = server?.chain else { return false }
+        return !new.isSame(as: old) && current.clientCAs.trusts(server: old)
+            && clientCAs.trusts(server: new)
+            && caFiles[0].all.contains { $0.isCA || $0.isSelfSigned }
     }
 
     /// If the node can verify its current chain, its CAs are probably those of its clients. A new

@@ -34,8 +34,8 @@ extension CertificateFault.Kind {
                 """
             case .name:
                 "connect by a name that the certificate covers, or add this host to the certificate"
-            case .usage:
-                "give the node a server certificate; it reloads the files without a restart"
+            case .usage, .key:
+                "give the node a suitable certificate; it reloads the files without a restart"
             case .issuer, .clientCA:
                 """
                 pass the cluster's CA with --ca-file, and check that the node's certificate file \

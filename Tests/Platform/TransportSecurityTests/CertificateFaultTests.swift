@@ -45,6 +45,14 @@ import TransportSecurity
         #expect(try faults(ca.issue("node", keyUsage: "digitalSignature")) == [])
     }
 
+    @Test(arguments: [
+        ("rsa:1024", false), ("rsa:2048", true), ("ec -pkeyopt ec_paramgen_curve:P-224", false),
+        ("ec -pkeyopt ec_paramgen_curve:P-384", true), ("ed25519", true),
+    ])
+    func `a key must be one that clients accept`(key: String, isSo: Bool) throws {
+        #expect(try faults(ca.issue("node", key: key)) == (isSo ? [] : [.key]))
+    }
+
     @Test func `an expired certificate in the chain counts only if it is an issuer`() throws {
         let expired = try CertificateAuthority(below: ca, seconds: Self.past)
         for (issuer, expected) in [(expired, [CertificateFault.Kind.validity]), (ca, [])] {

@@ -113,11 +113,37 @@ import TransportSecurity
         #expect(context.reload() == .replaced(closed: 0))
     }
 
-    @Test func `a CA file without a CA is refused, unless it is self-signed`() throws {
-        try ca.write("ca.crt", from: ca.folder + "/node.crt")
-        expectRefusal("ca.crt contains no CA certificate")
-        try ca.write("ca.crt", from: generic(by: nil).certificate)
+    @Test func `a CA file must keep one of its CAs`() throws {
+        let other = try CertificateAuthority()
+        for file in [ca.folder + "/node.crt", other.file, try generic(by: nil).certificate] {
+            try ca.write("ca.crt", from: file)
+            expectRefusal("ca.crt contains none of the current CAs")
+        }
+        try ca.write("ca.crt", from: ca.file, other.file)
         #expect(context.reload() == .replaced(closed: 0))
+        try ca.write("ca.crt", from: other.file)
+        #expect(context.reload() == .replaced(closed: 0))
+    }
+
+    @Test func `a CA that is renewed with its key is the same CA`() throws {
+        let renewal = try Tool([
+            "openssl", "x509", "-in", ca.file, "-key", ca.root.key, "-days", "700",
+            "-out", ca.folder + "/ca.crt",
+        ])
+        try #require(renewal.finish().status == 0)
+        #expect(context.reload() == .replaced(closed: 0))
+    }
+
+    @Test func `a new CA is taken together with a node certificate from it`() throws {
+        let other = try CertificateAuthority()
+        try ca.write("ca.crt", from: other.file)
+        try ca.install(other.issue("node"))
+        #expect(context.reload() == .replaced(closed: 0))
+    }
+
+    @Test func `a certificate with a weak key is refused`() throws {
+        try ca.install(ca.issue("node", key: "ec -pkeyopt ec_paramgen_curve:P-224"))
+        expectRefusal("weak or unsupported key")
     }
 
     @Test func `pinned client certificates outlast the CA, and can be replaced`() throws {
@@ -151,7 +177,7 @@ import TransportSecurity
         let clients = try CertificateAuthority()
         let other = try CertificateAuthority()
         try ca.write("ca.crt", from: clients.file)
-        #expect(context.reload() == .replaced(closed: 0))
+        let context = try TLSContext(context.settings)
         try ca.install(other.issue("node"))
         #expect(context.reload() == .replaced(closed: 0))
     }

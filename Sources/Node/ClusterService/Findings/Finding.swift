@@ -130,7 +130,8 @@ package struct Finding: Hashable, Sendable {
         case memoryNearlyFull = "memory_nearly_full"
         /// The check `certificate_accepted` of a node fails, so new TLS connections to it fail. Its
         /// certificate or an issuer has expired or is not valid yet, the certificate does not cover
-        /// the announced host or is not for servers, or no CA for client certificates is valid.
+        /// the announced host, is not for servers or has a weak key, or no CA for client
+        /// certificates is valid.
         case certificateRejected = "certificate_rejected"
         /// The check `certificate` of a node fails: a certificate expires soon, one that clients do
         /// not need has expired, or the node has refused a renewal.
