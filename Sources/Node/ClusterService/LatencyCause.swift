@@ -14,6 +14,10 @@ package struct LatencyCause: Equatable, Sendable {
         case cpu
         // What requests or replies wait for.
         case disk, replica, lease, pause
+        /// Correct logins wait, because their host also sends wrong passwords for the user.
+        case login
+        /// One client sends pipelined requests faster than they get their turns.
+        case pipelines
     }
 
     package let kind: Kind
@@ -36,8 +40,8 @@ package struct LatencyCause: Equatable, Sendable {
         switch kind {
         case .command: name
         case .key: reader?.mayReadKeys == true ? name : nil
-        case .script, .client: reader?.role ?? .viewer >= .operator ? name : nil
-        case .network, .background, .cpu, .disk, .replica, .lease, .pause: nil
+        case .script, .client, .pipelines: reader?.role ?? .viewer >= .operator ? name : nil
+        case .network, .background, .cpu, .disk, .replica, .lease, .pause, .login: nil
         }
     }
 
@@ -46,11 +50,13 @@ package struct LatencyCause: Equatable, Sendable {
         let time = "\(min(100, max(1, Int(share * 100)))) % of the time"
         let name = name(for: reader)
         let key = name.map { "the key \"\($0)\"" } ?? "one key"
+        let client = name.map { "the client \($0)" } ?? "one client"
         return switch kind {
         case .command: "the command \(self.name.uppercased()) runs \(time)"
         case .script: "slow calls of \(name.map { "the script \($0)" } ?? "one script") run \(time)"
         case .key: "slow or large commands on \(key) run \(time)"
-        case .client: "commands of \(name.map { "the client \($0)" } ?? "one client") run \(time)"
+        case .client: "commands of \(client) run \(time)"
+        case .pipelines: "long pipelines of \(client) queue up"
         case .network:
             """
             the I/O threads are busy \(time) with other work than commands, such as large \
@@ -66,6 +72,7 @@ package struct LatencyCause: Equatable, Sendable {
         case .replica: "requests wait for a replica or a migration's target \(time)"
         case .lease: "requests wait for the lease, for moving keys or for evictions \(time)"
         case .pause: "CLIENT PAUSE holds requests back \(time)"
+        case .login: "correct logins wait \(time), because their host also sends wrong passwords"
         }
     }
 }

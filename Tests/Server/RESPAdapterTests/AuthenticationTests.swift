@@ -2,6 +2,7 @@ import ClusterService
 import EmberCluster
 import Keyspace
 import SecretHashing
+import TestKit
 import Testing
 
 @testable import RESPAdapter
@@ -81,8 +82,9 @@ import Testing
             let guesser = try await cluster.nodes[0].client()
             let start = ContinuousClock.now
             guesser.pour(String(repeating: "AUTH bad\r\n", count: 10_000))
-            for _ in 0..<11 { try await guesser.expectReply(is: wrongPass) }
-            #expect(start.duration(to: .now) > .milliseconds(900))
+            for _ in 0..<13 { try await guesser.expectReply(is: wrongPass) }
+            #expect(start.duration(to: .now) > .milliseconds(2_700))
+            #expect(!hasLoginLatency(cluster.nodes[0]))
             try await guesser.close()
             try await admin.setUser("app", "+ping")
             try await cluster.client(of: "app").expect("PING", is: "+PONG\r\n")
@@ -95,7 +97,12 @@ import Testing
             client.pour(String(repeating: "AUTH bad\r\n", count: 10) + "AUTH \(password)\r\n")
             for _ in 0..<10 { try await client.expectReply(is: wrongPass) }
             try await client.expectReply(is: ok)
+            try await eventually("the wait counts as latency") { hasLoginLatency(cluster.nodes[0]) }
         }
+    }
+
+    private func hasLoginLatency(_ node: TestNode) -> Bool {
+        node.control.published.latency.slowness?.causes.contains { $0.kind == .login } == true
     }
 
     @Test func `no reply and no record shows a password`() async throws {

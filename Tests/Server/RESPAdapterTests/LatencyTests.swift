@@ -30,8 +30,13 @@ import Testing
         return LatencyWindow(from: LatencyReading(at: .zero), to: end, waiting: LatencySamples())
     }
 
-    private func causes(of window: LatencyWindow, _ workloads: [LatencyCause] = []) -> [String] {
-        window.causes { workloads }.map { "\($0.kind)\($0.name.isEmpty ? "" : " \($0.name)")" }
+    private func causes(
+        of window: LatencyWindow, _ workloads: [LatencyCause] = [], evident: [LatencyCause] = []
+    ) -> [String] {
+        let all =
+            workloads.map { Workload(cause: $0) }
+            + evident.map { Workload(cause: $0, isEvident: true) }
+        return window.causes { all }.map { "\($0.kind)\($0.name.isEmpty ? "" : " \($0.name)")" }
     }
 
     @Test func `a stall counts for all the requests that would have arrived during it`() {
@@ -48,6 +53,16 @@ import Testing
         ]
         #expect(
             causes(of: stalled, workloads) == ["script report", "command eval", "client batch"])
+    }
+
+    @Test func `a long script and a flood are named beside a larger culprit`() {
+        let stalled = window(stall: .seconds(8), busy: 0.1, diskWrites: 0.7)
+        let evident = [
+            LatencyCause(.script, "report", share: 0.03),
+            LatencyCause(.pipelines, "tracker", share: 0.01),
+        ]
+        #expect(
+            causes(of: stalled, evident: evident) == ["disk", "script report", "pipelines tracker"])
     }
 
     @Test func `a stall that no command explains has another cause`() {

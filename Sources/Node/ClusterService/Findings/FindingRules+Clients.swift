@@ -41,7 +41,7 @@ extension LatencyCause.Kind {
     /// The advice for a node with this main cause, as a clause.
     fileprivate var remedy: String {
         switch self {
-        case .command, .script, .key, .client, .network:
+        case .command, .script, .key, .client, .pipelines, .network:
             "find the busiest clients, commands and keys with 'emberctl top', and reduce their load"
         case .background: "wait until the background work ends, or slow it down"
         case .cpu: "raise the node's CPU limit, or move other processes off its machine"
@@ -49,6 +49,7 @@ extension LatencyCause.Kind {
         case .replica: "check the shard's replicas and the network between them"
         case .lease: "check the other findings, running migrations and the node's free memory"
         case .pause: "send CLIENT UNPAUSE to the node"
+        case .login: "find the client with the wrong password in ACL LOG, and correct or stop it"
         }
     }
 }

@@ -121,10 +121,11 @@ public struct LatencyDocument: Codable, Hashable, Sendable {
 
 /// One reason why requests wait.
 public struct LatencyCauseDocument: Codable, Hashable, Sendable {
-    /// `command`, `script`, `key` and `client` name what keeps the I/O threads busy. With `network`
-    /// they are busy with other work than commands, with `background` they wait for keys that other
-    /// work holds, and with `cpu` they are late without being busy. The other kinds name what
-    /// requests or replies wait for.
+    /// `command`, `script`, `key` and `client` name what keeps the I/O threads busy, and
+    /// `pipelines` names a client whose pipelined requests queue up. With `network` they are busy
+    /// with other work than commands, with `background` they wait for keys that other work holds,
+    /// and with `cpu` they are late without being busy. The other kinds name what requests or
+    /// replies wait for.
     public var kind: String
     /// The command, the script's hash or name, the key, or the client. Omitted for other kinds.
     /// Only operators and admins get a script or a client, and only admins get a key.

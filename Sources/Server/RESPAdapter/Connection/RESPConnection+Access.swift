@@ -162,11 +162,14 @@ extension RESPConnection {
         guard known.isKnown || known.user(named: name) != nil && name != User.defaultName else {
             throw .line(Self.loadingError)
         }
+        let delayedSince = calls.loginDelayedSince.take()
         switch server.service.authenticate(user: name, password: password, from: info.host) {
         case .accepted(let login):
+            if let delayedSince { thread.waits.noteDelayedLogin(since: delayedSince, on: thread) }
             adopt(login)
             return true
         case .throttled(let delay):
+            calls.loginDelayedSince = delayedSince ?? thread.gate.refreshedAt
             inbound.postpone()
             takeTurn(after: delay)
             return false

@@ -28,6 +28,8 @@ struct CallState {
     private var lateCommands: [CommandID] = []
     /// Since when a request or a reply has waited for a lease, a slot or room.
     var awaitsServiceSince = Instant.zero
+    /// Since when the limit on wrong passwords has held a login back; nil if it does not.
+    var loginDelayedSince: Instant?
 
     /// The error of the present script is one that its command has counted.
     mutating func noteErrorCounted() { isErrorCounted = true }

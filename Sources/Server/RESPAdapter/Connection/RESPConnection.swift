@@ -246,6 +246,7 @@ final class RESPConnection: ChannelInboundHandler {
 
     /// The other connections have had their turn.
     func takeTurn() {
+        info.awaitsTurn.store(false, ordering: .relaxed)
         if let context, inbound.takeTurn() { serveWaiting(context) }
     }
 
@@ -304,6 +305,7 @@ final class RESPConnection: ChannelInboundHandler {
     @inline(never)
     private func giveWay() {
         inbound.yield()
+        info.awaitsTurn.store(true, ordering: .relaxed)
         thread.waits.resumeLater(self)
     }
 

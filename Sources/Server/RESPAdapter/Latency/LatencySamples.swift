@@ -9,6 +9,8 @@ package struct LatencySamples: Sendable {
         case disk, replica, lease, pause
         /// The TLS handshakes of other new clients.
         case handshake
+        /// The limit on wrong passwords.
+        case login
     }
 
     /// A prime number of milliseconds, so that probes do not keep step with a paced client or a CPU

@@ -19,6 +19,14 @@ struct LatencyReading: Sendable {
     var lockWaitNanoseconds: UInt64 = 0
 }
 
+/// A script, a key or a client that may be the cause of stalls.
+struct Workload {
+    let cause: LatencyCause
+    /// Whether it is named however small its share is. Beside a larger culprit it gets little time,
+    /// but it would make the node slow by itself too.
+    var isEvident = false
+}
+
 /// What has happened between two readings. Shares are parts of its ``length``.
 struct LatencyWindow {
     /// A wait is a cause from this part of all waiting time on.
@@ -67,7 +75,7 @@ struct LatencyWindow {
     /// Explains the samples. The kind of wait that has cost the most time comes first.
     ///
     /// - Parameter workloads: The scripts, keys and clients with the most execution time.
-    func causes(workloads: () -> [LatencyCause]) -> [LatencyCause] {
+    func causes(workloads: () -> [Workload]) -> [LatencyCause] {
         let waits = LatencySamples.Wait.allCases
             .filter { samples.sum(of: $0) > samples.sum * Self.waitPartMin }
             .sorted { samples.sum(of: $0) > samples.sum(of: $1) }
@@ -81,21 +89,25 @@ struct LatencyWindow {
             case .replica: causes.append(LatencyCause(.replica, share: share))
             case .lease: causes.append(LatencyCause(.lease, share: share))
             case .pause: causes.append(LatencyCause(.pause, share: share))
+            case .login: causes.append(LatencyCause(.login, share: share))
             }
         }
         return causes.distinct
     }
 
     /// - Parameter stalled: The share in which the threads were late.
-    private func causesOfStalls(taking stalled: Double, _ workloads: [LatencyCause])
-        -> [LatencyCause]
-    {
-        let executions = commands.map { LatencyCause(.command, $0.name, share: $0.timeShare) }
+    private func causesOfStalls(taking stalled: Double, _ workloads: [Workload]) -> [LatencyCause] {
+        let executions = commands.map {
+            Workload(cause: LatencyCause(.command, $0.name, share: $0.timeShare))
+        }
         // What takes a small part of the stalls is as likely to be their victim as their cause.
-        let suspects = (executions + workloads).filter { $0.share >= stalled / 20 }
-        let named = [LatencyCause.Kind.script, .command, .key, .client].flatMap { kind in
+        let suspects = (executions + workloads)
+            .filter { $0.isEvident || $0.cause.share >= stalled / 20 }.map(\.cause).distinct
+        var named = [LatencyCause.Kind.script, .command, .key, .client].flatMap { kind in
             suspects.filter { $0.kind == kind }.prefix(3)
         }
+        let clients = Set(named.filter { $0.kind == .client }.map(\.name))
+        named += suspects.filter { $0.kind == .pipelines && !clients.contains($0.name) }.prefix(1)
         if diskWriteShare > stalled / 4 {
             return [LatencyCause(.disk, share: diskWriteShare)] + named
         }

@@ -1,23 +1,31 @@
+import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
 import Keyspace
 import RESPCodec
+import Synchronization
 
 extension ServerContext {
     /// A finding shows so many bytes of a name.
     private static let nameByteLimit = 128
+    /// A client floods the node if so many bytes of its requests wait for their turn. That is
+    /// several thousand commands.
+    private static let floodByteCount = 256 << 10
 
     /// The scripts, keys and clients with the most execution time, in descending order. Scripts and
     /// keys are known only from the command log, so their fast and small commands do not count.
-    func workloads(during time: Duration, until now: Instant) -> [LatencyCause] {
+    func workloads(during time: Duration, until now: Instant) -> [Workload] {
+        let threshold = published.view.state.settings.slowLatency
         var causes = registry.busiestGroups(limit: 3, at: now).map {
             LatencyCause(.client, Self.name(of: $0.key), share: $0.usage.timeShare)
         }
+        var evident = floods(at: now)
         for kind in CommandLog.Kind.allCases {
             let logged = loggedShares(of: kind, during: time, until: now)
-            causes += Self.totals(.script, of: logged, by: \.script)
-            causes += Self.totals(.key, of: logged) { $0.key.map(Self.printable) }
+            causes += Self.scriptsAndKeys(of: logged)
+            evident += Self.scriptsAndKeys(
+                of: logged.filter { threshold > .zero && $0.command.duration > threshold })
         }
         // A running script is in no log and in no counter yet.
         for script in scripts.slow.all {
@@ -29,8 +37,36 @@ extension ServerContext {
             causes += Self.totals(.script, of: [(command, share)], by: \.script)
             causes.append(LatencyCause(.client, Self.name(of: client), share: share))
         }
-        // One command can be in several logs, so only the largest share of a name counts.
-        return causes.sorted { ($1.share, $0.name) < ($0.share, $1.name) }.distinct
+        let workloads =
+            causes.map { Workload(cause: $0) }
+            + evident.map { Workload(cause: $0, isEvident: true) }
+        // One command can be in several logs, so a name can come twice. Its largest share is first.
+        return workloads.sorted {
+            ($1.cause.share, $0.cause.name) < ($0.cause.share, $1.cause.name)
+        }
+    }
+
+    /// The clients whose pipelines queue up.
+    private func floods(at now: Instant) -> [LatencyCause] {
+        let waiting = registry.clients.filter { $0.awaitsTurn.load(ordering: .relaxed) }
+        return Dictionary(grouping: waiting, by: \.groupKey).compactMap { key, connections in
+            let byteCount = connections.reduce(0) {
+                $0 + $1.inputByteCount.load(ordering: .relaxed)
+            }
+            guard byteCount >= Self.floodByteCount else { return nil }
+            let nanoseconds = connections.reduce(0) {
+                $0 + $1.meter.recent.sum(at: now).nanoseconds
+            }
+            let share = Double(nanoseconds) / 1e9 / RecentLoad.seconds(at: now)
+            return LatencyCause(.pipelines, Self.name(of: key), share: share)
+        }
+    }
+
+    private static func scriptsAndKeys(of shares: [(command: LoggedCommand, share: Double)])
+        -> [LatencyCause]
+    {
+        totals(.script, of: shares, by: \.script)
+            + totals(.key, of: shares) { $0.key.map(printable) }
     }
 
     /// The recent commands of one log, each with its share of the time that the log covers.

@@ -58,6 +58,8 @@ final class ClientInfo: Sendable {
     let blockingGeneration = Atomic<UInt64>(0)
     /// Whether a command waits for the end of `CLIENT PAUSE`.
     let isPaused = Atomic<Bool>(false)
+    /// Whether the rest of a pipeline waits while other connections have their turn.
+    let awaitsTurn = Atomic<Bool>(false)
     private let commandCode = Atomic<UInt16>(CommandID.hello.rawValue)
 
     var isWaiting: Bool { isBlocked.load(ordering: .relaxed) || isPaused.load(ordering: .relaxed) }

@@ -38,6 +38,8 @@ final class WaitQueues {
     /// The routing when the first of ``waiting`` began to wait for slots. Nil if one waits for a
     /// lease, for room on the disk, or for eviction.
     private var routingOfWait: RoutingSnapshot?
+    /// The recent wait of a correct login, and the time until which the probes report it.
+    private var loginDelay = (time: Duration.zero, until: Instant.zero)
 
     init(_ server: ServerContext, on eventLoop: any EventLoop) {
         self.server = server
@@ -66,7 +68,21 @@ final class WaitQueues {
         if let oldest = handshakes.first(where: \.handler.awaitsTurn) {
             waits.append((.handshake, oldest.since.duration(to: now)))
         }
+        if now < loginDelay.until { waits.append((.login, loginDelay.time)) }
         return waits.max { $0.time < $1.time }
+    }
+
+    /// A correct login has waited for the limit on wrong passwords.
+    ///
+    /// Only the end of the wait shows that the password was right, so the probes report the wait
+    /// afterwards, for as long as it has taken. If every delayed login counted, anybody could make
+    /// the cluster `degraded` by guessing.
+    func noteDelayedLogin(since start: Instant, on thread: IOThread) {
+        let now = NodeClock.now()
+        let time = start.duration(to: now)
+        let until = now.advanced(by: time)
+        if until > loginDelay.until { loginDelay = (time, until) }
+        thread.probe.noteRequest(on: thread)
     }
 
     /// Clients that have left must not pile up during a long wait.
