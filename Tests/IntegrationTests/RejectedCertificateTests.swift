@@ -160,15 +160,36 @@ extension RealProcesses {
                 .compactMap { Int($0) }
         }
 
-        @Test func `a rolling restart stops at a node that has loaded refused files`() async throws
-        {
+        private func createShard(of nodes: [TestNode]) async throws {
+            let addresses = nodes.map(\.client.address).joined(separator: " ")
+            let created = try await emberctl(
+                nodes[0], "cluster create \(addresses) --replicas-per-shard 2 --yes")
+            try #require(created.succeeded, "\(created)")
+            try await Cluster.wait(at: url(nodes[0]), ["--healthy", "--ca-file", ca.file])
+        }
+
+        @Test func `a node that has refused its files gets no maintenance window`() async throws {
             try await withTLSNodes(3, showing: ca.issue("node")) { nodes in
-                let addresses = nodes.map(\.client.address).joined(separator: " ")
-                let created = try await emberctl(
-                    nodes[0], "cluster create \(addresses) --replicas-per-shard 2 --yes")
-                try #require(created.succeeded, "\(created)")
-                try await Cluster.wait(at: url(nodes[0]), ["--healthy", "--ca-file", ca.file])
-                try renew(nodes, with: ca.issue("node", names: "DNS:other"))
+                try await createShard(of: nodes)
+                try renew(nodes, with: ca.issue("node", key: "rsa:1024"))
+                for node in nodes { try await expectLog("cannot reload", of: node) }
+                let address = nodes[2].client.address
+                let start = "maintenance start \(address) --owner test --yes --timeout"
+                let blocked = try await emberctl(nodes[0], "maintenance check \(address)")
+                #expect(blocked.text.contains("TLS files that it has refused"), "\(blocked)")
+                #expect(try await !emberctl(nodes[0], "\(start) 2s").succeeded)
+
+                try renew(nodes, with: ca.issue("node"))
+                let granted = try await emberctl(nodes[0], "\(start) 60s")
+                #expect(granted.succeeded, "\(granted)")
+            }
+        }
+
+        @Test func `a rolling restart stops at a node that has loaded bad files`() async throws {
+            try await withTLSNodes(3, showing: ca.issue("node")) { nodes in
+                try await createShard(of: nodes)
+                // Without a reload, no node knows of these files before it restarts.
+                try ca.install(ca.issue("node", names: "DNS:other"))
                 let stopped = try await roll(nodes, count: 1, [])
                 #expect(stopped.ending == .exited(3), "\(stopped)")
                 #expect(stopped.errors.contains("not valid for 127.0.0.1"), "\(stopped)")

@@ -156,7 +156,9 @@ extension ClusterService {
         case .memory:
             guard let usage = keys.unlessStalled(source) else { throw .slowCommand }
             return .memory(usage.memory)
-        case .boot: return .boot(localReading.view.boot)
+        case .boot:
+            let risk = published.condition(.certificate)?.restartRisk
+            return .boot(localReading.view.boot, restartRisk: risk)
         case .hotKeys(let window, let database, let order):
             return .hotKeys(try await measureHotKeys(of: database, by: order, for: window))
         case .slowCommands(let query): return .slowCommands(ownSlowCommands(query))

@@ -11,7 +11,7 @@ package enum NodeQuestion: Hashable, Sendable {
     case usageHistory
     case latency
     case memory
-    /// The process of the node that runs now.
+    /// The process of the node that runs now, and its ``HostCondition/restartRisk``.
     case boot
     /// Sample the commands of the clients for so long, in all slots or in one database.
     case hotKeys(window: Duration, database: Database? = nil, order: HotKeyOrder = .requests)
@@ -49,7 +49,7 @@ package enum NodeAnswer: Equatable, Sendable {
     case usageHistory([UsageSample])
     case latency(NodeLatency)
     case memory(NodeMemory)
-    case boot(Boot)
+    case boot(Boot, restartRisk: String? = nil)
     case hotKeys(KeyRates)
     case slowCommands([SlowCommand])
     case clients(ClientReport)

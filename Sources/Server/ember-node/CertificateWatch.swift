@@ -110,9 +110,13 @@ final class CertificateWatch: Sendable {
                 would load these files or fail: \(failure)
                 """)
         }
-        return HostCondition(
+        var condition = HostCondition(
             .certificate, isWell: troubles.isEmpty,
             troubles.isEmpty ? "no certificate expires soon" : troubles.joined(separator: "; "))
+        condition.restartRisk = status.reloadFailure.map {
+            "would restart with TLS files that it has refused, so fix them first: \($0)"
+        }
+        return condition
     }
 
     func write(to page: inout MetricsText) {

@@ -43,7 +43,8 @@ extension Draw {
             keys: list(0...2) { $0.listedKey() }, cursor: optional { $0.scanCursor() },
             budget: scanBudget())
         return [
-            .usage(nodeUsage()), .memory(nodeMemory()), .boot(boot()),
+            .usage(nodeUsage()), .memory(nodeMemory()),
+            .boot(boot(), restartRisk: optional { $0.text() }),
             .hotKeys(KeyRates(commands: 4.5, bytes: 90, keys: [key])), .keys(page),
             .slowCommands(list(0...2) { $0.slowCommand() }),
             .clients(clientReport()),

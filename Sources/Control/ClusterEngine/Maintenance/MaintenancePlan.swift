@@ -79,6 +79,8 @@ package struct MaintenanceReadings: Sendable {
     package var linkedReplicas: Set<NodeID>?
     /// Any node may be missing.
     package var memory: [NodeID: NodeMemory] = [:]
+    /// Why these nodes would come back worse than they are now, each as a clause.
+    package var restartRisks: [NodeID: String] = [:]
 
     package init() {}
 }
@@ -144,6 +146,9 @@ private struct Assessment {
         }
         for node in plan.nodes {
             if let job = state.runningImport(on: node) { addBlocker(node, .conflictingJob(job.id)) }
+            if let risk = readings.restartRisks[node] {
+                addRisk(.outage, node, "node:\(node)", "node \(node.short) \(risk)")
+            }
         }
         plan.freeSpareCount = state.nodes.count { !own.contains($0.id) && isFreeSpare($0) }
         let impact = Impact(stopping: gone, in: view)

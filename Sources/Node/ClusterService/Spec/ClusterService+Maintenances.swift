@@ -74,8 +74,10 @@ extension ClusterService {
             readings.linkedReplicas = Set(
                 links.filter { $0.status?.link == .connected }.map(\.node))
         }
-        readings.boots = await survey(.boot, of: nodes, in: view).compactMapValues {
-            if case .boot(let boot) = $0 { boot } else { nil }
+        readings.boots = [:]
+        for case (let node, .boot(let boot, let risk)) in await survey(.boot, of: nodes, in: view) {
+            readings.boots?[node] = boot
+            readings.restartRisks[node] = risk
         }
         // A handover may have ended meanwhile, and a link to the former primary does not count.
         let latest = self.view.state

@@ -13,7 +13,9 @@ extension NodeAnswer: WireCodable {
         case .usage(let usage): writer.kind(0, usage)
         case .latency(let latency): writer.kind(20, latency)
         case .memory(let memory): writer.kind(1, memory)
-        case .boot(let boot): writer.kind(2, boot)
+        case .boot(let boot, let restartRisk):
+            writer.kind(2, boot)
+            writer.optionalShortText(restartRisk)
         case .hotKeys(let rates): writer.kind(3, rates)
         case .slowCommands(let commands):
             writer.uint8(23)
@@ -35,7 +37,8 @@ extension NodeAnswer: WireCodable {
         case 0: self = .usage(try reader.value())
         case 20: self = .latency(try reader.value())
         case 1: self = .memory(try reader.value())
-        case 2: self = .boot(try reader.value())
+        case 2:
+            self = .boot(try reader.value(), restartRisk: try reader.optionalShortText("risk"))
         case 3: self = .hotKeys(try reader.value())
         case 23:
             self = .slowCommands(

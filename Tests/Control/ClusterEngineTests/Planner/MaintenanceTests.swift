@@ -129,6 +129,16 @@ import Testing
         #expect(cluster.plan(of: id, readings).blockers.map(\.node) == [PlannedCluster.id(1)])
     }
 
+    @Test func `a node that would come back worse is not granted, but its peers are`() {
+        var cluster = cluster("abc")
+        let id = cluster.ask(.of(1))
+        var readings = MaintenanceReadings()
+        readings.restartRisks = [PlannedCluster.id(2): "would fail"]
+        #expect(cluster.plan(of: id, readings).isGrantable)
+        readings.restartRisks = [PlannedCluster.id(1): "would fail"]
+        #expect(cluster.plan(of: id, readings).blockers.map(\.node) == [PlannedCluster.id(1)])
+    }
+
     @Test func `a restarted replica is no copy until it is in sync`() {
         var cluster = cluster("ab")
         cluster.revive(1, boot: 7)
