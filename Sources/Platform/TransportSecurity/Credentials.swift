@@ -150,8 +150,9 @@ final class Credentials: Sendable {
         return CertificateFault(
             kind: .clientCA,
             description: """
-                \(path) contains none of the current CAs, so all clients would be locked out; to \
-                replace a CA, first add the new one to the file, and remove the old one later
+                \(path) contains none of the current CAs, so their clients would be locked out; \
+                to replace a CA, even a wrong one, first put both into the file, and remove the \
+                old one after the reload
                 """)
     }
 

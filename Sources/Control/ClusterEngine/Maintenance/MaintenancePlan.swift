@@ -146,8 +146,9 @@ private struct Assessment {
         }
         for node in plan.nodes {
             if let job = state.runningImport(on: node) { addBlocker(node, .conflictingJob(job.id)) }
+            // No override lifts this, because shards without replicas need one for every restart.
             if let risk = readings.restartRisks[node] {
-                addRisk(.outage, node, "node:\(node)", "node \(node.short) \(risk)")
+                addBlocker(node, .notReady("node \(node.short) \(risk)"))
             }
         }
         plan.freeSpareCount = state.nodes.count { !own.contains($0.id) && isFreeSpare($0) }
