@@ -223,7 +223,7 @@ let data: [Target] = [
         [
             "EmberCluster", "RESPCodec", "Keyspace", "ShardReplication", "WireCodec",
             "ClusterEngine", "ClusterService", "NodeDriver", "DataPath", "ArchiveReplay",
-            "KeyArchive", "RDBFormat", "RaftConsensus", "GossipProtocol",
+            "KeyArchive", "RDBFormat", "RaftConsensus", "GossipProtocol", "CommandGrammar",
         ]),
     Layer.data.tests(
         "SlotMigrationTests",
@@ -236,7 +236,8 @@ let data: [Target] = [
             "Simulator",
         ]),
     Layer.data.tests(
-        "KeyImportTests", ["EmberCluster", "RESPCodec", "Keyspace", "KeyImport", "RDBFormat"]),
+        "KeyImportTests",
+        ["EmberCluster", "RESPCodec", "Keyspace", "KeyImport", "RDBFormat", "RDBSpecimens"]),
     Layer.data.tests(
         "KeyBackupTests",
         [

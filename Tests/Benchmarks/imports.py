@@ -1,5 +1,6 @@
 """How fast a cluster of three takes over a million keys of a redis-server whose clients write on,
-and whether every key is right after the cut-over. Half of the keys expire some day.
+and whether every key is right after the cut-over. Half of the keys expire some day. Each round then
+exports the same keys to an empty redis-server.
 """
 
 import random
@@ -12,6 +13,8 @@ from Tests.Harness.servers import Peer
 from Tests.Harness.tools import report
 
 KEYS_PER_SECOND_MIN = 200_000
+# The speed of an export, as a share of that of the import in the same round.
+EXPORT_RATIO_MIN = 0.5
 # Keys of one pipeline.
 BATCH = 5_000
 # A time to live is read at two moments.
@@ -49,8 +52,17 @@ def wrong_keys(cluster, source, keys):
     return wrong + abs(old("DBSIZE") - sum(node.ask("DBSIZE") for node in cluster.nodes))
 
 
+def export(cluster, keys):
+    """The keys per second, and the number of keys that are wrong after the cut-over."""
+    with Peer(cluster_enabled="no") as target:
+        job = cluster.post("/v1/exports", {"target": target.address})
+        job = cluster.await_following(job, 120, keys_behind=1_000)
+        cluster.operate(f"/v1/operations/{job['id']}/cutover")
+        return job["export"]["keys_per_second"], wrong_keys(cluster, target, keys)
+
+
 def measure(options, table):
-    keys, speeds, wrong = options.size(1_000_000, 20_000), [], []
+    keys, speeds, wrong, exports = options.size(1_000_000, 20_000), [], [], []
     for _ in turns("import", options.rounds):
         with Peer(cluster_enabled="no") as source, Cluster() as cluster:
             load(source, ([b"SET", b"key:%d" % key, b"%d" % key,
@@ -64,8 +76,13 @@ def measure(options, table):
             changer.is_stopping = True
             wrong.append(wrong_keys(cluster, source, keys))
             report(f"  {speeds[-1]:,} keys/s beside {changer.count:,} writes; {wrong[-1]} wrong")
+            exports.append(export(cluster, keys))
+            report(f"  export: {exports[-1][0]:,} keys/s; {exports[-1][1]} wrong")
     table.least(f"import of {keys:,} keys", speeds, " keys/s", KEYS_PER_SECOND_MIN)
     table.zero("keys that are wrong after it", wrong)
+    table.compare("export of these keys, against the import", [speed for speed, _ in exports],
+                  speeds, higher_is_better=True, bar=EXPORT_RATIO_MIN)
+    table.zero("keys that are wrong after the export", [count for _, count in exports])
 
 
 BENCHMARK = Benchmark({"imports": measure}, rounds=3)

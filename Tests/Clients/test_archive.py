@@ -15,7 +15,7 @@ import redis
 from Tests.Harness.buckets import Bucket, BucketCluster, BucketProxy
 from Tests.Harness.cluster import Cluster
 from Tests.Harness.processes import Repeater, entered, wait_until
-from Tests.Harness.resp import SLOTS, Client, Router, tags
+from Tests.Harness.resp import SLOTS, Client, Router, load, tags
 from Tests.Harness.servers import DEFAULT_TIMINGS
 from Tests.Harness.tools import report
 
@@ -165,6 +165,32 @@ def test_a_bank_comes_back_at_any_moment_after_the_loss_of_all_nodes(pytestconfi
             report(f"{restores} restores of {sum(bank.numbers[-1] for bank in banks):,} transfers; "
                    f"a bank was at most {max(ages):.2f} s older than its moment")
             assert max(ages) <= MARK_BAR
+
+
+def test_a_recovery_reads_a_read_only_bucket_and_goes_on_after_a_cancellation():
+    recovery, key_count = {"recover_cluster": True}, 300_000
+    with Bucket() as bucket, BucketProxy(bucket) as proxy:
+        with BucketCluster(proxy, 1) as cluster:
+            cluster.await_window()
+            load(cluster.nodes[0], ((b"SET", b"%d" % n, b"value") for n in range(key_count)))
+            cluster.post("/v1/restore_points", {"name": "archived"})
+            cluster.nodes[0].kill()
+        proxy.denied = "^(PUT|POST|DELETE) "
+        with BucketCluster(proxy, 1) as cluster:
+            node = cluster.nodes[0]
+            job = cluster.post("/v1/restores", recovery)
+            wait_until(lambda: node.ask("DBSIZE"), "a restored key", 60, cluster, 0.01)
+            cancelled = cluster.post(f"/v1/operations/{job['id']}/cancel")
+            assert cancelled["state"] == "cancelled" and "keys_created" not in cancelled["archive"]
+            findings = cluster.list("/v1/cluster/findings", "findings")
+            assert any("emberctl recover cluster" in finding["remedy"] for finding in findings)
+            assert job["id"] in str(node.attempt("GET", 0))
+
+            second = cluster.post("/v1/restores", recovery)
+            assert cluster.post("/v1/restores", recovery)["id"] == second["id"] != job["id"]
+            counts = cluster.finish(second)["archive"]
+            assert counts["keys_kept"] > 0
+            assert counts["keys_kept"] + counts["keys_created"] == node.ask("DBSIZE") == key_count
 
 
 def await_metric(cluster, name, value, seconds):

@@ -36,7 +36,7 @@ def write_closed_contract(directory):
 @pytest.mark.program("schemathesis")
 @pytest.mark.parametrize("phases, role", [
     ("examples,fuzzing", "nobody"), ("examples,fuzzing", "admin"), ("stateful", "admin")])
-def test_schemathesis_finds_no_difference(phases, role, tmp_path, pytestconfig):
+def test_schemathesis_finds_no_difference(phases, role, tmp_path, pytestconfig, monkeypatch):
     """Nodes try to reach the hosts that the requests make up. SUITE_OPTIONS go to `schemathesis
     run`, such as `--seed 7`. Each run gets a new cluster, because it may take that apart."""
     options = ["--phases", phases, *shlex.split(os.environ.get("SUITE_OPTIONS", ""))]
@@ -53,6 +53,7 @@ def test_schemathesis_finds_no_difference(phases, role, tmp_path, pytestconfig):
         cluster.post("/v1/maintenance_windows?override=stops_serving",
                      {"node_ids": [cluster.nodes[2].address], "ttl_ms": 3_600_000})
         cluster.begin_migration(range(10), cluster.nodes[1].shard_id, cutover="manual")
+        monkeypatch.setenv("REMOVABLE_NODE", cluster.nodes[1].address)
         assert run_visibly(
             "schemathesis", "--config-file", CONTRACT.with_name("schemathesis.toml"), "run",
             write_closed_contract(tmp_path), "--url", node.url,

@@ -1,12 +1,14 @@
-"""A Redis is imported through its sentinel, which fails over twice while a client writes."""
+"""Imports from a Redis that sentinels watch, and that fails over or could do so."""
 
 import contextlib
+import time
 
 import pytest
 import redis
 
+from Tests.Clients.moves import Application, Side, expect_equal, fill
 from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import HOST, wait_until
+from Tests.Harness.processes import HOST, entered, wait_until
 from Tests.Harness.servers import Peer, PeerSentinel
 
 PASSWORD = "of-the-sentinel"
@@ -89,3 +91,28 @@ def test_a_cutover_holds_back_a_replica_that_has_lost_its_link():
         replica.ask("REPLICAOF", "NO", "ONE")
         with replica.connect(timeout=1) as client, pytest.raises(redis.TimeoutError):
             client("SET", "lost", 1)
+
+
+def test_no_write_gets_through_although_the_import_knows_no_sentinels():
+    """The sentinels take the paused primary for dead, and would promote an unpaused replica."""
+    primary = Peer(cluster_enabled="no")
+    replicas = [Peer(cluster_enabled="no", replicaof=f"{HOST} {primary.port}") for _ in range(2)]
+    with contextlib.ExitStack() as stack:
+        old = Side(stack.enter_context(entered([primary, *replicas])))
+        wait_until(lambda: all(map(Peer.is_linked, replicas)), "the replicas follow", 30)
+        sentinels = stack.enter_context(entered(PeerSentinel(primary, quorum=2) for _ in range(3)))
+        for sentinel in sentinels:
+            sentinel.ask("SENTINEL", "SET", "mymaster", "down-after-milliseconds", 5_000)
+        wait_until(lambda: all(one.knows(2, 2) for one in sentinels), "the sentinels meet", 60)
+        cluster = stack.enter_context(Cluster(keyspace="databases", shards=1))
+        fill(old)
+        with Application(old) as application:
+            job = cluster.begin_import(primary, 60)
+            cluster.operate(f"/v1/operations/{job['id']}/cutover")
+            succeeded_at = time.time()
+            wait_until(lambda: any("-failover-abort" in one.log_text() or "+switch-master" in
+                                   one.log_text() for one in sentinels), "a failover", 90)
+            time.sleep(30)
+        assert max(max(ledger.kept.values()) for ledger in application.ledgers) < succeeded_at
+        assert application.lost_writes(Side(cluster.nodes)) == []
+        expect_equal(Side([primary]), Side(cluster.nodes))

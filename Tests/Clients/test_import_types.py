@@ -4,80 +4,17 @@ RDB files go to and from each server. No key may differ, and no large value be r
 EMBER_TEST_SERVERS=/path/redis-server:/path/valkey-server names more servers than the one in PATH.
 """
 
-import random
 import shutil
 
 import pytest
 
+from Tests.Clients.moves import LARGE, Changer, Side, contents, fill
 from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import Repeater, wait_until
-from Tests.Harness.resp import Refusal
+from Tests.Harness.processes import Repeater
 from Tests.Harness.servers import Peer
 from Tests.Harness.tools import name_of, programs_in
 
-# Elements of a large value. It is sent in pieces.
-LARGE = 6_000
 SIZES = {"small": 5, "medium": 200, "large": LARGE}
-FAR = 4_000_000_000_000
-
-
-def fill(client):
-    for size, count in SIZES.items():
-        names = [f"{number}-{'x' * (number % 60)}" for number in range(count)]
-        key = f"{{{size}}}".__add__
-        for name in ("list", "done"):
-            client("RPUSH", key(name), *names, 7, -5_000_000_000)
-        client("SADD", key("set"), *names)
-        client("SADD", key("numbers"), *range(-2, count * 99_991, 99_991))
-        client("ZADD", key("zset"), "-inf", "last",
-               *[word for i, name in enumerate(names) for word in (i / 7, name)])
-        for name in ("hash", "fields"):
-            client("HSET", key(name), *[word for pair in enumerate(names) for word in pair])
-        if client("COMMAND", "INFO", "HPEXPIREAT") != [None]:
-            client("HPEXPIREAT", key("fields"), FAR, "FIELDS", 2, 0, 3)
-        client("SET", key("string"), "".join(names))
-        client("PFADD", key("counter"), *names)
-        client("GEOADD", key("cities"), 13.4, 52.5, "Berlin", -0.1, 51.5, "London")
-        for name in names:
-            client("XADD", key("stream"), "*", "name", name)
-        client("XGROUP", "CREATE", key("stream"), "group", 0)
-        client("XREADGROUP", "GROUP", "group", "first", "COUNT", 3, "STREAMS", key("stream"), ">")
-        client("PEXPIREAT", key("set"), FAR)
-
-
-class Changer(Repeater):
-    """Changes the values until the cut-over holds it back. It ends with the source."""
-
-    def __init__(self, source):
-        super().__init__(pause=0.02)
-        self.client = source.connect()
-        self.count = 0
-
-    def commands(self, key, n):
-        return [
-            ("LPUSH", key("list"), n, n), ("RPOP", key("list")), ("LSET", key("list"), 1, n),
-            ("BLMOVE", key("list"), key("done"), "LEFT", "RIGHT", 0.01),
-            ("LREM", key("done"), 1, n), ("SADD", key("set"), n, -n), ("SPOP", key("set")),
-            ("EXPIRE", key("set"), 9_000 + n), ("HINCRBY", key("hash"), f"n{n}", 2),
-            ("HINCRBYFLOAT", key("hash"), "sum", 0.25), ("HDEL", key("hash"), n),
-            ("ZINCRBY", key("zset"), 0.1, n), ("ZPOPMAX", key("zset")),
-            ("APPEND", key("string"), n), ("SETBIT", key("string"), n, 1),
-            ("PFADD", key("counter"), n), ("HSET", key("fields"), f"n{n}", n),
-            ("HEXPIRE", key("fields"), 9_000, "FIELDS", 1, f"n{n}"),
-            ("XADD", key("stream"), "MAXLEN", "~", LARGE, "*", "n", n),
-            ("XREADGROUP", "GROUP", "group", f"c{n % 3}", "COUNT", 1, "STREAMS", key("stream"),
-             ">"),
-        ]
-
-    def wait(self, count):
-        goal = self.count + count
-        wait_until(lambda: self.count > goal, f"{count} more commands", seconds=60)
-
-    def step(self):
-        key = f"{{{random.choice(list(SIZES))}}}".__add__
-        for command in self.commands(key, random.randrange(100)):
-            self.client.attempt(*command)
-            self.count += 1
 
 
 class DumpWatch(Repeater):
@@ -96,33 +33,6 @@ class DumpWatch(Repeater):
             self.keys.append(key)
 
 
-def value(client, key):
-    kind = client("TYPE", key)
-    if kind == b"string":
-        return client("GET", key)
-    if kind == b"list":
-        return client("LRANGE", key, 0, -1)
-    if kind == b"set":
-        return sorted(client("SMEMBERS", key))
-    if kind == b"zset":
-        words = client("ZRANGE", key, 0, -1, "WITHSCORES")
-        return words[::2], [float(score) for score in words[1::2]]
-    if kind == b"hash":
-        words = client("HGETALL", key)
-        names = sorted(words[::2])
-        times = client.attempt("HPEXPIRETIME", key, "FIELDS", len(names), *names)
-        times = [] if isinstance(times, Refusal) else times
-        return dict(zip(words[::2], words[1::2])), [p for p in zip(names, times) if p[1] > 0]
-    groups = [dict(zip(g[::2], g[1::2])) for g in client("XINFO", "GROUPS", key)]
-    pending = [(name, consumer, count) for group in groups for name, consumer, _, count
-               in client("XPENDING", key, group[b"name"], "-", "+", 1_000_000)]
-    return client("XRANGE", key, "-", "+"), [g[b"last-delivered-id"] for g in groups], pending
-
-
-def contents(client):
-    return {key: (value(client, key), client("PEXPIRETIME", key)) for key in client("KEYS", "*")}
-
-
 def expect_same(what, expected, client):
     found = contents(client)
     wrong = sorted(key for key in {*expected, *found} if expected.get(key) != found.get(key))
@@ -130,15 +40,15 @@ def expect_same(what, expected, client):
 
 
 def import_live(cluster, source):
-    changer, watch = Changer(source), DumpWatch(source)
-    changer.start()
+    watch = DumpWatch(source)
     watch.start()
-    job = cluster.begin_import(source, 60)
-    changer.wait(1_500)
-    source.ask("CLIENT KILL", "TYPE", "replica")
-    changer.wait(1_500)
-    assert watch.is_alive(), watch.error
-    cluster.operate(f"/v1/operations/{job['id']}/cutover")
+    with Changer(Side([source]), SIZES, pause=0.02) as changer:
+        job = cluster.begin_import(source, 60)
+        changer.await_commands(1_500)
+        source.ask("CLIENT KILL", "TYPE", "replica")
+        changer.await_commands(1_500)
+        assert watch.is_alive(), watch.error
+        cluster.operate(f"/v1/operations/{job['id']}/cutover")
     assert watch.keys == [], "large keys were read again"
 
 
@@ -161,7 +71,7 @@ def check_way_in(program, cluster, backup):
     ours = node.connect()
     with peer(program) as source:
         theirs = source.connect()
-        fill(theirs)
+        fill(Side([source]), SIZES)
         import_live(cluster, source)
         expected = contents(theirs)
         expect_same("a live import", expected, ours)

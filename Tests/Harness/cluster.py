@@ -215,17 +215,21 @@ class Cluster(Group):
                  "options": options}
         return self.post(f"/v1/migrations?wait={wait}", order)
 
-    def begin_import(self, source, seconds, keys_behind=float("inf")):
-        """Returns the operation when it follows the source, and lacks fewer keys than that."""
+    def begin_import(self, source, seconds, keys_behind=float("inf"), **options):
+        """Returns the operation when it follows the source. `options` are fields of the request."""
+        job = self.post("/v1/imports", {"source": source.address} | options)
+        return self.await_following(job, seconds, keys_behind)
+
+    def await_following(self, job, seconds=60, keys_behind=float("inf")):
+        """Returns an import or an export when it follows, and lacks fewer keys than that."""
         def following():
             progress = self.operation(job)
             if progress["state"] != "running":
-                raise Failure(f"the import has ended: {progress}")
+                raise Failure(f"the operation has ended: {progress}")
             return (progress["phase"] == "following"
-                    and progress["import"]["keys_behind"] < keys_behind and progress)
+                    and progress[progress["kind"]]["keys_behind"] < keys_behind and progress)
 
-        job = self.post("/v1/imports", {"source": source.address})
-        return wait_until(following, "the import follows the source", seconds)
+        return wait_until(following, "the copy follows its source", seconds)
 
     def is_equal(self, shard_id):
         """Whether the replicas of the shard have exactly the keys of its primary."""

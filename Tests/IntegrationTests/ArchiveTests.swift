@@ -5,8 +5,6 @@ import Testing
 /// Nodes with a directory as their location.
 private struct ArchivedCluster {
     let clients: [NodeClient]
-    /// The data directory of the first node.
-    let data: String
 
     /// Runs the body with a new cluster of so many shards, which is gone afterwards.
     static func run<Result>(
@@ -21,7 +19,7 @@ private struct ArchivedCluster {
         return try await withNodes(shards, options: options) { nodes in
             try await Cluster.bootstrap(nodes.map(\.client), keyspace: keyspace)
             return try await body(
-                ArchivedCluster(clients: nodes.map(\.client), data: nodes[0].data))
+                ArchivedCluster(clients: nodes.map(\.client)))
         }
     }
 
@@ -161,9 +159,7 @@ extension RealProcesses {
             try await cluster.send(["FLUSHALL"])
             let names = try FileManager.default.contentsOfDirectory(atPath: folder + "/export")
             for name in names where name.hasSuffix(".rdb") {
-                try FileManager.default.copyItem(
-                    atPath: "\(folder)/export/\(name)", toPath: "\(cluster.data)/\(name)")
-                try await cluster.emberctl("import", "--merge", "--file", name, "--yes")
+                try await cluster.emberctl("import", "--file", "\(folder)/export/\(name)", "--yes")
             }
             #expect(try await cluster.send(["SELECT 3", "GET foo"]) == ["OK", "3"])
             try await cluster.send(["SELECT 3", "DEL foo"])
@@ -178,8 +174,11 @@ extension RealProcesses {
             let source = try #require(await plain.get("/v1/archive")["cluster_id"].string)
             try await plain.emberctl("restore-point", "create", "grown", "--yes")
             try await sharded.waitForWindow()
+            let refusal = try await sharded.operate(
+                "/v1/restores", #"{"cluster_id":"\#(source)","point":"grown"}"#)
+            #expect("\(refusal)".contains("--keyspace databases"), "\(refusal)")
             let plan = try await sharded.emberctl(
-                "restore", "--from-cluster", source, "--point", "grown", "--yes")
+                "restore", "--from-cluster", source, "--point", "grown", "--database", "0", "--yes")
             #expect(plan.contains("these databases are skipped: 3"), "\(plan)")
             #expect(try await sharded.send(["GET bar", "GET foo"]) == ["0", "0"])
             try await sharded.emberctl(

@@ -54,6 +54,43 @@ extension RealProcesses {
                 ["--healthy", "--nodes", "4"] + login)
         }
 
+        @Test func `founders that all restart at new addresses find each other`() async throws {
+            try await withFolder { folder in
+                let base = try Ports.base(for: 6)
+                func nodes(from first: Int) -> [TestNode] {
+                    let ports = first..<first + 3
+                    let list = ports.map { "127.0.0.1:\($0)" }.joined(separator: ",")
+                    let options = ["--founders", list, "--replicas-per-shard", "0"]
+                    return ports.map { TestNode(port: $0, in: folder, options: options) }
+                }
+                let old = nodes(from: base)
+                let new = nodes(from: base + 3)
+                defer { (old + new).forEach { $0.destroy() } }
+                for node in old { try node.launch() }
+                for node in old { try await waitForThreeNodes(at: node) }
+                let keys = ["a", "b", "c"]
+                for key in keys { #expect(try await plain(old[0], "SET", key, key) == "OK") }
+                for node in old { try await node.kill() }
+                for (former, node) in zip(old, new) {
+                    try FileManager.default.moveItem(atPath: former.data, toPath: node.data)
+                    try node.launch()
+                }
+                for node in new { try await waitForThreeNodes(at: node) }
+                for key in keys {
+                    try await eventually(
+                        "\(key) is served", holds: { try await plain(new[0], "GET", key) == key })
+                }
+            }
+        }
+
+        private func plain(_ node: TestNode, _ words: String...) async throws -> String {
+            try await run(["redis-cli", "-c", "-p", "\(node.client.port)"] + words).line
+        }
+
+        private func waitForThreeNodes(at node: TestNode) async throws {
+            try await Cluster.wait(at: "127.0.0.1:\(node.client.httpPort)", ["--nodes", "3"])
+        }
+
         @Test func `secured founders form, and a wiped one goes back to its shard`() async throws {
             try await withFolder { folder in
                 let base = try Ports.base(for: 4)

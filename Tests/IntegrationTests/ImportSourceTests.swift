@@ -1,3 +1,4 @@
+import Foundation
 import TestKit
 import Testing
 
@@ -6,7 +7,7 @@ extension RealProcesses.Import {
     private static let needsServers: Comment =
         "set EMBER_TEST_SERVERS to the paths of other versions of Redis and Valkey, with colons"
 
-    @Test func `the import goes on at a promoted replica, and from another node`() async throws {
+    @Test func `an import follows a promoted replica, and a new one continues it`() async throws {
         let primary = try RedisServer(isCluster: false)
         let replica = try RedisServer(
             isCluster: false,
@@ -21,7 +22,7 @@ extension RealProcesses.Import {
             try await ask(
                 port,
                 "acl setuser u on >\(password) ~* +info +replconf +psync +dump +pexpiretime "
-                    + "+client|pause +client|unpause")
+                    + "+scan +client|pause")
         }
         try await withNodes(3) { nodes in
             let clients = nodes.map(\.client)
@@ -44,12 +45,47 @@ extension RealProcesses.Import {
             try await ask(new, "del key:2")
             try await nodes[2].start()
             try await Cluster.wait(clients, "--allow-operations")
-            try await waitForCopies(1, of: new)
-            for client in clients { try await wait(for: "following", id, client) }
-            try await cutOver(id, clients[0])
+            try await eventually("the import fails with its node") {
+                try await clients[0].get("/v1/operations/\(id)").json["state"].string == "failed"
+            }
+            #expect(try await clients[0].redisCluster("get", "key:2") == "2")
+            let refusal = try await clients[0].redisCluster("set", "key:3", "early")
+            #expect(refusal.contains("closed to writes by operation \(id)"), "\(refusal)")
+
+            let next = try await begin(
+                body.replacing(":\(old)", with: ":\(new)"), clients[1])
+            for client in clients[1...] + clients[..<1] {
+                try await wait(for: "following", next, client)
+            }
+            try await cutOver(next, clients[0])
             try await expectSameKeys(in: [new], and: clients)
             let paths = nodes.flatMap { [$0.data, $0.log] }
             #expect(try await run(["grep", "-rl", password] + paths).text.isEmpty)
+        }
+    }
+
+    @Test func `a cutover names a replica that it cannot pause, and leaves the primary alone`()
+        async throws
+    {
+        let primary = try RedisServer(isCluster: false)
+        let replica = try RedisServer(
+            isCluster: false, options: ["--replicaof", "127.0.0.1", "\(primary.port)"])
+        let source = Int(primary.port)
+        try await ask(Int(replica.port), "acl setuser default -client|pause")
+        try await eventually(
+            "the replica follows",
+            holds: { try await ask(source, "info replication").contains("state=online") })
+        try await withNodes(1) { nodes in
+            let client = nodes[0].client
+            try await Cluster.bootstrap([client])
+            let id = try await begin(#"{"source":"127.0.0.1:\#(source)"}"#, client)
+            try await wait(for: "following", id, client)
+            let failed = try await attemptCutover(id, client, nil)
+            #expect("\(failed["blockers"])".contains(":\(replica.port) has refused"), "\(failed)")
+            // The import's tests of its permission are calls too, but they fail.
+            let line = try await ask(source, "info commandstats")
+                .firstMatch(of: /client\|pause:calls=(\d+),.*failed_calls=(\d+)/)
+            #expect(line != nil && line?.1 == line?.2)
         }
     }
 
@@ -73,13 +109,25 @@ extension RealProcesses.Import {
             try await ask(source, "del large")
             try await ask(source, "-n 1 flushdb")
             #expect(try await plan("").contains(#""blockers":[]"#))
-            for (rule, need) in [
-                ("-dump", "DUMP"), ("-psync", "PSYNC"), ("-client|pause", "CLIENT PAUSE"),
-                ("-client|unpause", "CLIENT UNPAUSE"), ("resetkeys ~app:*", "DUMP on all keys"),
+            func plan(under rules: String) async throws -> String {
+                try await ask(source, "acl setuser u reset on >pw ~* +@all \(rules)")
+                return try await plan(#","username":"u","password":"pw""#)
+            }
+            for (rules, need) in [
+                ("-dump", "DUMP on all keys"), ("resetkeys ~app:*", "DUMP on all keys"),
+                ("-pexpiretime", "PEXPIRETIME"), ("-psync -scan", "SCAN"),
             ] {
-                try await ask(source, "acl setuser u reset on >pw ~* +@all \(rule)")
-                let text = try await plan(#","username":"u","password":"pw""#)
-                #expect(text.contains("the import requires \(need)"), "\(text)")
+                let text = try await plan(under: rules)
+                #expect(text.contains("\(need) is required"), "\(text)")
+            }
+            for (rules, feed, allowsPause) in [
+                ("-client|unpause", "replication", true), ("-client|pause", "replication", false),
+                ("-psync", "tracking", true), ("-replconf -client", "none", false),
+            ] {
+                let found = try JSON(Data(try await plan(under: rules).utf8))
+                #expect(found["blockers"].list.isEmpty, "\(found)")
+                #expect(found["import"]["feed"].string == feed, "\(rules)")
+                #expect(found["import"]["is_pausable"].bool == allowsPause, "\(rules)")
             }
             #expect(try await ask(source, "info stats").contains("sync_full:0"))
         }

@@ -17,12 +17,13 @@ extension RealProcesses {
                 try await wait(for: "following", id, clients[0])
                 try await nodes[1].kill()
                 try await nodes[1].start()
-                try await Cluster.wait(clients, "--healthy", "--allow-operations")
+                try await Cluster.wait(clients, "--allow-operations")
                 // The copy begins anew, because the node may have lost keys.
                 try await waitForCopies(2, of: source)
                 try await wait(for: "following", id, clients[0])
 
                 try await cutOver(id, clients[1])
+                try await Cluster.wait(clients, "--healthy")
                 try await expectSameKeys(in: [source], and: clients)
                 _ = try await run(["redis-cli", "-p", "\(source)", "client", "unpause"])
                 // Some commands were held back for too long.
@@ -100,7 +101,10 @@ extension RealProcesses {
                 let reply = try await client.send("POST", "/v1/operations/\(id)/cancel")
                 #expect(try reply.json["state"].string == "cancelled", "\(reply.text)")
                 #expect(slow.ask(["CLIENT", "GETNAME"], in: "") != "ember-import")
-                #expect(try await client.redis("flushall") == "OK")
+                #expect(try await client.redis("flushall").contains("closed to writes"))
+                #expect(try await client.send("DELETE", "/v1/slots/closures").status == 200)
+                try await eventually(
+                    "the slots are open", holds: { try await client.redis("flushall") == "OK" })
                 for _ in 0..<20 { #expect(try await client.redis("dbsize") == "0") }
             }
         }
@@ -121,8 +125,10 @@ extension RealProcesses {
                     "all keys are copied", holds: { try await shownCount() == 200 })
                 if isSourceFlushed {
                     try await ask(source, "flushall")
-                    try await eventually(
-                        "the copy restarts", holds: { try await shownCount() == 0 })
+                    try await eventually("the import stops copying") {
+                        try await client.get("/v1/operations/\(id)").text
+                            .contains("has lost most of its keys")
+                    }
                 }
 
                 let reply = try await client.send("POST", "/v1/operations/\(id)/cancel")
@@ -194,9 +200,19 @@ extension RealProcesses {
                 })
         }
 
-        func cutOver(_ id: String, _ client: NodeClient) async throws {
-            let reply = try await client.send("POST", "/v1/operations/\(id)/cutover?wait=30s")
-            #expect(try reply.json["state"].string == "succeeded", "\(reply.text)")
+        /// Returns the operation when the cutover has succeeded or was abandoned.
+        func attemptCutover(_ id: String, _ client: NodeClient, _ body: String?) async throws
+            -> JSON
+        {
+            try await client.send("POST", "/v1/operations/\(id)/cutover?wait=30s", body).json
+        }
+
+        @discardableResult
+        func cutOver(_ id: String, _ client: NodeClient, _ body: String? = nil) async throws -> JSON
+        {
+            let operation = try await attemptCutover(id, client, body)
+            #expect(operation["state"].string == "succeeded", "\(operation)")
+            return operation
         }
 
         func fill(through ports: [Int], count: Int) async throws {

@@ -175,7 +175,7 @@ extension RealProcesses {
                 for node in nodes { try await expectLog("cannot reload", of: node) }
                 let address = nodes[2].client.address
                 let start =
-                    "maintenance start \(address) --override stops_serving --owner test --yes --timeout"
+                    "maintenance start \(address) --override stops_serving --owner a -y --timeout"
                 let blocked = try await emberctl(nodes[0], "maintenance check \(address)")
                 #expect(blocked.text.contains("TLS files that it has refused"), "\(blocked)")
                 #expect(try await !emberctl(nodes[0], "\(start) 2s").succeeded)

@@ -297,11 +297,48 @@ export const pauseAutopilot = () =>
 export const resumeAutopilot = () =>
   resume("autopilot", "the autopilot", "The autopilot continues to carry out its plan.");
 
+const CUTOVERS = {
+  export:
+    "Closes this cluster to writes, and copies the remaining changes. Once the export has " +
+    "succeeded, switch your clients to the target. The slots stay closed until you open them.",
+  pause:
+    "Pauses writes on the source for ten minutes, and copies the remaining changes. " +
+    "Once the import has succeeded, switch your clients before the pause expires.",
+  statement:
+    "The import cannot pause this source. Stop all clients that write to it before you " +
+    "confirm, because their later writes would be lost.",
+};
+
+/** The cutover of an import from a server or of an export, once that is possible. */
+function copyCutover({ id, kind, phase, request, import: source }, action) {
+  const isOfServer = kind === "export" || request?.import?.source || request?.import?.sentinel;
+  if (phase !== "following" || !isOfServer) return false;
+  const isStopped = source?.is_pausable === false || source?.feed === "none";
+  const about = CUTOVERS[kind === "export" ? kind : isStopped ? "statement" : "pause"];
+  const choices = [
+    ["", source?.feed === "none" ? "Yes, because the source reports no changes" : "No"],
+    source?.feed !== "none" && ["yes", "Yes, while the writers wait"],
+  ];
+  return {
+    ...action("cutover", "Cut over", about),
+    fields: () => [field("Compare all values", select("verify", choices.filter(Boolean)))],
+    request: ({ verify }) =>
+      post(
+        `/v1/operations/${id}/cutover`,
+        isStopped || verify ? { writers_stopped: isStopped, verify: Boolean(verify) } : undefined,
+      ),
+    command: ({ verify }) =>
+      ["operation", "cutover", id, isStopped && "--writers-stopped", verify && "--verify"].filter(
+        Boolean,
+      ),
+    ...(isStopped && { confirmation: "The writers have stopped" }),
+    role: "admin",
+  };
+}
+
 /** What can be done to an operation that runs. */
 export function steering(operation) {
-  const { id, kind, phase, request, migration, key_operation, is_cancellable } = operation;
-  const isFollowingServer =
-    phase === "following" && Boolean(request?.import?.source ?? request?.import?.sentinel);
+  const { id, kind, migration, key_operation, is_cancellable } = operation;
   const action = (verb, label, about) => ({
     label,
     about,
@@ -311,15 +348,7 @@ export function steering(operation) {
     isDangerous: () => verb === "cancel",
   });
   return [
-    isFollowingServer && {
-      ...action(
-        "cutover",
-        "Cut over",
-        "Pauses writes on the source for ten minutes, and copies the remaining changes. " +
-          "Once the import has succeeded, switch your clients before the pause expires.",
-      ),
-      role: "admin",
-    },
+    copyCutover(operation, action),
     migration &&
       migration.options.cutover !== "automatic" &&
       action("cutover", "Cut over", "Switches over to the target as soon as the copy is complete."),

@@ -250,6 +250,7 @@ export const restore = (contents, moment, time) => ({
   fields: () => [
     momentFields(contents, moment, time),
     field("Pattern", input("pattern", "", { placeholder: "Optional, such as session:*" })),
+    field("Database", input("database", "", { type: "number", min: 0, placeholder: "Optional" })),
     field(
       "Existing keys",
       select("on_conflict", Object.entries(CONFLICTS), {
@@ -266,6 +267,7 @@ export const restore = (contents, moment, time) => ({
       [member]: value,
       cluster_id: foreign(values.source),
       pattern: values.pattern || undefined,
+      database: values.database ? Number(values.database) : undefined,
       on_conflict: values.on_conflict,
       with: parts.length > 0 ? parts : undefined,
       skip: skipped.length > 0 ? skipped : undefined,
@@ -276,6 +278,7 @@ export const restore = (contents, moment, time) => ({
     ...option("--from-cluster", foreign(values.source)),
     // A leading dash would begin an option. With a backslash the pattern means the same.
     ...option("--match", values.pattern.replace(/^-/, "\\-")),
+    ...option("--database", values.database),
     ...option("--on-conflict", values.on_conflict !== "refuse" && values.on_conflict),
     ...chosenParts(values).flatMap((part) => ["--with", part]),
     ...chosenParts(values, "skip").flatMap((part) => ["--skip", part]),
@@ -296,11 +299,12 @@ const restoreCounts = (counts) =>
     "div.forecast",
     el(
       "p",
-      el("strong", `${counts.is_complete ? "" : "At least "}${plural(counts.key_count, "key")}`),
-      ` with ${bytes(counts.byte_count)}, as of ${preciseClock(counts.at)}. `,
+      el("strong", counts.is_complete ? plural(counts.key_count, "key") : "The keys"),
+      counts.is_complete && ` with ${bytes(counts.byte_count)},`,
+      ` as of ${preciseClock(counts.at)}. `,
       counts.with && `The restore also includes the ${counts.with.join(", ")}. `,
       !counts.is_complete &&
-        muted(`${count(counts.slots_counted)} of ${count(SLOT_COUNT)} slots were counted.`),
+        muted(`Timed out after ${count(counts.slots_counted)} of ${count(SLOT_COUNT)} slots.`),
     ),
-    facts(...restoredKeys(counts)),
+    counts.is_complete && facts(...restoredKeys(counts)),
   );

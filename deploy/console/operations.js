@@ -104,6 +104,9 @@ function importedKeys({ state, request, import: { keys_copied } }) {
   return [hasSucceeded ? "Keys copied" : "Writes", amount];
 }
 
+const compared = ({ keys, differences }) =>
+  `${plural(keys, "key")}, ${plural(differences, "difference")}`;
+
 const stateBadge = (operation) =>
   badge(
     operation.maintenance?.state ??
@@ -119,7 +122,8 @@ const workOf = ({ archive, ...others }) =>
     ? { percent: 100 * (1 - archive.slots_left / (archive.slot_count || SLOT_COUNT)) }
     : Object.values(others).find((value) => value?.percent != null);
 
-const archived = ({ key_count, byte_count }) => `${plural(key_count, "key")}, ${bytes(byte_count)}`;
+const archived = ({ key_count, byte_count }) =>
+  key_count != null && `${plural(key_count, "key")}, ${bytes(byte_count)}`;
 
 /** In milliseconds. The clock of the browser can be behind that of the node. */
 const elapsed = ({ created_at, ended_at }) =>
@@ -224,6 +228,7 @@ export function operationPage(id) {
   const { migration, failover, maintenance, error } = operation;
   const controls = () => (maintenance ? maintenanceActions(maintenance) : steering(operation));
   const member = operation.request?.membership;
+  const copy = operation.import ?? operation.export;
   return [
     pageHead({
       title: `${titleOf(operation)} ${shortOperationID(id)}`,
@@ -236,7 +241,12 @@ export function operationPage(id) {
       isRunning(operation) &&
       notice(toneOf(maintenance.state), maintenanceState(maintenance)),
     (maintenance ? [] : operation.blockers).map(({ subject, message }) =>
-      notice("warn", "Waiting for ", subjectLink(subject), `: ${withAddresses(message)}`),
+      notice(
+        "warn",
+        isRunning(operation) && "Waiting for ",
+        subjectLink(subject),
+        `: ${withAddresses(message)}`,
+      ),
     ),
     el(
       "section.card",
@@ -255,6 +265,12 @@ export function operationPage(id) {
         member && ["Shard", shardLink(member.shard_id)],
         migration && ["Keys moved", count(migration.keys_moved)],
         operation.import && importedKeys(operation),
+        operation.export && ["Writes", count(operation.export.keys_copied)],
+        isRunning(operation) &&
+          copy?.keys_behind != null && ["Keys behind", count(copy.keys_behind)],
+        copy?.feed && ["Feed", copy.feed],
+        copy?.comparison && ["Compared", compared(copy.comparison)],
+        copy?.is_closed_to_writes && ["Slots", "closed to writes"],
       ),
     ),
     failover && failoverCards(operation),

@@ -78,6 +78,11 @@ const ACTIONS = {
     ...(path.includes("dry_run") && { label: "Test archive access", confirmation: "Back up now" }),
   }),
   "POST /v1/archive/reset": resetArchive,
+  "POST /v1/shard_recoveries": (request, about) => ({
+    ...verbatim("Recover if lost", request, about, ["recover", "shard", ...request.body.shard_ids]),
+    confirmation: "Recover shard",
+    startsOperation: true,
+  }),
   "POST /v1/restores": (request, about) => ({
     ...verbatim("Restore", request, about, [
       "restore",
@@ -96,6 +101,10 @@ const ACTIONS = {
       ...[nodeName(request.path.split("node_id=").pop()), request.id],
     ]),
     worksWithoutLeader: true,
+    role: "admin",
+  }),
+  "DELETE /v1/slots/closures": (request, about) => ({
+    ...verbatim("Open slots", request, about, ["slots", "open", request.path.split("=").pop()]),
     role: "admin",
   }),
   "DELETE /v1/cluster/findings/*": (request, about) => ({

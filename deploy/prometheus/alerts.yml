@@ -42,7 +42,7 @@ groups:
 
       - alert: SlotsNotServed
         expr: >
-          max by (job) (ember_cluster_slots{state=~"dead|unassigned"}
+          max by (job) (ember_cluster_slots{state=~"closed|dead|unassigned"}
           and on (job, instance) ember_raft_is_leader == 1) > 0
         for: 30s
         labels: { severity: page }

@@ -16,6 +16,7 @@ const TASKS = {
   "Fail over a shard": "startFailover",
   "Balance the slots": "startRebalance",
   "Import from Redis": "startImport",
+  "Go back to Redis": "startExport",
   "Back up all keys": "startBackup",
   "Restore a backup or a point in time": "startRestore",
   "Create a token": "createToken",

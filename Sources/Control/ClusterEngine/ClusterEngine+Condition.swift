@@ -60,6 +60,7 @@ extension ClusterEngine {
 
     private func reasonOfLeaseEnd(at now: Instant) -> String {
         if state.seal != nil { return "the node is joining another cluster" }
+        if let recoveryBlocker { return recoveryBlocker }
         if local.awaitsReadmission { return "the node is waiting to be readmitted to the cluster" }
         if follower.dispute != nil {
             return "this node's copy of the cluster state differs from the leader's"
@@ -112,7 +113,9 @@ extension ClusterEngine {
         condition.isIsolated = guide.isolation.isIsolated
         let identity = local.identity
         condition.hasLeft = identity.isFounder && identity.generation > 1 && state.nodes.count < 2
-        condition.notFormed = rejoiningBlocker ?? formingBlocker
+        condition.notFormed = recoveryBlocker ?? rejoiningBlocker ?? formingBlocker
+        condition.isFenced = isFenced
+        condition.isAdopting = local.isAdopting
         condition.awaitsCluster = awaitsCluster
         condition.knowsPast = recovery.isComplete
         condition.secondLeader = splitBrain.secondLeader

@@ -42,7 +42,8 @@ extension ClusterEngine {
     mutating func post(_ envelope: RaftEnvelope<ClusterCommand>, at now: Instant) {
         precondition(!local.isAdopting, "a message of the old cluster for \(envelope.to)")
         let member = envelope.to
-        guard !local.awaitsReadmission, maySendRaft(to: addresses.node(of: member), at: now)
+        guard !local.awaitsReadmission, !isFenced,
+            maySendRaft(to: addresses.node(of: member), at: now)
         else { return }
         outbox.send(
             .raft(from: local.raftID, to: member, envelope.message), to: address(of: member))
@@ -217,6 +218,7 @@ extension ClusterEngine {
     private mutating func install(_ snapshot: SnapshotToInstall, at now: Instant) {
         let wasMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
         let wasRejoining = isRejoining
+        let timeline = state.timeline
         let end = LogPosition(index: snapshot.point.index, term: snapshot.point.term)
         do {
             stateMachine.install(try ClusterState(wireBytes: snapshot.bytes), at: end)
@@ -234,6 +236,7 @@ extension ClusterEngine {
         adoptMembership(wasMember: wasMember)
         followRemoval(wasRejoining: wasRejoining, at: now)
         if follower.dispute != nil { disputeResolved() }
+        if state.timeline != timeline { timelineChanged(wasMember: wasMember, at: now) }
     }
 
     /// A snapshot of a version that this node does not speak, or of nothing at all, is not taken:

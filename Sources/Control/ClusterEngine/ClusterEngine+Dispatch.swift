@@ -14,6 +14,11 @@ extension ClusterEngine {
         guard peer.cluster == local.cluster else {
             return dispatchForeign(message, from: peer, at: now)
         }
+        if peer.timeline.id != state.timeline.id {
+            guard admitOtherTimeline(message, from: peer, at: now) else { return }
+        } else if peer.timeline.number > 0, state.nodes[peer.node] != nil {
+            local.survivor.heard(peer.node)
+        }
         var removal = state.tombstones[peer.node]?.revision
         if Mutant.tombstoneIgnored.isPlanted { removal = nil }
         if let removal, state.nodes[peer.node] == nil, !message.isOfMember(laterThan: removal) {
@@ -46,7 +51,8 @@ extension ClusterEngine {
         case .hello: break
         case .raft(let from, let to, let body):
             addresses.heard(from, at: peer.address)
-            guard to == local.raftID, !local.awaitsReadmission, isReadable(body, from: peer)
+            guard to == local.raftID, !local.awaitsReadmission, !isFenced,
+                isReadable(body, from: peer)
             else { return }
             if isForcedSoleVoter, body.isOfLeader { return secondLeaderFound(peer, at: now) }
             if body.asksForVote, follower.voteVeto.deniesVote(to: peer.node, at: now) { return }
@@ -128,8 +134,6 @@ extension ClusterEngine {
             }
         case .resume(let shard, let term):
             if !knowsLeader(after: term, at: now) { resumeAsked(shard, at: now) }
-        case .shareImport(let access): keep(access)
-        case .findImport(let job): accessAsked(of: job, by: peer)
         case .catchUp(let index): catchUpAsked(to: LogIndex(index), as: id, by: peer, at: now)
         case .forward(let request): forwardAsked(request, as: id, by: peer)
         case .query(let question):
@@ -180,7 +184,7 @@ extension BusMessage {
         }
     }
 
-    fileprivate var seeksClone: Bool {
+    var seeksClone: Bool {
         if case .request(_, .findClone) = self { true } else { false }
     }
 

@@ -41,6 +41,7 @@ extension ClusterEngine {
         precondition(!participant.isPaused, "a node serves while its data is paused")
         precondition(state.processes[local.id]?.boot == local.boot, "the process is not named")
         precondition(!local.awaitsReadmission, "a node serves although it waits to be readmitted")
+        precondition(!isFenced, "a node serves although its log is being replaced")
         precondition(follower.dispute == nil, "a node serves from a wrong topology")
         let own = state.nodes[local.id]
         precondition(

@@ -57,8 +57,6 @@ package struct ClusterEngine: Sendable {
     var granter: LeaseGranter
     var controllers: LeaderControllers
     var evidence = FailoverEvidence()
-    /// The password of the running import, in case this node takes it over; in memory only.
-    var importAccess: ImportAccess?
 
     /// - Parameters:
     ///   - stored: The identity on disk, with this process recorded in it.
@@ -106,6 +104,7 @@ package struct ClusterEngine: Sendable {
         let isMissing = recovered.isEmpty && recovered.snapshot.configuration.voters.isEmpty
         if hasForgotten || isMissing { missingLog(at: now) }
         followRemoval(wasRejoining: false, at: now)
+        if isFenced { fence(at: now) }
         // An entry shows that it has led since.
         if recovered.entries.isEmpty { delayElection(at: now) }
     }
@@ -237,17 +236,17 @@ package struct ClusterEngine: Sendable {
     }
 
     /// The topology that the slowest I/O thread of this node uses. Slots that were taken from this
-    /// node are free when every thread has seen it, so the leader hears of that at once.
+    /// node are free when every thread has seen it, and closed slots count as closed then. So the
+    /// leader hears of that at once.
     package mutating func threadsUse(_ version: TopologyVersion, at now: Instant) {
         let before = seenRevision
         dataPath.threadsUse(version)
         let seen = seenRevision
-        guard seen > before, let key = leaseKey,
-            state.quarantine.contains(where: {
-                $0.shard == key.shard && $0.revision > before && $0.revision <= seen
-            })
-        else { return }
-        renewLeaseSoon(at: now)
+        guard seen > before, let key = leaseKey else { return }
+        let awaited =
+            state.quarantine.filter { $0.shard == key.shard }.map(\.revision)
+            + state.closures.filter { !$0.isInForce }.map(\.revision)
+        if awaited.contains(where: { $0 > before && $0 <= seen }) { renewLeaseSoon(at: now) }
     }
 
     /// The stream of this node's shard has come this far, in bytes.
@@ -327,6 +326,7 @@ package struct ClusterEngine: Sendable {
         // 3) Searches: for the leader, for the entries that this node lacks, for a clone.
         watchSecondLeaders(at: now)
         seekLeader(at: now)
+        callAbsentMembers(at: now)
         pullTopology(at: now)
         previewTopology(at: now)
         seekClone(at: now)
@@ -345,7 +345,6 @@ package struct ClusterEngine: Sendable {
     private mutating func endLateWaits(at now: Instant) {
         endRounds(at: now, includingLate: true)
         endForwards(lateAt: now)
-        if let job = importAccess?.job, state.jobs[job]?.status != .running { importAccess = nil }
         if participant.deadline <= now { resumeData(at: now) }
     }
 
@@ -376,6 +375,7 @@ package struct ClusterEngine: Sendable {
             node: local.id, cluster: local.cluster, boot: local.boot, address: local.address,
             level: settings.highestLevel.number)
         identity.restartWait = settings.restartWait
+        identity.timeline = state.timeline
         return identity
     }
 }

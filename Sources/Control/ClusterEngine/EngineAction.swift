@@ -20,7 +20,7 @@ package enum EngineAction: Sendable {
     /// Record that the log of this generation does not hold all that this member has promised: no
     /// later process may believe it either. Nothing is reported.
     case distrustLog
-    /// Record the identity and keep the log. Nothing is reported.
+    /// Record the identity and keep the log, then report ``ClusterEngine/recorded(_:)``.
     case record(StoredIdentity)
     /// Record the identity, begin an empty log for it, then report
     /// ``ClusterEngine/adopted(_:at:)``.
@@ -75,6 +75,10 @@ package enum EngineEvent: Equatable, Sendable {
     case secondLeaderFound(NodeID)
     /// This node was forced to lead, and the other one leads already. So this process must end.
     case otherLeaderWasFirst(NodeID)
+    /// This node has stopped voting and serving for the recovery of a lost quorum.
+    case recoveryPromised(attempt: UInt64)
+    /// This node has taken the state of a cluster that has recovered its quorum.
+    case timelineChanged(number: UInt64)
     /// This binary does not know the cluster's level, so this process must end.
     case levelUnknown(FeatureLevel)
     /// The leader hands leadership on, because it is impaired or is not to vote any more.

@@ -18,6 +18,8 @@ struct LocalNode: Sendable {
     /// Set while the disk cannot be trusted; see `ClusterEngine+Readmission`. The nonce recognises
     /// the entry that readmits this node. The boot is its latest process that others have seen.
     private(set) var readmission: (nonce: UInt64, lastBoot: Boot)?
+    /// This node's part in the recovery of a lost quorum.
+    var survivor: Survivor
     /// Set from the decision to take another identity until the disk has recorded it.
     private(set) var isAdopting = false
     /// This process is about to end, and serves nothing any more.
@@ -36,6 +38,7 @@ struct LocalNode: Sendable {
         identity = stored.identity
         boot = stored.boot
         level = stored.level
+        survivor = Survivor(promise: stored.promise)
         self.place = place
         self.address = address
         // Short enough to be sent in seven bytes, and counted up from for ever.
@@ -54,7 +57,9 @@ struct LocalNode: Sendable {
 
     /// The content of the identity file, with this process recorded in it.
     var stored: StoredIdentity {
-        StoredIdentity(identity: identity, boot: boot, place: place, level: level)
+        var stored = StoredIdentity(identity: identity, boot: boot, place: place, level: level)
+        stored.promise = survivor.promise
+        return stored
     }
 
     mutating func record(_ level: FeatureLevel) { self.level = level }
@@ -77,6 +82,7 @@ struct LocalNode: Sendable {
         boot = stored.boot
         level = stored.level
         readmission = nil
+        survivor = Survivor(promise: nil)
         isAdopting = false
     }
 

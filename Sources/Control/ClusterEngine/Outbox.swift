@@ -31,8 +31,8 @@ struct Outbox: Sendable {
         guard let address, address != NodeAddress.none else { return }
         guard message.isRelayable else { return add(.message(message, to: address)) }
         switch message {
-        // These go to all members, and get no answer.
-        case .request(_, .pendingImpairments), .request(_, .shareImport): break
+        // This goes to all members, and gets no answer.
+        case .request(_, .pendingImpairments): break
         case .request: routes.expectAnswer(from: address)
         default: break
         }

@@ -89,6 +89,7 @@ extension PeerIdentity: WireCodable {
         writer.value(address)
         writer.varint(UInt64(level))
         writer.varint(UInt64(restartWait.wholeMilliseconds))
+        writer.value(timeline)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -96,6 +97,7 @@ extension PeerIdentity: WireCodable {
             node: try reader.value(), cluster: try reader.value(),
             boot: try reader.value(), address: try reader.value(), level: try reader.levelNumber())
         restartWait = .milliseconds(try reader.number("restart wait", limit: Self.restartWaitLimit))
+        timeline = try reader.value()
     }
 }
 
@@ -115,8 +117,6 @@ extension BusRequest: WireCodable {
         case .findClone(let node, let boot): writer.kind(8, node, boot)
         case .quiesce(let request, let term): writer.kind(9, request, term)
         case .resume(let shard, let term): writer.kind(10, shard, term)
-        case .shareImport(let access): writer.kind(20, access)
-        case .findImport(let job): writer.kind(21, job)
         case .catchUp(let index): writer.kind(28, varint: index)
         case .forward(let request): writer.kind(22, request)
         case .query(.statistics): writer.uint8(23)
@@ -161,8 +161,6 @@ extension BusRequest: WireCodable {
         case 13: self = .query(.room)
         case 14:
             self = .query(.drain(try reader.value(), opening: try reader.counter("opening")))
-        case 20: self = .shareImport(try reader.value())
-        case 21: self = .findImport(try reader.value())
         case 22: self = .forward(try reader.value())
         case 23: self = .query(.statistics)
         case 40: self = .query(.preview(try reader.value()))

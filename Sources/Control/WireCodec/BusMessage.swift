@@ -36,6 +36,8 @@ package struct PeerIdentity: Hashable, Sendable {
     package var level: Int
     /// How long its shard waits for members that may have more data.
     package var restartWait = Duration.zero
+    /// The history of the cluster's log that its state belongs to.
+    package var timeline = Timeline.original
 
     /// In milliseconds: a day.
     package static let restartWaitLimit = 86_400_000
@@ -78,10 +80,6 @@ package enum BusRequest: Equatable, Sendable {
     case resume(ShardID, Term)
     /// To the primary of a shard.
     case query(PrimaryQuestion)
-    /// The process that runs an import repeats this every second. It gets no answer.
-    case shareImport(ImportAccess)
-    /// The sender has taken this import over. A member that has its access shares it.
-    case findImport(JobID)
     /// "Apply the log up to here, and say when your clients see it." It is sent once; without an
     /// answer the receiver counts as lagging.
     case catchUp(Revision)

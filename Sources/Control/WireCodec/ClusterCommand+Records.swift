@@ -26,6 +26,7 @@ import EmberCluster
 //   68 formation     formation step
 //   80 and 81        function libraries: `FunctionCodecs.swift`
 //   82 archive       archive change
+//   90 closure       closure change
 // The others are updates of jobs: `JobCodecs.swift`.
 
 extension ClusterCommand {
@@ -94,6 +95,7 @@ extension ClusterCommand {
         case .createJob(let job): writer.record(kind: 59) { $0.value(JobRecord(job)) }
         case .openSlot(let job): writer.record(kind: 46) { $0.value(job) }
         case .changeArchive(let change): writer.record(kind: 82) { $0.value(change) }
+        case .changeClosure(let change): writer.record(kind: 90) { $0.value(change) }
         case .closeSlot(let closing): writer.record(kind: 47) { $0.value(closing) }
         default: preconditionFailure("\(name) has no record")
         }
@@ -138,6 +140,7 @@ extension ClusterCommand {
         case 80...81:
             self = .changeFunctions(try FunctionChange(kind: kind, from: &reader))
         case 82: self = .changeArchive(try reader.value())
+        case 90: self = .changeClosure(try reader.value())
         case 56:
             self = .requested(
                 try reader.value(), try reader.change(except: [13, 30, 56], "not bare"))

@@ -60,7 +60,8 @@ extension ClusterCommand: WireCodable {
             writer.list(blockers)
         case .found, .raiseLevel, .replicate, .setInSync, .failOver, .configure, .describeNode,
             .automate, .pauseSlots, .moveSlots, .resumeSlots, .openSlot, .closeSlot, .announceTLS,
-            .formation, .expireLeases, .rejoinNode, .requested, .audit, .changeArchive, .admitNode:
+            .formation, .expireLeases, .rejoinNode, .requested, .audit, .changeArchive,
+            .changeClosure, .admitNode:
             encodeRecord(into: &writer)
         case .updateJob(let id, let update): update.encode(of: id, into: &writer)
         case .changeAccess(let change): change.encode(into: &writer)

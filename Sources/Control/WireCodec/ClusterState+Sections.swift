@@ -38,6 +38,9 @@
 //                 all are empty
 //   32 planner    planner memory; missing when it is empty
 //   33 key origins missing before the first key
+//   40 closures   list; missing when no slot is closed
+//   47 timeline    missing before the first recovery of a quorum
+//   48 copies     list, for imports and exports; missing when there are none
 
 private enum Section {
     static let topology: UInt8 = 1
@@ -65,6 +68,8 @@ private enum Section {
     static let health: UInt8 = 31
     static let planner: UInt8 = 32
     static let keyOrigins: UInt8 = 33
+    static let timeline: UInt8 = 47
+    static let closures: UInt8 = 40
 }
 
 /// The sections that a snapshot may lack. They are written with their count, by ascending tags.
@@ -151,6 +156,8 @@ extension ClusterState {
         if automation.keyOrigins != KeyOrigins() {
             sections.add(Section.keyOrigins) { $0.value(automation.keyOrigins) }
         }
+        sections.add(Section.closures, table: closures)
+        if timeline != .original { sections.add(Section.timeline) { $0.value(timeline) } }
         jobRecords.addSections(to: &sections)
         for unknown in unknownSections { sections.add(unknown.tag) { $0.raw(unknown.bytes) } }
         return sections
@@ -323,6 +330,11 @@ extension WireReader {
                 state.automation.memory = try record("planner memory")
             case Section.keyOrigins:
                 state.automation.keyOrigins = try record("key origins")
+            case Section.closures:
+                state.closures = try tableSection("closures", limit: HashSlot.count)
+            case Section.timeline:
+                state.timeline = try record("timeline")
+                try refuseDefaults("timeline", state.timeline == .original)
             case Section.spec:
                 try record("spec") { (reader) throws(WireError) in
                     state.automation.specRevision = try reader.counter("spec revision")

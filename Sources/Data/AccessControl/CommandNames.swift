@@ -85,7 +85,7 @@ package enum CommandNames {
         zinter zintercard zinterstore zlexcount zmpop zmscore zpopmax zpopmin zrandmember zrange
         zrangebylex zrangebyscore zrangestore zrank zrem zremrangebylex zremrangebyrank
         zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion
-        zunionstore clusterscan
+        zunionstore clusterscan changedkeys
         arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget
         armset arnext arop arring arscan arseek arset delex delifeq digest increx msetex trimslots
         vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim

@@ -158,7 +158,7 @@ extension ArchiveLocation {
         for stream in catalog.streams {
             let time = later[stream.id] ?? start
             var latest: StreamCut?
-            for listed in catalog.runs(of: stream, at: time) {
+            for listed in catalog.runs(of: stream, at: time, after: start) {
                 guard let cut = try await cut(at: time, in: listed, catalog.names) else { continue }
                 if latest?.offset ?? 0 < cut.offset { latest = cut }
                 // Up to its fork, a run repeats the one before it, which may have later marks.
@@ -167,6 +167,30 @@ extension ArchiveLocation {
             if let latest { cuts.append(latest) }
         }
         return ArchiveReading(base.id, of: catalog.cluster, cuts: cuts, at: start)
+    }
+
+    /// Moves each cut on to the last mark of its shard that can be read.
+    ///
+    /// - Parameter common: The keys at the end of the window.
+    package func latestPerShard(
+        after common: ArchiveReading, in catalog: Catalog
+    ) async throws(ArchiveError) -> ArchiveReading {
+        let ends = try await intactEnds(after: common, in: catalog)
+        return catalog.latestPerShard(after: common, intactEnds: ends)
+    }
+
+    /// For each run that is damaged after the reading, its last mark before the damage.
+    func intactEnds(
+        after common: ArchiveReading, in catalog: Catalog
+    ) async throws(ArchiveError) -> [ListedRun.ID: StreamCut] {
+        var ends: [ListedRun.ID: StreamCut] = [:]
+        for listed in catalog.streams.flatMap(\.runs) {
+            guard let damage = listed.damage,
+                common.time < damage.startTime, damage.startTime <= listed.run.last.time
+            else { continue }
+            ends[listed.id] = try await cut(at: damage.startTime - 1, in: listed, catalog.names)
+        }
+        return ends
     }
 
     private func cut(

@@ -293,12 +293,13 @@ extension ListedTenure: WireCodable {
         writer.value(tenure)
         writer.varint(manifest)
         writer.varint(epoch)
+        writer.bool(awaitsKeys)
     }
 
     init(from reader: inout WireReader) throws(WireError) {
         self.init(
             tenure: try reader.value(), manifest: try reader.quantity("manifest"),
-            epoch: try reader.quantity("epoch"))
+            epoch: try reader.quantity("epoch"), awaitsKeys: try reader.bool("awaits keys"))
     }
 }
 

@@ -1,7 +1,8 @@
+package import EmberCluster
 package import RDBFormat
 import RESPCodec
 
-/// Why keys cannot be imported. The description is written for the operator.
+/// Why keys cannot be imported or exported. The description is written for the operator.
 package enum ImportError: Error, Hashable, Sendable {
     /// The snapshot or the file cannot be read.
     case rdb(RDBError)
@@ -34,6 +35,14 @@ package enum ImportError: Error, Hashable, Sendable {
     case notTaken(String)
     /// A primary of this cluster has too little memory for its part of the keys.
     case noMemory(MemoryShortage)
+    /// The target of an export cannot store something that this cluster has.
+    case cannotHold(ExportBlocker)
+    /// Slots of this cluster have lost their keys during an export, for this reason.
+    case keysLost(String)
+    /// This server of an export's target holds writes back.
+    case targetPaused(ImportAddress)
+    /// The target of an export has so many keys and function libraries, which it would replace.
+    case targetNotEmpty(keyCount: Int, libraryCount: Int)
 }
 
 extension ImportError: CustomStringConvertible {
@@ -52,9 +61,9 @@ extension ImportError: CustomStringConvertible {
         case .busy(let reason): "the source is busy: \(reason)"
         case .emptied:
             """
-            the source has lost most of its keys, so the import stopped replicating from it; \
-            cancel the import to keep the imported keys, or send FLUSHALL to each primary of this \
-            cluster to discard them and resume
+            the source has lost most of its keys, so the import has stopped copying, and the \
+            cluster keeps the keys that it has; restore the source, or cancel the import and run \
+            'emberctl slots open' to use or delete these keys
             """
         case .historyLost:
             """
@@ -64,7 +73,7 @@ extension ImportError: CustomStringConvertible {
         case .leavesOut(let thing):
             """
             the source contains \(thing), which this cluster cannot store; set \"partial\": true \
-            to skip this data (not available for uploads)
+            to skip this data
             """
         case .lacksDatabase(let number):
             "the source has keys in database \(number), and this cluster has fewer databases; "
@@ -76,6 +85,36 @@ extension ImportError: CustomStringConvertible {
             """
         case .notTaken(let reason): "cannot write the keys to the cluster: \(reason)"
         case .noMemory(let shortage): shortage.description
+        case .cannotHold(let blocker): blocker.description
+        case .keysLost(let reason):
+            """
+            \(reason), so the export has stopped, and the target keeps the keys that it has; \
+            recover the cluster's keys before you export to it again
+            """
+        case .targetPaused(let address):
+            """
+            \(address) has paused writes, as after the cutover of an import; stop all its clients, \
+            and then send CLIENT UNPAUSE to it and to its replicas
+            """
+        case .targetNotEmpty(let keyCount, let libraryCount):
+            """
+            the target has \(keyCount) keys and \(libraryCount) function libraries, and the \
+            export would replace or delete them
+            """
+        }
+    }
+
+    /// The same error in the words of an export, whose foreign side is the target.
+    package var ofExport: ImportError {
+        switch self {
+        case .protocolBroken:
+            .interrupted(
+                "the target does not respond like a Redis server; check its address and port")
+        case .refused(let reason): .interrupted("cannot export: \(reason)")
+        case .busy(let reason): .interrupted("the target is busy: \(reason)")
+        case .notTaken(let reason): .interrupted("cannot write the keys to the target: \(reason)")
+        case .malformedValue: .interrupted("the target cannot decode a value of this cluster")
+        default: self
         }
     }
 }
@@ -95,7 +134,7 @@ extension ImportError {
         let word = String(text.prefix { $0 != " " }.prefix(Self.textLimit))
         let answer =
             word == "ERR"
-            ? "login failed with ERR; omit the password if the source does not require one" : word
+            ? "login failed with ERR; omit the password if the server does not require one" : word
         let short = isOfLogin ? answer : redactingKeys(inError: String(text.prefix(Self.textLimit)))
         if text.hasPrefix("ERR max number of clients") {
             self = .busy("it has reached its client limit")
@@ -114,11 +153,39 @@ extension ImportError {
         }
     }
 
+    /// Tracking does not say in which database a key has changed. An import that merges could
+    /// therefore delete a key of the same name that the cluster has in another one.
+    package static var ambiguousDatabases: ImportError {
+        .refused(
+            """
+            it has keys in several databases and refuses PSYNC, so it cannot be merged with other \
+            keys; import it into an empty cluster
+            """)
+    }
+
     /// Whether the same request may succeed a little later.
     package var mayPass: Bool {
         switch self {
         case .notReached, .busy, .emptied: true
         default: false
+        }
+    }
+}
+
+extension ImportError {
+    /// The error as the record of the job keeps it.
+    ///
+    /// - Parameter isOfUpload: Its client repeats what can be retried. That does not help if the
+    ///   cluster has refused the keys for a minute.
+    package func clusterError(isOfUpload: Bool) -> ClusterError {
+        switch self {
+        case .notTaken where isOfUpload: .unsupported("\(self)")
+        case .notReached(let address, _): .unreachable(address: "\(address)")
+        case .notTaken, .historyLost, .busy, .emptied, .interrupted: .notReady("\(self)")
+        case .rdb, .malformedValue, .protocolBroken, .refused, .wrongKeyCount, .leavesOut,
+            .lacksDatabase, .noMemory, .notEmpty, .noFile, .cannotHold, .keysLost, .targetNotEmpty,
+            .targetPaused:
+            .unsupported("\(self)")
         }
     }
 }

@@ -1,22 +1,15 @@
+package import EmberCluster
 package import RDBFormat
 
-/// How far an import is. Only the node that runs it knows.
+/// How far an import or an export is. Only the node that runs it knows.
 package struct ImportProgress: Hashable, Sendable {
-    package enum Phase: String, Hashable, Sendable, CaseIterable {
-        case preparing
-        /// The keys of one moment are read.
-        case copying
-        /// Changes are taken over as they happen, until an operator cuts over.
-        case following
-        case cuttingOver = "cutting over"
-    }
-
-    package var phase = Phase.preparing
-    /// Keys that this cluster has taken, each as often as it has changed.
+    /// Of the copy itself. The phase in the log follows it.
+    package var phase = CopyPhase.queued
+    /// Keys that the target has taken, each as often as it has changed.
     package var keyCount = 0
     /// Keys in the sources when the copy began, as far as they have reported.
     package var totalKeyCount: Int?
-    /// Keys that were read from the snapshots.
+    /// Keys that were read from the snapshots, or that the first scans have named.
     package var copiedKeyCount = 0
     /// Keys of an upload that had expired when they were read, and were not written.
     package var expiredKeyCount = 0
@@ -26,7 +19,7 @@ package struct ImportProgress: Hashable, Sendable {
     package var copyTime = Duration.zero
     /// Bytes received from the sources.
     package var byteCount = 0
-    /// Keys that were read or have changed, and that this cluster does not have yet.
+    /// Keys that were read or have changed, and that the target does not have yet.
     package var waitingKeyCount = 0
     /// One example of each kind that a partial import has skipped, 32 at most.
     package var leftOut: [LeftOut] = []

@@ -1,10 +1,10 @@
 package import EmberCluster
 
-/// The address of a server that an import speaks to.
+/// The address of a server that an import or an export speaks to.
 package struct ImportAddress: Hashable, Sendable {
     package let host: String
     package let port: UInt16
-    /// Set for targets. For sources, the import's request decides.
+    /// Set for nodes of this cluster. For other servers, the job's request decides.
     package let usesTLS: Bool
     /// Set if the server is this process.
     fileprivate var local: LocalListener?
@@ -40,43 +40,75 @@ package struct LocalListener: Hashable, Sendable {
     }
 }
 
-/// Which primary of this cluster serves each slot.
+/// Which primary serves each slot, in this cluster or in the target of an export.
 package struct ImportRoutes: Sendable {
-    /// The primaries with slots, ascending.
-    let nodes: [(id: NodeID, address: ImportAddress)]
-    /// For each of ``nodes``, its replicas that are in sync.
-    let replicaCounts: [Int]
-    /// The position in ``nodes`` for each slot; nil where nobody owns it.
-    let owners: [Int?]
-    /// Nil in the keyspace `slots`.
-    package let databaseCount: Int?
+    struct Node: Sendable {
+        /// Another id means another server, even at the same address.
+        let id: String
+        /// For messages.
+        let name: String
+        let address: ImportAddress
+        /// Its replicas that are in sync.
+        var replicaCount = 0
+    }
 
-    /// For the login at these nodes; nil in a cluster without a secret, which has no users.
+    /// The primaries with slots.
+    private(set) var nodes: [Node] = []
+    /// The position in ``nodes`` for each slot; nil where nobody owns it.
+    private(set) var owners = [Int?](repeating: nil, count: HashSlot.count)
+    /// The shards of this cluster that have keys to export.
+    private(set) var shards: [(id: ShardID, primary: SourceTopology.Primary)] = []
+    /// So many databases are copied. Nil if only database 0 is, as in the keyspace `slots`.
+    package let databaseCount: Int?
+    /// Whether the servers list the keys of a slot. Otherwise there is one server, which is
+    /// scanned.
+    let listsSlots: Bool
+
+    /// For the login at these nodes; nil if they need none.
     package var credentials: SourceCredentials?
 
     package var addresses: [ImportAddress] { nodes.map(\.address) }
 
     /// - Parameter own: This node, and where it reaches itself.
     package init(_ state: ClusterState, own: (id: NodeID, listener: LocalListener)? = nil) {
-        var nodes: [(id: NodeID, address: ImportAddress)] = []
-        var replicaCounts: [Int] = []
-        var owners = [Int?](repeating: nil, count: HashSlot.count)
+        databaseCount = state.settings.keyspace == .databases ? state.settings.databaseCount : nil
+        listsSlots = databaseCount == nil
         // While a cluster changes to TLS, the node that imports may have no certificates yet.
         let prefersTLS = state.nodes.allSatisfy { $0.tls != nil }
         for shard in state.shards {
             let slots = state.slots.slots(of: shard.id)
-            guard !slots.isEmpty, let node = state.nodes[shard.primary] else { continue }
-            for slot in slots.ranges.flatMap(\.slots) { owners[slot.index] = nodes.count }
+            let open = state.openSlots.filter { $0.target == shard.id }.map { SlotRange($0.slot) }
+            guard !slots.isEmpty || !open.isEmpty, let node = state.nodes[shard.primary] else {
+                continue
+            }
             let port = node.address(forTLS: prefersTLS).respPort
             var address = ImportAddress(
                 host: node.address.host, port: port, usesTLS: port == node.tls?.resp)
             if node.id == own?.id { address.local = own?.listener }
-            nodes.append((node.id, address))
-            replicaCounts.append(shard.inSync.count { $0.node != node.id })
+            shards.append(
+                (shard.id, .init(address: address, slots: slots, importing: SlotSet(open))))
+            let primary = Node(
+                id: "\(node.id)", name: "node \(node.id.short)", address: address,
+                replicaCount: shard.inSync.count { $0.node != node.id })
+            add(primary, owning: slots)
         }
-        self.nodes = nodes
-        self.replicaCounts = replicaCounts
-        self.owners = owners
-        databaseCount = state.settings.keyspace == .databases ? state.settings.databaseCount : nil
+    }
+
+    /// The routes to the target of an export.
+    init(to topology: SourceTopology, databaseCount: Int?, _ credentials: SourceCredentials?) {
+        self.databaseCount = databaseCount
+        self.credentials = credentials
+        listsSlots = topology.isCluster
+        for primary in topology.primaries {
+            let address = primary.address
+            let node = Node(id: "\(address)", name: "the target \(address)", address: address)
+            add(node, owning: primary.slots)
+        }
+    }
+
+    private mutating func add(_ node: Node, owning slots: SlotSet) {
+        guard !slots.isEmpty else { return }
+        for slot in slots.ranges.flatMap(\.slots) { owners[slot.index] = nodes.count }
+        nodes.append(node)
     }
 }

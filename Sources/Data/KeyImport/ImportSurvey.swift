@@ -17,6 +17,10 @@ package struct ImportSurvey: Hashable, Sendable {
     package var blockers: [ImportError] = []
     /// Whether some keys were not examined.
     package var isIncomplete = false
+    /// What a server allows; nil for files, and for a server that has not answered.
+    package var abilities: SourceAbilities?
+    /// Whether the source has keys in several of the databases that are copied.
+    package var hasSeveralDatabases = false
     /// Whether the source is a Redis Cluster.
     package var isOfCluster = false
     /// Modules may have data that belongs to no key. Only the snapshot shows that.
@@ -141,6 +145,8 @@ package struct ImportSurvey: Hashable, Sendable {
         blockers += other.blockers.filter { !blockers.contains($0) }
         if other.libraries.count > libraries.count { libraries = other.libraries }
         isIncomplete = isIncomplete || other.isIncomplete
+        abilities = other.abilities.map { abilities?.intersection($0) ?? $0 } ?? abilities
+        hasSeveralDatabases = hasSeveralDatabases || other.hasSeveralDatabases
         isOfCluster = isOfCluster || other.isOfCluster
         hasModules = hasModules || other.hasModules
         byteCounts = zip(byteCounts, other.byteCounts).map(+)
@@ -151,10 +157,13 @@ package struct ImportSurvey: Hashable, Sendable {
     package mutating func check(
         _ request: ImportRequest, _ routes: ImportRoutes, _ terms: ImportTerms
     ) {
+        if request.merges, hasSeveralDatabases, abilities?.feed != .replication {
+            blockers.append(.ambiguousDatabases)
+        }
         if !request.isPartial { blockLeftOut(takesDatabases: routes.databaseCount != nil) }
         let keyCount = targets.reduce(0) { $0 + $1.keyCount }
         // An upload has a rule of its own, which knows its slots and its earlier runs.
-        if !request.merges, request.upload == nil, keyCount > 0 {
+        if request.closesEmptyCluster, !terms.isRepeat, keyCount > 0 {
             blockers.append(.notEmpty(keyCount))
         }
         var slots: [ImportAddress: [HashSlot]] = [:]

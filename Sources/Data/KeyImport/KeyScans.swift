@@ -6,12 +6,13 @@ import EmberCluster
 /// process, so a scan that is interrupted begins again.
 struct KeyScans: Sendable {
     struct Step: Sendable {
-        let database: Database
+        /// Nil where only database 0 is copied.
+        let database: Database?
         let request: [UInt8]
     }
 
     private struct Scan: Sendable {
-        let database: Database
+        let database: Database?
         /// Only keys that hash to these slots are named.
         var slots: SlotSet
         var cursor = "0"
@@ -28,7 +29,7 @@ struct KeyScans: Sendable {
     var backlog: Int { waiting.count + (current == nil ? 0 : 1) }
 
     /// Asks for a scan that begins after this call.
-    mutating func add(_ database: Database, slots: SlotSet = .all) {
+    mutating func add(_ database: Database?, slots: SlotSet = .all) {
         if let index = waiting.firstIndex(where: { $0.database == database }) {
             waiting[index].slots = waiting[index].slots.union(slots)
         } else {
@@ -52,7 +53,8 @@ struct KeyScans: Sendable {
         isAsked = false
         current?.cursor = cursor
         if cursor == "0" { current = nil }
-        return names.filter { scan.slots.contains(keySlot($0)) }
+        let isWhole = scan.slots.count == HashSlot.count
+        return names.filter { isWhole || scan.slots.contains(keySlot($0)) }
             .map { KeyName($0, in: scan.database) }
     }
 

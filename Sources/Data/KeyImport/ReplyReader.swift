@@ -1,7 +1,7 @@
 import RDBFormat
 import RESPCodec
 
-/// A reply of a server in RESP2.
+/// A reply of a server. The maps and messages of RESP3 are lists here.
 package enum Reply: Hashable, Sendable {
     case status(String)
     /// Without its leading `-`.
@@ -106,14 +106,16 @@ package struct ReplyReader: Sendable {
             return (.reply(.status(String(decoding: rest, as: UTF8.self))), size)
         case UInt8(ascii: "-"): return (.reply(.error(String(decoding: rest, as: UTF8.self))), size)
         case UInt8(ascii: ":"): return (.reply(.integer(try Self.number(rest))), size)
-        case UInt8(ascii: "$"):
+        case UInt8(ascii: "_"): return (.reply(.bulk(nil)), size)
+        case UInt8(ascii: "$"), UInt8(ascii: "="):
             let count = Int(try Self.number(rest))
             guard count <= stringByteLimit else { throw .protocolBroken }
             guard count >= 0 else { return (.reply(.bulk(nil)), size) }
             guard bytes.count - size >= count + 2 else { return nil }
             return (.reply(.bulk(Array(bytes[size..<size + count]))), size + count + 2)
-        case UInt8(ascii: "*"):
-            let count = Int(try Self.number(rest))
+        case UInt8(ascii: "*"), UInt8(ascii: ">"), UInt8(ascii: "%"):
+            let number = Int(min(try Self.number(rest), .max / 2))
+            let count = bytes[0] == UInt8(ascii: "%") ? max(0, number) * 2 : number
             return (count > 0 ? .list(count) : .reply(.list([])), size)
         default: throw .protocolBroken
         }

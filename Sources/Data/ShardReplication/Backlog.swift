@@ -72,7 +72,7 @@ package struct Backlog: Sendable {
     package private(set) var end: UInt64 = 0
     /// Whether a reader has read everything and waits for more.
     private var isAwaited = false
-    /// Whether there are replicas, or may soon be. Otherwise the bytes are only counted.
+    /// Whether the stream has readers, or may soon have. Otherwise the bytes are only counted.
     package var isKept = true {
         didSet {
             if !isKept {
@@ -87,6 +87,10 @@ package struct Backlog: Sendable {
     /// The records on their way to the disk; nil for a store in memory only.
     package var journal: StoreJournal?
     package internal(set) var marks = StreamMarks()
+    /// Nil unless the store is a primary's, and all its effects are kept here.
+    var led: LedStream?
+    /// ``LedStream/gapCount``.
+    var gapCount = 0
 
     package init(byteLimit: Int) { self.byteLimit = byteLimit }
 

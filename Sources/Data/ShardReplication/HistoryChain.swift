@@ -26,6 +26,9 @@ package struct HistoryChain: Hashable, Sendable {
         self.current = current
     }
 
+    /// The history that began with an empty store. Copies and files keep it.
+    package var oldest: History { former.first?.history ?? current }
+
     /// A new history begins at this offset.
     package mutating func fork(to history: History, at offset: UInt64) {
         guard history != current else { return }

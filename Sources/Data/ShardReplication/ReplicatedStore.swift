@@ -1,6 +1,13 @@
 package import EmberCluster
 package import Keyspace
 
+/// Who reads a primary's backlog, besides its replicas.
+package enum BacklogReader: Sendable {
+    /// Slots go to another shard, which needs the effects on them.
+    case migration
+    case export
+}
+
 /// A node's store with the stream of its effects, and the histories of its keys.
 ///
 /// Owner: the ``Replicator``. Threads of clients use the keyspace and the log meanwhile, which have
@@ -70,8 +77,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     var hasUnloggedChanges = true
     /// The role of the last call of ``lead(_:isFollowed:)``; nil while the store follows.
     private var isFollowed: Bool?
-    /// Whether slots go to another shard, which needs the effects on them.
-    private var feedsMoves = false
+    private var backlogReaders: Set<BacklogReader> = []
     private var reader = EffectReader()
     /// Whose generations the slots have, by the records of a former process.
     package internal(set) var cluster: ClusterID?
@@ -134,18 +140,26 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
 
     /// - Returns: Whether the log gets all effects from now on.
     private func attachLog() -> Bool {
+        let isKept = isFollowed == true || !backlogReaders.isEmpty
         let isAttached = log.withBacklog { backlog in
-            backlog.isKept = isFollowed == true || feedsMoves
-            return backlog.isKept || backlog.journal != nil
+            backlog.isKept = isKept
+            if !isKept { backlog.led = nil }
+            return isKept || backlog.journal != nil
         }
         keyspace.setSink(isAttached ? log : nil)
+        // Clients get positions only when every partition has the sink.
+        log.withBacklog { [histories] backlog in
+            if !isAttached { backlog.gapCount += 1 }
+            guard isKept, let histories else { return }
+            backlog.led = LedStream(histories: histories, gapCount: backlog.gapCount)
+        }
         return isAttached
     }
 
-    /// A primary keeps its effects for other shards from now on, or does not any more.
-    package func feedMoves(_ isNeeded: Bool) {
-        guard isNeeded != feedsMoves else { return }
-        feedsMoves = isNeeded
+    /// A primary keeps its effects for this reader from now on, or does not any more.
+    package func keepBacklog(for reader: BacklogReader, _ isNeeded: Bool) {
+        guard isNeeded != backlogReaders.contains(reader) else { return }
+        backlogReaders.formSymmetricDifference([reader])
         if isFollowed != nil, !attachLog() { hasUnloggedChanges = true }
     }
 
@@ -155,7 +169,10 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         isFollowed = nil
         refusedByteCount = nil
         defer { isConfirmed = false }
-        log.withBacklog { $0.journal?.hasPeers = true }
+        log.withBacklog { backlog in
+            backlog.journal?.hasPeers = true
+            backlog.led = nil
+        }
         // At offset 0 the store has what damage has left of a base, and clients must not read that.
         let isOfShard = histories?.current.shard == shard && !hasUnloggedChanges && offset > 0
         guard isOfShard else { return forget() }
@@ -169,6 +186,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         // Writes are refused before the sink is removed, so that it gets all their effects.
         keyspace.take(.loading)
         keyspace.setSink(nil)
+        log.withBacklog { $0.led = nil }
         if fallback == nil { fallback = Fallback(self) }
         nextCopy = nil
         isRecovered = false

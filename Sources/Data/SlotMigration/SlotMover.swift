@@ -120,7 +120,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         }
         self.assignment = assignment
         records.follow(assignment)
-        store.feedMoves(assignment?.moves.isEmpty == false)
+        store.keepBacklog(for: .migration, assignment?.moves.isEmpty == false)
         followPause(at: now)
         followSender(at: now)
         endLatePause(at: now)

@@ -72,15 +72,15 @@ public struct User: Identifiable, Hashable, Sendable {
         if role == .admin, rules != Self.allRules, self != former { role = nil }
     }
 
-    /// An import needs no credentials of a client, so it goes on when users change. It may send
-    /// writes, since it forwards those of its source, and few other commands.
+    /// Imports and exports need no credentials of a client, so they go on when users change. An
+    /// import may send any write, since it forwards those of its source.
     package static var importer: User {
         var user = User(name: importName)
         user.isEnabled = true
         user.rules = [
             "~*", "+@write", "-migrate", "+exists", "+dbsize", "+info", "+wait",
             "+cluster|getkeysinslot", "+client|setname", "+client|kill", "+pexpiretime", "+multi",
-            "+exec", "+select", "+scan",
+            "+exec", "+select", "+scan", "+dump", "+asking", "+changedkeys",
         ]
         return user
     }

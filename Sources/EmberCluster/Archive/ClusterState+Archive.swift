@@ -101,6 +101,10 @@ extension ClusterState {
         where former.open[open.slot]?.opening != openSlots[open.slot]?.opening {
             changed.insert(open.slot)
         }
+        noteTenures(of: changed, index)
+    }
+
+    mutating func noteTenures(of changed: SlotSet, _ index: Revision) {
         guard !changed.isEmpty else { return }
         guard archive.pending.count < ArchiveState.pendingLimit else {
             archive.dropRequests()

@@ -13,7 +13,7 @@ extension ClusterCommand {
             .readmitNode, .admitProcess, .admitNode, .cancelJoin, .arriveNode, .blockJob,
             .replicate, .setInSync, .failOver, .describeNode, .automate, .pauseSlots, .moveSlots,
             .resumeSlots, .openSlot, .closeSlot, .changeAccess, .changeFunctions, .audit,
-            .announceTLS, .formation, .expireLeases, .rejoinNode, .changeArchive:
+            .announceTLS, .formation, .expireLeases, .rejoinNode, .changeClosure, .changeArchive:
             .seventh
         case .once, .guarded, .requested: preconditionFailure("\(name) is no action")
         }

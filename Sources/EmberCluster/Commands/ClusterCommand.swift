@@ -106,6 +106,8 @@ public enum ClusterCommand: Hashable, Sendable {
     case openSlot(Job)
     /// Closes both ends of an open slot, and ends its job.
     case closeSlot(SlotClosing)
+    /// Confirms that an operation has closed slots to clients, or opens such slots for an admin.
+    case changeClosure(ClosureChange)
     /// Changes users or tokens.
     case changeAccess(AccessChange)
 }

@@ -98,6 +98,7 @@ extension ClusterState {
             return update.content.apply(to: id, in: &self, at: index)
         case .changeFunctions(let change): return changeFunctions(change, index)
         case .changeArchive(let change): return changeArchive(change, index)
+        case .changeClosure(let change): return changeClosure(change, index)
         case .openSlot(let job): return openSlot(by: job, index)
         case .closeSlot(let closing): return closeSlot(closing, index)
         case .changeAccess(let change): return access.apply(change, index)
@@ -303,7 +304,7 @@ extension ClusterCommand {
             .announceTLS, .formation, .raiseLevel, .replicate, .setInSync, .failOver, .configure,
             .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .updateJob, .openSlot,
             .closeSlot, .changeAccess, .audit, .changeFunctions, .expireLeases, .rejoinNode,
-            .changeArchive:
+            .changeClosure, .changeArchive:
             false
         case .once, .guarded, .requested: action.isAllowedWhileSealed
         }

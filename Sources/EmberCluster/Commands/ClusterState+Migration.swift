@@ -126,6 +126,11 @@ extension ClusterState {
             !move.slots.isEmpty, remaining(of: move) == move.slots,
             !openSlots.contains(where: { move.slots.contains($0.slot) })
         else { return false }
+        // A primary that was named as lost may still take keys, in its role of the former log. But
+        // it neither serves them nor holds their clients until its shard has chosen it again.
+        if shards[move.target].flatMap({ processes[$0.primary] })?.boot == .replaced {
+            return false
+        }
         if Mutant.oldAttemptCommitted.isPlanted { return true }
         return shards[move.source]?.primarySince == pause.sourceSince
             && shards[move.target]?.primarySince == pause.targetSince

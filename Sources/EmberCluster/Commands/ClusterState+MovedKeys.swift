@@ -11,6 +11,9 @@ extension ClusterState {
         var movedAt = max(generation, generations[slot])
         // A job that has ended before the keys came is about other keys.
         for job in jobs where !job.status.isEnded || job.revision > generation {
+            // The lost nodes may have finished the move for which these keys came. Then its source
+            // has dropped them, although this log has no such entry.
+            if case .quorumRecovery = job.kind, generation > generations[slot] { return false }
             guard case .migration(let plan) = job.kind else { continue }
             for move in plan.moves where move.slots.contains(slot) {
                 // A migration that was to finish the open slot may have succeeded all the same.

@@ -58,6 +58,8 @@ extension ClusterCommand {
             libraries.isEmpty ? "flush_libraries" : "set_library"
         case .changeFunctions(.delete): "delete_library"
         case .changeArchive(let change): change.name
+        case .changeClosure(let change):
+            if case .confirm = change.step { "confirm_closure" } else { "reopen_slots" }
         case .openSlot: "open_slot"
         case .closeSlot: "close_slot"
         case .changeAccess(.setUsers): "set_user"

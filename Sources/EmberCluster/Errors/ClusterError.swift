@@ -133,6 +133,14 @@ public struct Blocker: Hashable, Sendable {
         case archiveUnavailable = "archive_unavailable"
         /// A restore point has the name. It never enters the log.
         case nameTaken = "name_taken"
+        /// An operation has closed the slots to clients.
+        case slotsClosed = "slots_closed"
+        /// The cluster has a quorum or a leader, so it needs no recovery. It never enters the log.
+        case hasQuorum = "has_quorum"
+        /// A node that is named as lost is running. It never enters the log.
+        case nodeRunning = "node_running"
+        /// A node does not answer, and is not named as lost. It never enters the log.
+        case nodeNotNamed = "node_not_named"
 
         /// The names that a client can give to make a change in spite of its risk.
         public static let overrides: [Code] = [.stopsWrites, .losesKeys, .noMemory, .stopsServing]

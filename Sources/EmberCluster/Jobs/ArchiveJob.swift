@@ -102,13 +102,23 @@ package struct RestoreRequest: Hashable, Sendable {
     package var onConflict = Conflict.refuse
     /// Whether an empty cache takes the keys although it is known that they do not all fit.
     package var allowsEviction = false
+    /// Whether clients are refused until the restore has succeeded (DESIGN D39).
+    package var closesSlots = false
     package var takesUsers = false
     package var takesFunctions = false
     package var takesSettings = false
     /// The name of the token that its client uses. No saved token replaces that one.
     package var keptToken: String?
+    /// Whether the client has asked for the recovery of a lost cluster.
+    package var isClusterRecovery = false
 
     package init(_ reading: ArchiveReading) { self.reading = reading }
+
+    /// The slots of this cluster that can get keys.
+    package func targetSlots(in state: ClusterState) -> SlotSet {
+        guard state.hasDatabases, let database else { return slots }
+        return slots.intersection(SlotSet(database.slot))
+    }
 }
 
 /// One object of a backup. It has the keys of some slots, as one primary has read them.
@@ -254,10 +264,12 @@ extension ArchiveRequest: JobRequest {
     /// The pattern comes last, because the audit cuts long texts.
     package var auditFields: AuditFields {
         let name = backup != nil ? "backup" : restore != nil ? "restore" : "verify"
+        let lost = restore?.isClusterRecovery == true ? reading?.cluster : nil
         return [
-            ("action", name), ("backup", reading?.backup),
+            ("action", name), ("recover_cluster", lost), ("backup", reading?.backup),
             ("at_ms", reading.flatMap { $0.cuts.isEmpty ? nil : $0.time }),
             ("on_conflict", restore?.onConflict), ("database", restore?.database),
+            ("close_slots", restore?.closesSlots == true ? true : nil),
             ("slot_count", slots == .all ? nil : slots.count),
             (
                 "pattern",
@@ -276,11 +288,15 @@ extension ArchiveRequest: JobRequest {
         }
         let running = state.archiveJobs
         let isByItself = backup.map { $0.origin != .request } ?? false
+        // The other jobs may be backups that wait for the slots which this restore would open.
+        let isFull = running.count >= Self.runningLimit && restore?.closesSlots != true
         let other = running.first {
-            running.count >= Self.runningLimit || restore != nil && $0.request.restore != nil
+            isFull || restore != nil && $0.request.restore != nil
                 || isByItself && $0.request.backup != nil
         }
-        return other.map { .conflictingJob($0.id) }
+        if let other { return .conflictingJob(other.id) }
+        guard let restore else { return nil }
+        return state.refusal(ofFilling: restore.targetSlots(in: state), closes: restore.closesSlots)
     }
 
     package func hasWorkLeft(_ id: JobID, in state: ClusterState) -> Bool {
@@ -294,6 +310,9 @@ extension ArchiveRequest: JobRequest {
         record.manifest = state.archive.summary.manifest
         state.jobRecords.archiveJobs[id] = record
         state.jobs.update(id) { $0.phase = backup == nil ? "verifying" : "copying" }
+        if let restore, restore.closesSlots {
+            state.closeSlots(restore.targetSlots(in: state), by: id)
+        }
         guard case .schedule(let name)? = backup?.origin, let job = state.jobs[id] else { return }
         state.archive.schedules.update(name) { $0.coveredUntil = job.createdAt }
     }
@@ -306,8 +325,10 @@ extension ArchiveRequest: JobRequest {
         }
     }
 
-    /// The location has the parts of a backup that has succeeded.
+    /// The location has the parts of a backup that has succeeded. The replicas in sync have the
+    /// keys of a restore that has succeeded, so its slots open.
     package func didEnd(_ id: JobID, in state: inout ClusterState) {
+        if state.jobs[id]?.status == .succeeded { state.reopenSlots(of: id) }
         let jobs = state.jobs
         if let restore,
             jobs.contains(where: { $0.status == .succeeded && $0.kind == .archive(self) })
@@ -345,7 +366,7 @@ extension ArchiveJobStep: JobUpdate {
             record.pending = record.pending.subtracting(slots)
             record.counts.add(counts)
         case .beginWriting where job.request.restore != nil && !record.isWriting:
-            guard record.pending.isEmpty else { return .unchanged }
+            guard record.pending.isEmpty, !state.isClosingSlots(id) else { return .unchanged }
             record.isWriting = true
             record.pending = job.request.slots
             record.counts = ArchiveCounts()
@@ -381,6 +402,11 @@ extension ClusterError {
 }
 
 extension Job {
+    /// Nil unless the job is a restore from the archive.
+    package var restoreRequest: RestoreRequest? {
+        if case .archive(let request) = kind { request.restore } else { nil }
+    }
+
     /// The ``ClusterError/damagedObject`` at which the job has failed.
     package var damagedObject: String? {
         if case .failed(let error) = status { error.damagedObject } else { nil }
@@ -408,7 +434,8 @@ extension ClusterState {
         guard let job = jobs[id], job.status == .running, case .archive(let request) = job.kind,
             let record = jobRecords.archiveJobs[id]
         else { return nil }
-        let leftOut = request.backup?.allowsUnassigned == true ? slots.unassigned : SlotSet()
+        let allowsGaps = request.backup?.allowsUnassigned == true
+        let leftOut = allowsGaps ? slots.unassigned.union(slotsInRecovery) : SlotSet()
         return ArchiveJob(
             job: job, request: request, record: record,
             remaining: record.pending.subtracting(leftOut))

@@ -22,20 +22,22 @@ public struct ImportRequest: Hashable, Sendable {
         }
     }
 
-    /// Stays the same when the job moves to another process.
+    /// Where the keys come from.
     public let source: Source
     /// Runs the job.
     public let node: NodeID
-    /// The process of the node. When it stops, the job goes to another one, or fails.
+    /// The process of the node. The job fails when it stops.
     public let boot: Boot
-    /// The cluster may have keys already. Otherwise it must be empty, and is emptied again if the
-    /// copy has to begin anew.
+    /// The cluster may have keys already. Otherwise it must be empty, and is closed to clients'
+    /// writes until the job has succeeded.
     public let merges: Bool
     /// Whether to leave out what this cluster does not store. Otherwise the job fails when it meets
     /// something like that.
     public let isPartial: Bool
     /// Whether the source is reached with TLS.
     public let usesTLS: Bool
+    /// Whether clients are refused in the slots of an upload until it has succeeded (DESIGN D39).
+    package var closesSlots = false
 
     /// Nil unless a client sends the keys.
     public var upload: ImportUpload? {
@@ -47,17 +49,14 @@ public struct ImportRequest: Hashable, Sendable {
         if case .sentinels(let sentinels) = source { sentinels } else { nil }
     }
 
-    /// The phase in which the job takes the last changes from a server. An operator sets it.
-    public static let cutOverPhase = "cutting over"
-    /// An operator has cancelled the job. It ends when the last key has been written.
-    public static let cancelPhase = "cancelling"
-    /// The phase in which the job comes to another process.
-    package static let resumePhase = "resuming"
-    /// The same, when the former process may have held the writers of the source back.
-    package static let resumeAfterCutOverPhase = "resuming after a cut-over"
-    /// How long writes on the source stay paused after a successful job has ended. Clients need
-    /// this time to switch to the cluster.
-    package static let pauseAfterSuccess = Duration.seconds(600)
+    /// How long a cutover pauses writes on the source in the end. Clients need this time to switch
+    /// to the cluster.
+    package static let finalPause = Duration.seconds(600)
+    /// What an operator must do after a cutover that has begun ``finalPause``, and not succeeded.
+    package static let unpauseAdvice = """
+        the cutover has paused writes on the source for ten minutes; to resume them sooner, send \
+        CLIENT UNPAUSE to each of its servers, unless another import from there has succeeded
+        """
 
     /// Creates the request for ``Job/Kind/keyImport(_:)``. By default the cluster must be empty,
     /// and every key must be of a supported type.
@@ -163,56 +162,11 @@ public struct ImportSentinels: Hashable, Sendable {
     }
 }
 
-/// A change of an import that holds only while a certain process runs it.
-public enum ImportStep: Hashable, Sendable {
-    /// The job enters this phase.
-    case advance(String)
-    /// The job ends, at these Unix milliseconds.
-    case end(Job.Status, at: Int64)
-    /// The process has stopped, and this one goes on.
-    case move(to: NodeID, Boot)
-}
-
-/// What a process needs to go on with an import. Some members keep it in memory until the job
-/// ends. It is never part of the log, and its description has no password.
-package struct ImportAccess: Hashable, Sendable, CustomStringConvertible {
-    package let job: JobID
-    package let username: String?
-    package let password: String?
-    /// Nodes of the source, primaries first. The one that the request names may be gone.
-    package let nodes: [ImportRequest.Source]
-    /// The replication ID of a stand-alone source. It shows which replica has taken its place.
-    package let history: String?
-    /// For the login at the sentinels. The user counts only with a password.
-    package var sentinelUsername: String?
-    package var sentinelPassword: String?
-
-    /// One node that answers is enough to find the others.
-    package static let nodeLimit = 16
-
-    package init(
-        of job: JobID, username: String?, password: String?, nodes: [ImportRequest.Source],
-        history: String? = nil
-    ) {
-        self.job = job
-        self.username = username
-        self.password = password
-        self.nodes = nodes
-        self.history = history
-    }
-
-    package var description: String { "access for import \(job)" }
-}
-
 extension Job {
     /// Nil unless the job is an import.
     package var importRequest: ImportRequest? {
         if case .keyImport(let request) = kind { request } else { nil }
     }
-
-    /// Whether the job has left its first phase. An import has checked by then that the cluster has
-    /// no other keys.
-    package var hasBegun: Bool { phase != "queued" }
 }
 
 extension ImportRequest.Source: CustomStringConvertible {
@@ -227,104 +181,77 @@ extension ImportRequest.Source: CustomStringConvertible {
     }
 }
 
-extension ImportRequest: JobRequest {
-    package var level: FeatureLevel { .seventh }
-    package var requiredRole: AccessRole { .admin }
-
+extension ImportRequest: CopyRequest {
     package func refusal(in state: ClusterState) -> ClusterError? {
-        state.nodes[node] == nil ? .unknownNode(node) : nil
+        guard state.nodes[node] != nil else { return .unknownNode(node) }
+        if let upload { return state.refusal(ofFilling: upload.slots, closes: closesSlots) }
+        return takesOverSlots(in: state) ? nil : state.refusal(ofCopyBesideClosures: "import")
     }
 
-    package func isExcluded(by other: Job) -> Bool {
-        other.status == .running && other.importRequest != nil
+    /// Whether this import continues one that has failed or was cancelled. It compares the keys
+    /// that the other one has left, which no client can have changed.
+    package func takesOverSlots(in state: ClusterState) -> Bool {
+        guard source.isServer, !merges, let closure = state.closures.first,
+            closure.slots == .all, let former = state.jobs[closure.id], former.status.isEnded
+        else { return false }
+        return former.importRequest?.closesEmptyCluster == true
     }
-}
 
-/// A change of a running import.
-public enum ImportUpdate: Hashable, Sendable {
-    /// Sets the number of keys that it has brought so far.
-    case count(Int)
-    /// Does nothing unless this process still runs it.
-    case step(ImportStep, runner: NodeID, Boot)
-}
+    /// Whether the job closes all slots to writes before it copies. Uploads have ``closesSlots``.
+    package var closesEmptyCluster: Bool { !merges && upload == nil }
 
-extension ImportUpdate: JobUpdate {
-    package var name: String { if case .count = self { "count_keys" } else { "steer_import" } }
-    package var level: FeatureLevel { .seventh }
-    package var requiredRole: AccessRole { if case .count = self { .operator } else { .admin } }
-    package var auditFields: AuditFields? { nil }
+    package var auditFields: AuditFields { [("close_slots", closesSlots ? true : nil)] }
 
-    package func apply(
-        to id: JobID, in state: inout ClusterState, at index: Revision
-    ) -> ApplyOutcome {
-        switch self {
-        case .count(let count): state.countKeys(count, of: id)
-        case .step(let step, let node, let boot):
-            state.steerImport(id, runner: node, boot, step, index)
+    package func hasWorkLeft(_ id: JobID, in state: ClusterState) -> Bool {
+        state.isClosingSlots(id)
+    }
+
+    package func didStart(_ id: JobID, in state: inout ClusterState) {
+        if closesSlots, let upload {
+            state.closeSlots(upload.slots, by: id)
+        } else if takesOverSlots(in: state) {
+            state.closeSlots(.all, to: .writes, by: id)
+        } else {
+            return
+        }
+        state.updateCopy(id) { $0.mayHaveKeys = true }
+    }
+
+    package func didEnter(_ phase: CopyPhase, _ id: JobID, in state: inout ClusterState) {
+        switch phase {
+        case .closingSlots where closesEmptyCluster && state.closures.isEmpty:
+            state.closeSlots(.all, to: .writes, by: id)
+        case .copying: state.updateCopy(id) { $0.mayHaveKeys = true }
+        case .finishing where !state.copyRecord(of: id).cutover.areWritersStopped:
+            state.updateCopy(id) { $0.mayHavePaused = true }
+        default: break
         }
     }
-}
 
-extension ClusterCommand {
-    /// Sets the number of keys that an import has brought so far.
-    public static func countKeys(_ id: JobID, _ count: Int) -> Self {
-        .updateJob(id, .keyImport(.count(count)))
-    }
-
-    /// Changes an import, if this process still runs it.
-    public static func steerImport(
-        _ id: JobID, runner: NodeID, _ boot: Boot, _ step: ImportStep
-    ) -> Self {
-        .updateJob(id, .keyImport(.step(step, runner: runner, boot)))
+    /// Slots that may have a part of the keys stay closed.
+    package func didEnd(_ id: JobID, in state: inout ClusterState) {
+        let record = state.copyRecord(of: id)
+        let hasSucceeded = state.jobs[id]?.status == .succeeded
+        if hasSucceeded || !record.mayHaveKeys { state.reopenSlots(of: id) }
+        guard !hasSucceeded, record.mayHavePaused else { return }
+        state.jobs[id]?.blockers = [
+            JobBlocker(address: "\(source)", reason: .notReady(Self.unpauseAdvice))
+        ]
     }
 }
 
 extension ClusterState {
-    /// Does nothing unless this process runs the import.
-    fileprivate mutating func steerImport(
-        _ id: JobID, runner: NodeID, _ boot: Boot, _ step: ImportStep, _ index: Revision
-    ) -> ApplyOutcome {
-        guard let job = jobs[id] else { return .refused(.unknownJob(id.description)) }
-        guard case .keyImport(let request) = job.kind, !job.status.isEnded, request.node == runner,
-            request.boot == boot
-        else { return .unchanged }
-        // A cancellation is not taken back.
-        let isCancelling = job.phase == ImportRequest.cancelPhase
-        switch step {
-        case .advance(let phase):
-            return isCancelling ? .unchanged : set(\.phase, of: id, to: phase, index)
-        case .end(let status, let time): return end(id, status, time, index)
-        case .move(let node, let newBoot):
-            guard nodes[node] != nil else { return .refused(.unknownNode(node)) }
-            guard !isCancelling, job.hasBegun, node != runner || newBoot != boot else {
-                return .unchanged
-            }
-            let moved = ImportRequest(
-                from: request.source, by: node, boot: newBoot, merges: request.merges,
-                isPartial: request.isPartial, usesTLS: request.usesTLS)
-            let isHolding = [ImportRequest.cutOverPhase, ImportRequest.resumeAfterCutOverPhase]
-                .contains(job.phase)
-            jobs[id] = Job(
-                id: id, kind: .keyImport(moved),
-                phase: isHolding
-                    ? ImportRequest.resumeAfterCutOverPhase : ImportRequest.resumePhase,
-                createdAt: job.createdAt, createdBy: job.createdBy,
-                idempotencyKey: job.idempotencyKey, revision: index)
-            return .changed
+    /// Why an import or an export of all slots cannot start. The slots of a running one are no
+    /// reason, because that job is refused as a conflict, or found as a repetition.
+    func refusal(ofCopyBesideClosures noun: String) -> ClusterError? {
+        let closure = closures.first {
+            jobs[$0.id]?.status != .running || jobs[$0.id]?.copyRequest == nil
         }
-    }
-
-    /// The node that runs an import says how many keys it has brought so far.
-    fileprivate mutating func countKeys(_ count: Int, of id: JobID) -> ApplyOutcome {
-        guard let job = jobs[id] else { return .refused(.unknownJob(id.description)) }
-        guard case .keyImport = job.kind, !job.status.isEnded,
-            jobRecords.migrations[id]?.movedKeyCount != count
-        else {
-            return .unchanged
-        }
-        // The options of a migration mean nothing here.
-        jobRecords.migrations[id] = MigrationRecord(
-            of: id, MigrationOptions(), movedKeyCount: count)
-        return .changed
+        guard let closure else { return nil }
+        let message = """
+            operation \(closure.id) has closed \(name(of: closure.slots)); start the \(noun) when \
+            they are open again
+            """
+        return .slotsClosed(by: closure.id, message)
     }
 }

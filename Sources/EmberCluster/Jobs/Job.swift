@@ -77,7 +77,8 @@ public struct Job: Identifiable, Hashable, Sendable {
     public let createdBy: String
     /// The caller's `Idempotency-Key`, committed with the job that it made.
     public let idempotencyKey: String?
-    /// The current blockers; empty when the job can continue or has ended.
+    /// The current blockers; empty when the job can continue. A job that has ended has one only if
+    /// it has left something for the operator to undo.
     public var blockers: [JobBlocker]
     /// Revision of the last change to this record.
     public var revision: Revision

@@ -14,6 +14,8 @@ extension Job {
         case migration(MigrationPlan)
         /// Take over the keys of a Redis or Valkey server.
         case keyImport(ImportRequest)
+        /// Copy all keys to another server.
+        case keyExport(ExportRequest)
         /// Count, analyze, delete or expire the keys that match a pattern.
         case keyJob(KeyJobRequest)
         /// Give a shard a replica, or take a member from it.
@@ -24,6 +26,10 @@ extension Job {
         case maintenance(MaintenanceRequest)
         /// Write a backup to the archive, verify one, or restore keys from there.
         case archive(ArchiveRequest)
+        /// Go on without the voters that are lost.
+        case quorumRecovery(QuorumRecoveryRequest)
+        /// Give the slots of lost shards to other shards, and bring their keys back.
+        case shardRecovery(ShardRecoveryRequest)
 
         /// The parameters, which know the rules of their kind.
         package var request: any JobRequest {
@@ -33,11 +39,14 @@ extension Job {
             case .failover(let request): request
             case .migration(let request): request
             case .keyImport(let request): request
+            case .keyExport(let request): request
             case .keyJob(let request): request
             case .membership(let request): request
             case .plan(let request): request
             case .maintenance(let request): request
+            case .shardRecovery(let request): request
             case .archive(let request): request
+            case .quorumRecovery(let request): request
             }
         }
     }
@@ -46,23 +55,26 @@ extension Job {
     public enum Update: Hashable, Sendable {
         /// An operator changes how a migration goes.
         case migration(MigrationOptionsChange)
-        /// The process that runs an import reports, or another one takes over.
-        case keyImport(ImportUpdate)
+        /// An import or an export reports, or an operator asks for its cutover.
+        case copy(CopyUpdate)
         /// Records progress of a key job, or changes its pace.
         case keyJob(KeyJobStep)
         /// A maintenance is granted or renewed.
         case maintenance(MaintenanceUpdate)
         /// Records progress of a backup, a verification or a restore.
         case archive(ArchiveJobStep)
+        /// The leader takes a step in the recovery of lost shards.
+        case shardRecovery(ShardRecoveryStep)
 
         /// The change, which knows the rules of its kind.
         package var content: any JobUpdate {
             switch self {
             case .migration(let content): content
-            case .keyImport(let content): content
+            case .copy(let content): content
             case .keyJob(let content): content
             case .maintenance(let content): content
             case .archive(let content): content
+            case .shardRecovery(let content): content
             }
         }
     }
@@ -70,8 +82,8 @@ extension Job {
 
 /// What the kinds keep about their jobs. A record is forgotten with its job.
 public struct JobRecords: Hashable, Sendable {
-    /// The present options and key counts of migrations and imports. A job has no record until one
-    /// of them changes, or a migration fails or is cancelled.
+    /// The present options and key counts of migrations. A job has no record until one of them
+    /// changes, or the migration fails or is cancelled.
     public package(set) var migrations: OrderedTable<MigrationRecord> = OrderedTable()
     /// The progress and the result of each key job.
     package var keyJobs: OrderedTable<KeyJobRecord> = OrderedTable()
@@ -79,8 +91,11 @@ public struct JobRecords: Hashable, Sendable {
     package var maintenances: OrderedTable<MaintenanceRecord> = OrderedTable()
     /// The progress and the counts of each backup, verification and restore.
     package var archiveJobs: OrderedTable<ArchiveJobRecord> = OrderedTable()
+    /// The counts and the cutover of each import and export.
+    package var copies: OrderedTable<CopyRecord> = OrderedTable()
 
     mutating func forget(_ id: JobID) {
+        copies[id] = nil
         migrations[id] = nil
         keyJobs[id] = nil
         maintenances[id] = nil

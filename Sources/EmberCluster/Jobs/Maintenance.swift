@@ -130,9 +130,9 @@ extension ClusterState {
         return ids.lazy.compactMap { granted[$0] }.first.map { .conflictingJob($0) }
     }
 
-    /// The import that would fail, or begin again, if the node stopped.
-    package func runningImport(on node: NodeID) -> Job? {
-        jobs.first { $0.status == .running && $0.importRequest?.node == node }
+    /// The import or export that would fail if the node stopped.
+    package func runningCopy(on node: NodeID) -> Job? {
+        jobs.first { $0.status == .running && $0.copyRequest?.node == node }
     }
 
     /// The job that is giving the shard another primary.

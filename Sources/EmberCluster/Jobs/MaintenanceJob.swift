@@ -226,7 +226,7 @@ extension MaintenanceUpdate: JobUpdate {
 extension ClusterState {
     /// New jobs do not change the revision, and may be about to give a node work.
     fileprivate func refusal(ofGranting maintenance: Maintenance) -> ClusterError? {
-        if let job = maintenance.nodes.lazy.compactMap(runningImport).first {
+        if let job = maintenance.nodes.lazy.compactMap(runningCopy).first {
             return .conflictingJob(job.id)
         }
         guard maintenance.request.tolerance < .outage else { return nil }

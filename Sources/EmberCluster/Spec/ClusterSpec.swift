@@ -152,6 +152,10 @@ public struct AutomationState: Hashable, Sendable {
     /// The schedules of backups, and the progress of the archive.
     package var archive = ArchiveState()
     package var keyOrigins = KeyOrigins()
+    /// See ``ClusterState/timeline``.
+    var timeline = Timeline.original
+    /// See ``ClusterState/closures``.
+    var closures = OrderedTable<SlotClosure>()
 
     /// Whether there is a spec, or one was removed.
     package var hasHadSpec: Bool { spec != nil || specRevision > 0 }

@@ -170,6 +170,15 @@ public enum Mutant: String, CaseIterable, Sendable {
     case ownStallBlamesPrimary = "D37-own-stall-blames-primary"
     case lapsedLeaseRefuses = "D37-lapsed-lease-refuses"
 
+    // Clients that are locked out.
+    case endedLockoutStays = "D38-ended-lockout-stays"
+
+    // A lost quorum.
+    case olderSurvivorChosen = "D40-older-survivor-chosen"
+    case livingQuorumOverruled = "D40-living-quorum-overruled"
+    case silentSurvivorIgnored = "D40-silent-survivor-ignored"
+    case returnedNodeServesOn = "D40-returned-node-serves-on"
+
     // Forming by itself.
     case silentFounderIgnored = "D18-silent-founder-ignored"
     case promiseNotAwaited = "D18-promise-not-awaited"
@@ -280,9 +289,12 @@ public enum Mutant: String, CaseIterable, Sendable {
     case windowPrunedEarly = "D28-window-pruned-early"
     case writesAwaitArchive = "D28-writes-await-archive"
     case lostShardForgotten = "D28-lost-shard-forgotten"
+    /// The recovery of a lost shard gives its slots away without closing them.
+    case lostSlotsLeftOpen = "D39-lost-slots-left-open"
     case scrubberTrustsListing = "D33-scrubber-trusts-listing"
     case damagedTimesStay = "D33-damaged-times-stay"
     case mergedObjectRemoved = "D33-merged-object-removed"
+    case closureConfirmedEarly = "D39-closure-confirmed-early"
 
     /// Whether this run is to have this bug.
     @inlinable

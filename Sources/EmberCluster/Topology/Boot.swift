@@ -14,6 +14,9 @@ public struct Boot: Hashable, Comparable, Sendable {
     /// No process is known.
     public static let none = Boot(rawValue: 0)
 
+    /// Stands for a process that may have served, and that every real one succeeds.
+    package static let replaced = Boot(epoch: 0, nonce: 1)
+
     /// Restores a boot from ``rawValue``. Every number is valid.
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
@@ -22,7 +25,7 @@ public struct Boot: Hashable, Comparable, Sendable {
         rawValue = epoch << 32 | UInt64(nonce)
     }
 
-    /// 1 at the first start of a node; 0 only in ``none``.
+    /// 1 at the first start of a node; 0 only if this names no real process.
     public var epoch: BootEpoch { rawValue >> 32 }
     /// Distinguishes processes that started from copies of one disk.
     public var nonce: UInt32 { UInt32(truncatingIfNeeded: rawValue) }

@@ -25,9 +25,10 @@ extension ChangeSummary {
         case .createJob(let job), .openSlot(let job):
             self.init(
                 "start_operation", of: "operation:\(job.id)", list(job.kind.request.auditFields))
-        case .endJob(let id, _, _), .advanceJob(let id, ImportRequest.cancelPhase):
+        case .endJob(let id, _, _), .advanceJob(let id, CopyPhase.cancelling.rawValue):
             self.init("cancel_operation", of: "operation:\(id)")
-        case .advanceJob(let id, _): self.init("cut_over", of: "operation:\(id)")
+        case .updateJob(let id, .copy(let update)) where update.auditFields != nil:
+            self.init(name, of: "operation:\(id)", list(update.auditFields ?? []))
         case .updateJob(let id, let update):
             let fields = update.content.auditFields
             self =
@@ -48,6 +49,12 @@ extension ChangeSummary {
         case .unassignSlots(let slots, let shard):
             self.init(name, of: shard.map { "shard:\($0)" } ?? whole, "\(slots)")
         case .closeSlot(let closing): self.init(name, of: "slot:\(closing.slot)")
+        case .changeClosure(let change):
+            guard case .reopen(let slots, _) = change.step else {
+                self.init(name, of: whole)
+                return
+            }
+            self.init(name, of: whole, "\(slots)")
         case .bumpEpoch(let shard): self.init(name, of: "shard:\(shard)")
         case .configure(let change): self.init(name, of: whole, change.summary)
         case .automate(.specify(let spec?)): self.init(name, of: whole, spec.summary)

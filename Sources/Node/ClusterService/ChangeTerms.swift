@@ -19,6 +19,8 @@ package struct ChangeTerms: Sendable {
     package var key: IdempotencyKey?
     /// The risk that the client accepts: some of ``Blocker/Code/overrides``.
     package var overrides: Set<Blocker.Code> = []
+    /// If this is off, the key and the condition are checked against the last known state.
+    package var needsLeader = true
 
     /// - Parameter subject: Evaluated only for a dry run or a condition, and not for a repeat.
     package init(of subject: @autoclosure @escaping @Sendable () throws -> Precondition.Subject) {
@@ -133,15 +135,13 @@ extension ClusterService {
         for terms: ChangeTerms, about subject: Precondition.Subject
     ) async throws(ClusterError) -> ChangeContext {
         try Self.check(terms.key?.text)
-        guard terms.key != nil || terms.revisions != nil else {
+        guard terms.key != nil || terms.revisions != nil || !terms.needsLeader else {
             return ChangeContext(
                 overrides: terms.overrides, dryRun: terms.isDryRun ? await dryRunReading() : nil)
         }
-        // A node that lags could accept an old revision, or miss a key. One that joins another
-        // cluster takes only the withdrawal of that join, which must not wait for its end.
-        let isWithdrawal = view.state.seal != nil && terms.key == nil
-        let view = isWithdrawal ? try await linearizableView() : try await planningView()
-        let dryRun = terms.isDryRun ? Reading(view: view, consistency: .linearizable) : nil
+        let reading = try await reading(for: terms)
+        let view = reading.view
+        let dryRun = terms.isDryRun ? reading : nil
         if let first = try view.state.repeatContext(for: terms.key, dryRun: dryRun) { return first }
         // A job can outlive its receipt. The condition held when it was made.
         if let key = terms.key, view.state.jobs.contains(where: { $0.idempotencyKey == key.text }) {
@@ -150,6 +150,15 @@ extension ClusterService {
         return ChangeContext(
             key: terms.key, condition: try view.state.condition(on: subject, terms.revisions),
             overrides: terms.overrides, dryRun: dryRun)
+    }
+
+    /// A node that lags could accept an old revision, or miss a key. One that joins another cluster
+    /// takes only the withdrawal of that join, which must not wait for its end.
+    private func reading(for terms: ChangeTerms) async throws(ClusterError) -> Reading {
+        guard terms.needsLeader else { return localReading }
+        let isWithdrawal = view.state.seal != nil && terms.key == nil
+        let view = isWithdrawal ? try await linearizableView() : try await planningView()
+        return Reading(view: view, consistency: .linearizable)
     }
 
     // MARK: For use cases

@@ -42,14 +42,18 @@ extension ClusterService {
         of id: ShardID, slots: SlotSet?, openRevision: Revision?
     ) async throws(ClusterError) -> KeyExport {
         try authorize(.admin)
-        let (export, count) = try await openExport(of: id, slots: slots, openRevision: openRevision)
+        let (export, count) = try await openExport(
+            of: id, slots: slots, openRevision: openRevision, refusesClosed: true)
         recordChange(ChangeSummary("back_up", of: "shard:\(id)", "\(count) slots"))
         return export
     }
 
-    /// - Parameter hasOffsets: Whether the stream says at which offset each slot was read.
+    /// - Parameters:
+    ///   - hasOffsets: Whether the stream says at which offset each slot was read.
+    ///   - refusesClosed: Whether slots that are closed to all commands are refused.
     func openExport(
-        of id: ShardID, slots: SlotSet?, openRevision: Revision?, hasOffsets: Bool = false
+        of id: ShardID, slots: SlotSet?, openRevision: Revision?, hasOffsets: Bool = false,
+        refusesClosed: Bool = false
     ) async throws(ClusterError) -> (export: KeyExport, slotCount: Int) {
         guard let exports else { throw .unsupported("this node does not store keys") }
         let loadCount = try await withKeys { exports.source.loadCount }
@@ -66,6 +70,9 @@ extension ClusterService {
         let claim = try SlotClaim(
             slots, of: id, openRevision: openRevision, in: view.state,
             at: view.raft.applied.rawValue)
+        if refusesClosed, let reason = view.state.refusal(ofCopying: claim.slots) {
+            throw .notReady(reason)
+        }
         if primary == view.selfID {
             try requireLease(of: id)
         } else {
@@ -118,5 +125,17 @@ extension ClusterService {
             await control.sleep(for: .milliseconds(5))
         }
         throw .notReady("this replica has not caught up with its primary")
+    }
+}
+
+extension ClusterState {
+    /// Why a client gets no copy of these slots; nil if none of them is closed to all commands.
+    package func refusal(ofCopying slots: SlotSet) -> String? {
+        closures(of: slots).first { $0.mode == .all }.map {
+            """
+            operation \($0.id) has closed \(name(of: $0.slots)), so keys may be missing; retry \
+            when the keys have been restored
+            """
+        }
     }
 }

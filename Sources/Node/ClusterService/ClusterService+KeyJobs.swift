@@ -28,9 +28,7 @@ extension ClusterService {
             let slots = state.slots.slots(of: shard.id).intersection(request.slots)
             return slots.isEmpty ? nil : .visitKeys(slots.ranges, at: shard.id)
         }
-        plan.warnings = view.blockers(in: request.slots, writes: request.changesKeys).map {
-            .waits("\($0.reason)")
-        }
+        plan.warnings = request.blockers(in: request.slots, view).map { .waits("\($0.reason)") }
         guard
             case .primaries(.preview(let found)) = try await control.call(.query(.preview(request)))
         else {
@@ -63,7 +61,14 @@ extension KeyJobRequest: ServedJob {
     var cancellingRole: AccessRole { .operator }
 
     func blockers(of job: Job, in view: ClusterView) -> [JobBlocker] {
-        view.blockers(in: view.state.remainingSlots(ofKeyJob: job.id), writes: changesKeys)
+        blockers(in: view.state.remainingSlots(ofKeyJob: job.id), view)
+    }
+
+    fileprivate func blockers(in slots: SlotSet, _ view: ClusterView) -> [JobBlocker] {
+        let found =
+            view.state.blockers(ofClosed: slots, isWrite: changesKeys)
+            + view.blockers(in: slots, writes: changesKeys)
+        return Array(found.prefix(JobBlocker.countLimit))
     }
 
     func update(for change: MigrationOptionsChange) -> Job.Update? {

@@ -133,6 +133,11 @@ extension ClusterService {
                 throw .notReady(
                     "the node joined another cluster during the key scan; start the scan again")
             }
+            if let refusal = state.refusal(ofReading: cursor.slot) {
+                // After any progress, the next page meets the refusal.
+                guard cursor == start else { break }
+                throw refusal
+            }
             guard let node = state.primary(at: cursor) else {
                 // An old view must not make the scan skip a slot that has an owner by now.
                 if isViewCurrent {

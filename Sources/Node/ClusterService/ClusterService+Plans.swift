@@ -28,10 +28,17 @@ package struct ChangePlan: Hashable, Sendable {
         case automate(ClusterID)
         case moveSlots([SlotRange], to: ShardID)
         case importKeys(from: String)
+        case exportKeys(to: String)
+        /// An import keeps clients' writes out of all slots until it has succeeded.
+        case closeToWrites(ClusterID)
         /// The shard gets the keys of these slots from an upload or a restore.
         case receiveKeys([SlotRange], at: ShardID)
         /// The primary of the shard visits the keys of these slots for a key job.
         case visitKeys([SlotRange], at: ShardID)
+        /// A restore keeps clients out of these slots until it has succeeded.
+        case closeToClients([SlotRange], ClusterID)
+        /// Clients may use the slots again that this job has closed.
+        case reopenSlots([SlotRange], of: JobID)
         /// The planner's steps after the change.
         case planned(ClusterPlan.Step)
         /// Any change without a step of its own.
@@ -110,10 +117,12 @@ package struct ChangePlan: Hashable, Sendable {
         case userIsOpen(String, role: AccessRole?)
     }
 
-    /// What would stop an import after it has begun.
+    /// What would stop an import or an export after it has begun.
     package struct ImportBlocker: Hashable, Sendable {
+        /// For an export, its target.
         package let source: ImportRequest.Source
         package let reason: ImportError
+        package var isOfExport = false
     }
 
     package var steps: [Step] = []
@@ -127,6 +136,12 @@ package struct ChangePlan: Hashable, Sendable {
     package var matches: Matches?
     /// Nil unless the change is a restore whose keys were counted.
     package var restore: RestorePreview?
+    /// Nil unless the change is an import from a server that has answered.
+    package var sourceAbilities: SourceAbilities?
+    /// Nil unless the change is an export whose target has answered.
+    package var export: ExportSurvey?
+    /// Nil unless the change recovers lost shards.
+    package var shardRecovery: ShardRecoveryPreview?
     /// Nil unless the change closes connections.
     package var clients: ClusterClients?
     /// Nil unless the change stores a spec.

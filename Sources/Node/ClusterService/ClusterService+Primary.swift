@@ -40,7 +40,7 @@ extension ClusterService {
     ///
     /// - Parameter only: The page has this key alone, if the slot has it.
     /// - Throws: ``ClusterError/slotUnassigned(_:)``; ``ClusterError/notReady(_:)`` if another
-    ///   node serves the slot.
+    ///   node serves the slot, or if it is closed.
     package func listKeys(
         of slot: HashSlot, only: [UInt8]? = nil, cursor: UInt64, limit: Int, in view: ClusterView
     ) async throws(ClusterError) -> (
@@ -48,6 +48,7 @@ extension ClusterService {
     ) {
         guard let primary = view.state.primary(of: slot) else { throw .slotUnassigned(slot) }
         guard primary.id == view.selfID else { throw Self.primaryChanged }
+        if let refusal = view.state.refusal(ofReading: slot) { throw refusal }
         let database = view.state.settings.keyspace.database(of: slot)
         return try await readKeys {
             let page: (keys: [[UInt8]], next: UInt64) =

@@ -67,13 +67,15 @@ extension ClusterService {
 
     /// Asks several members side by side. One that does not answer leaves a hole.
     ///
-    /// - Parameter width: So many are asked at a time.
+    /// - Parameters:
+    ///   - view: Members that are down in it are not asked; nil to ask all.
+    ///   - width: So many are asked at a time.
     func survey(
-        _ question: NodeQuestion, of nodes: [NodeID], in view: ClusterView,
+        _ question: NodeQuestion, of nodes: [NodeID], in view: ClusterView?,
         width: Int = ClusterService.surveyWidth
     ) async -> [NodeID: NodeAnswer] {
         guard (try? published.responder) != nil else { return [:] }
-        let present = nodes.filter { $0 == view.selfID || view.health(of: $0).isPresent }
+        let present = nodes.filter { $0 == view?.selfID || view?.health(of: $0).isPresent != false }
         return await withTaskGroup(of: (node: NodeID, answer: NodeAnswer?).self) { group in
             var answers: [NodeID: NodeAnswer] = [:]
             for (index, node) in present.enumerated() {
@@ -152,11 +154,14 @@ extension ClusterService {
         switch question {
         case .usage: return .usage(try ownUsage(from: source))
         case .usageHistory: return .usageHistory(responder.history.samples(at: now()))
+        case .recovery(let step): return .recovery(try await take(step))
         case .latency: return .latency(published.latency)
         case .memory:
             guard let usage = keys.unlessStalled(source) else { throw .slowCommand }
             return .memory(usage.memory)
         case .boot:
+            // A maintenance must not count on the vote of a fenced node.
+            guard !view.condition.isFenced else { throw .notReady("the node is fenced") }
             let risk = published.condition(.certificate)?.restartRisk
             return .boot(localReading.view.boot, restartRisk: risk)
         case .hotKeys(let window, let database, let order):
@@ -171,11 +176,11 @@ extension ClusterService {
         case .archive(let question): return .archive(await answer(question))
         case .importStatus(let id):
             let state = localReading.view.state
-            guard let job = state.jobs[id], let request = job.importRequest else {
+            guard let job = state.jobs[id], job.copyRequest != nil else {
                 throw .unknownJob(id.description)
             }
             return .importStatus(
-                ImportStatus(of: job, request, imports.progress(of: id), in: state))
+                ImportStatus(of: job, imports.progress(of: id), in: state))
         }
     }
 

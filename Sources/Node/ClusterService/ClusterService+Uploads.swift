@@ -1,4 +1,4 @@
-// An import whose RDB files a client sends. This is how a backup of the keys is restored.
+// An import whose RDB files a client sends. They are those of a backup, or of another server.
 
 import ClusterEngine
 package import EmberCluster
@@ -51,6 +51,7 @@ extension ClusterService {
         let state = view.state
         let settings = try settings(for: submission, in: state)
         let keys = try await weighSlots(.keys)
+        if request.closesSlots { plan.steps.append(.closeToClients(upload.slots.ranges, state.id)) }
         var shards: Set<ShardID> = []
         // In the order of their slots.
         for run in state.slots.runs where !shards.contains(run.shard) {
@@ -79,8 +80,9 @@ extension ClusterState {
     func job(receiving request: ImportRequest) -> Job? {
         guard request.upload != nil else { return nil }
         return jobs.first {
-            $0.status == .running && $0.phase != ImportRequest.cancelPhase
+            $0.status == .running && $0.copyPhase != .cancelling
                 && $0.importRequest?.source == request.source
+                && $0.importRequest?.closesSlots == request.closesSlots
         }
     }
 
@@ -95,6 +97,14 @@ extension ClusterState {
             return nil
         }
         return last.status == .succeeded ? nil : last
+    }
+}
+
+extension Job {
+    /// What finishes an upload of another server's files that has ended early; nil for other jobs.
+    var adviceToUploadAgain: String? {
+        guard importRequest?.upload?.isOfBackup == false else { return nil }
+        return "upload the same files again with 'emberctl import --file'"
     }
 }
 
@@ -128,13 +138,15 @@ extension ChangePlan {
             note = "operation \(job.id) has already imported this upload"
         }
         let advice =
-            "set merge and upload.keep_existing to choose what happens to keys that already exist"
+            upload.isOfBackup
+            ? "set merge and upload.keep_existing to choose what happens to keys that already exist"
+            : #"delete them, or import alongside them with "merge": true"#
         blockers.append(state.refusal(ofKeys: count, in: upload.slots, advice: advice, note: note))
     }
 }
 
 extension ClusterError {
-    fileprivate static func lacksReplica(_ shard: ShardID) -> ClusterError {
+    static func lacksReplica(_ shard: ShardID) -> ClusterError {
         let message = """
             shard \(shard.short) would refuse the writes, because durability is sync and no \
             replica is in sync; add a replica, or set sync_without_replicas to degrade
@@ -144,6 +156,9 @@ extension ClusterError {
 }
 
 extension ImportUpload {
+    /// Whether operators know the job as a restore, and not as an import.
+    var isOfBackup: Bool { origin != nil }
+
     /// The same share of the bytes for each slot.
     var spread: SlotWeights {
         var weights = SlotWeights()

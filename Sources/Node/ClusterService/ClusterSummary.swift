@@ -8,10 +8,11 @@ package enum ClusterHealth: String, Hashable, Sendable, CaseIterable {
     case healthy
     /// Not failing, but a node is not alive or is impaired, a shard lacks a replica or one is not
     /// in sync, a shard is on one of several hosts, a link is cut, a node is slow or locks clients
-    /// out, or a node is joining or waits for its role.
-    case degraded
-    /// No leader is known, or there are two, or some slot has no owner, is not served or takes no
+    /// out, a node is joining or waits for its role, or an import or an export has closed slots to
     /// writes.
+    case degraded
+    /// No leader is known, or there are two, or some slot has no owner, is not served, is closed to
+    /// all commands, or is on a shard that takes no writes.
     case failing
 }
 
@@ -21,6 +22,8 @@ package struct ClusterSummary: Hashable, Sendable {
     package let slotsAssigned: Int
     /// Slots by ``ClusterView/service(of:)``.
     package let slotsServed: Int
+    /// Those of ``slotsServed`` that an operation has closed to all commands.
+    package let slotsClosed: Int
     package let slotsSuspect: Int
     package let slotsDead: Int
     /// Indexed by the raw value of `MemberHealth`.
@@ -64,6 +67,11 @@ package struct ClusterSummary: Hashable, Sendable {
         for node in view.state.nodes { nodes[Int(view.health(of: node.id).rawValue)] += 1 }
         slotsAssigned = view.state.slots.assignedCount
         slotsServed = slots[Int(MemberHealth.alive.rawValue)]
+        slotsClosed = view.state.closures.filter { $0.mode == .all }.reduce(0) { sum, closure in
+            view.state.shards.filter { view.service(of: $0) == .alive }.reduce(sum) {
+                $0 + view.state.slots.slots(of: $1.id).intersection(closure.slots).count
+            }
+        }
         slotsSuspect = slots[Int(MemberHealth.suspect.rawValue)]
         slotsDead = slots[Int(MemberHealth.dead.rawValue)] + slots[Int(MemberHealth.left.rawValue)]
         readOnlyShards = readOnly
@@ -81,13 +89,14 @@ package struct ClusterSummary: Hashable, Sendable {
         }
         if view.raft.leader == nil || view.condition.secondLeader != nil || slotsDead > 0
             || !readOnly.isEmpty || !view.state.slots.isComplete
+            || view.state.closures.contains(where: { $0.mode == .all })
         {
             health = .failing
         } else if nodes[0] < view.state.nodes.count || !shardsLackingReplicas.isEmpty
             || view.state.seal != nil || !replicasBehind.isEmpty || !view.impairments.isEmpty
             || view.condition.notFormed != nil || !view.state.waitingNewcomers.isEmpty
             || !view.state.cutLinks.isEmpty || !shardsOnOneHost.isEmpty
-            || !view.state.clientProblems.isEmpty
+            || !view.state.clientProblems.isEmpty || !view.state.closures.isEmpty
         {
             health = .degraded
         } else {

@@ -2,12 +2,13 @@ package import EmberCluster
 package import KeyImport
 import RDBFormat
 
-/// How far an import is, for operators. Only the node that runs it knows more than ``keysCopied``.
+/// How far an import or an export is, for operators. Only the node that runs it knows more than
+/// ``keysCopied``.
 package struct ImportStatus: Equatable, Sendable {
-    /// Keys that this cluster has taken.
+    /// Keys that the target has taken.
     package var keysCopied: Int
     package var keysTotal: Int?
-    /// Keys that were read or have changed, and that this cluster does not have yet.
+    /// Keys that were read or have changed, and that the target does not have yet.
     package var keysBehind: Int?
     /// Keys of an upload that had expired.
     package var keysExpired: Int?
@@ -21,22 +22,20 @@ package struct ImportStatus: Equatable, Sendable {
     package var nextOffset: Int?
     /// Descriptions of what this cluster does not store.
     package var leftOut: [String]?
-    /// Why a running import takes no keys at the moment.
+    /// Why a running job copies no keys at the moment.
     package var trouble: String?
 
     package init(keysCopied: Int) { self.keysCopied = keysCopied }
 
     /// - Parameter progress: Nil for only what the log has.
-    package init(
-        of job: Job, _ request: ImportRequest, _ progress: ImportProgress?, in state: ClusterState
-    ) {
-        let committed = Self.recordedKeyCount(of: job.id, in: state)
+    package init(of job: Job, _ progress: ImportProgress?, in state: ClusterState) {
+        let committed = state.copyRecord(of: job.id).keyCount
         let isRunning = !job.status.isEnded
         keysCopied = isRunning ? progress?.keyCount ?? committed : committed
         guard let progress else { return }
         let elapsed = Double(max(1, progress.copyTime.wholeMilliseconds))
         let isIncomplete = job.status != .succeeded && progress.phase == .copying
-        let isUpload = request.upload != nil
+        let isUpload = job.importRequest?.upload != nil
         keysTotal = progress.totalKeyCount
         bytesCopied = progress.byteCount
         keysBehind = progress.waitingKeyCount
@@ -55,23 +54,17 @@ package struct ImportStatus: Equatable, Sendable {
         guard isRunning, isIncomplete else { return }
         millisecondsLeft = Int64(min(elapsed * (1 - share) / share, 1e15))
     }
-
-    /// The count that the importing node last committed to the log, or 0 if there is none.
-    package static func recordedKeyCount(of job: JobID, in state: ClusterState) -> Int {
-        state.jobRecords.migrations[job]?.movedKeyCount ?? 0
-    }
 }
 
 extension ClusterService {
-    /// Asks the node that runs the import, or has run it last. Nil without an answer in time.
-    package func status(
-        ofImport job: Job, _ request: ImportRequest, in state: ClusterState
-    ) async -> ImportStatus? {
+    /// Asks the node that runs the import or the export. Nil without an answer in time.
+    package func status(ofCopy job: Job, in state: ClusterState) async -> ImportStatus? {
+        guard let request = job.copyRequest else { return nil }
         let answer = try? await ask(.importStatus(job.id), of: request.node)
         guard case .importStatus(var status) = answer else { return nil }
         // The other node may not have applied the end yet.
         if job.status.isEnded {
-            status.keysCopied = ImportStatus.recordedKeyCount(of: job.id, in: state)
+            status.keysCopied = state.copyRecord(of: job.id).keyCount
             status.trouble = nil
             status.millisecondsLeft = nil
             status.nextOffset = nil

@@ -21,7 +21,8 @@ extension ClusterView {
         if !([shard.primary] + shard.replicas).contains(where: { health(of: $0).isPresent }) {
             message = """
                 all nodes of shard \(shard.id.short) are down; the \(work) resumes when \
-                \(address) is back, or you can cancel it
+                \(address) is back, or when you recover the shard with 'emberctl recover shard \
+                \(shard.id.short)'; you can also cancel the \(work)
                 """
         } else if !health(of: shard.primary).isPresent {
             message = """

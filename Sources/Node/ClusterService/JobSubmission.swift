@@ -13,6 +13,7 @@ package enum JobSubmission: Sendable {
     case drain(NodeID)
     case migration(MigrationRequest)
     case keyImport(ImportSubmission)
+    case keyExport(ExportSubmission)
     case keyJob(KeyJobRequest)
     /// Takes the steps toward the spec, also those that the planner only advises.
     case plan(PlanRequest)
@@ -21,6 +22,9 @@ package enum JobSubmission: Sendable {
     /// A backup, a verification, or a restore whose moment is resolved.
     case archive(ArchiveRequest)
     case keyRestore(KeyRestoreRequest)
+    /// It needs no leader, so its terms must have ``ChangeTerms/needsLeader`` turned off.
+    case quorumRecovery(QuorumRecoveryRequest)
+    case shardRecovery(ShardRecoverySubmission)
 }
 
 /// What the service does differently for the jobs of one kind.
@@ -82,11 +86,14 @@ extension Job.Kind {
         case .failover(let request): request
         case .migration(let plan): plan
         case .keyImport(let request): request
+        case .keyExport(let request): request
         case .keyJob(let request): request
         case .membership(let request): request
         case .plan(let request): request
         case .maintenance(let request): request
+        case .shardRecovery(let request): request
         case .archive(let request): request
+        case .quorumRecovery(let request): request
         }
     }
 }
@@ -157,16 +164,19 @@ extension ClusterService {
             } commit: { () throws(ClusterError) in
                 try await startImport(request, createdBy: author, idempotencyKey: key)
             }
+        case .keyExport(let request): try export(request, createdBy: author, idempotencyKey: key)
+        case .shardRecovery(let request):
+            try await recoverShards(request, createdBy: author, idempotencyKey: key)
         case .keyJob(let request): visitKeys(request, createdBy: author, idempotencyKey: key)
         case .plan(let request): applyPlan(request, createdBy: author, idempotencyKey: key)
         case .maintenance(let request):
             try requestMaintenance(request, createdBy: author, idempotencyKey: key)
         case .archive(let request):
             try await startArchiveJob(request, createdBy: author, idempotencyKey: key)
+        case .quorumRecovery(let request):
+            try recoverQuorum(request, createdBy: author, idempotencyKey: key)
         case .keyRestore(let request):
-            try await startArchiveJob(
-                archiveRequest(for: request, idempotencyKey: key), createdBy: author,
-                idempotencyKey: key)
+            try await restoreKeys(request, createdBy: author, idempotencyKey: key)
         }
     }
 }

@@ -2,13 +2,10 @@ import ClusterEngine
 package import EmberCluster
 package import KeyImport
 
-/// Takes over the keys of other servers, in jobs, and sends keys to them. The runtime implements
-/// it.
+/// Runs imports and exports, and sends keys to other servers. The runtime implements it.
 package protocol KeyImports: Sendable {
     /// Runs a job that names this node and this process. Beginning it twice is beginning it once.
-    func begin(
-        _ job: JobID, _ request: ImportRequest, _ credentials: ImportCredentials,
-        reportingTo service: ClusterService)
+    func begin(_ job: Job, _ credentials: ImportCredentials, reportingTo service: ClusterService)
 
     /// Nil unless this process runs the job, or has run it last.
     func progress(of job: JobID) -> ImportProgress?
@@ -16,9 +13,6 @@ package protocol KeyImports: Sendable {
     /// Gives a job of this process the next piece of its upload, and waits some seconds for room.
     /// ``ImportProgress/nextOffset`` says whether the piece was taken.
     func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async
-
-    /// Runs a job that another process has begun, and that names this one now.
-    func resume(_ job: JobID, _ request: ImportRequest, reportingTo service: ClusterService)
 
     /// Returns when the primaries that answer execute no more requests of any import.
     func fence(_ routes: ImportRoutes) async
@@ -29,12 +23,20 @@ package protocol KeyImports: Sendable {
         _ request: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey
 
+    /// Tries the target of an export, and changes nothing.
+    ///
+    /// - Parameter countsKeys: Whether to visit its keys too, which takes up to 20 seconds.
+    func survey(
+        _ request: ExportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes,
+        in state: ClusterState, countsKeys: Bool
+    ) async -> ExportSurvey
+
     /// Opens a connection to a server that is to get keys.
     func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget
 }
 
 extension ClusterService {
-    /// Where an import writes, and how it logs in there.
+    /// Where an import writes or an export reads, and how it logs in there.
     package func importRoutes(_ state: ClusterState) -> ImportRoutes {
         var routes = ImportRoutes(state, own: published.listener.map { (view.selfID, $0) })
         routes.credentials = published.access.importPassword.map {
@@ -57,19 +59,21 @@ package protocol KeyTarget: Sendable {
 package struct NoImports: KeyImports {
     package init() {}
     package func begin(
-        _ job: JobID, _ request: ImportRequest, _ credentials: ImportCredentials,
-        reportingTo service: ClusterService
+        _ job: Job, _ credentials: ImportCredentials, reportingTo service: ClusterService
     ) {}
     package func progress(of job: JobID) -> ImportProgress? { nil }
     package func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async {}
-    package func resume(_ job: JobID, _ request: ImportRequest, reportingTo service: ClusterService)
-    {
-    }
     package func fence(_ routes: ImportRoutes) async {}
     package func survey(
         _ request: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey {
         ImportSurvey(sources: ["\(request.source)"])
+    }
+    package func survey(
+        _ request: ExportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes,
+        in state: ClusterState, countsKeys: Bool
+    ) async -> ExportSurvey {
+        ExportSurvey()
     }
     package func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget {
         throw .notReached(delivery.address, "there is no network")

@@ -27,11 +27,13 @@ package enum NodeQuestion: Hashable, Sendable {
     /// How far the import is, to the node that runs it.
     case importStatus(JobID)
     case archive(ArchiveQuestion)
+    /// A step in the recovery of a lost quorum.
+    case recovery(RecoveryStep)
 
     /// How long another node may take.
     var timeout: Duration {
         switch self {
-        case .usage, .usageHistory, .latency, .memory, .boot, .streamEnd: .seconds(1)
+        case .usage, .usageHistory, .latency, .memory, .boot, .streamEnd, .recovery: .seconds(1)
         case .hotKeys(let window, _, _): window + .seconds(3)
         case .slowCommands: .seconds(2)
         case .clients: .seconds(2)
@@ -58,6 +60,7 @@ package enum NodeAnswer: Equatable, Sendable {
     case streamEnd(ReplicationPosition)
     case importStatus(ImportStatus)
     case archive(ArchiveAnswer)
+    case recovery(SurvivorReport)
 }
 
 /// The keys, the memory and the clients of one node.

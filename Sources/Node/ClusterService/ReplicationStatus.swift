@@ -166,11 +166,18 @@ package protocol ShardReplicas: Sendable {
     /// Moves keys to the target of their open slot. Returns when the replicas and the disks of both
     /// shards have the change, or the time is over.
     func transfer(_ transfer: KeyTransfer) async -> KeyTransfer.Outcome
+
+    /// The keys that have changed behind a position of an earlier result. It takes about a
+    /// millisecond of the caller's thread.
+    ///
+    /// - Returns: Nil unless this node is a primary that keeps a backlog.
+    func changedKeys(after position: String) -> ChangedKeys?
 }
 
 extension ShardReplicas {
     package func position() async -> ReplicationPosition? { nil }
     package func transfer(_ transfer: KeyTransfer) async -> KeyTransfer.Outcome { .stopped }
+    package func changedKeys(after position: String) -> ChangedKeys? { nil }
 
     package func waitForFlush(
         here: Bool, on count: Int, until deadline: Instant

@@ -45,7 +45,8 @@ package struct BlockedClients<Client> {
     package mutating func remove(id: UInt64) { entries[id] = nil }
 
     /// The clients that must route their requests again, in the order of their ids. In an open slot
-    /// that is so at every check, because its rules change under the same routing.
+    /// that is so at every check, because its rules change under the same routing. In a closed slot
+    /// only the request says whether it is a write.
     package mutating func displaced(by gate: ServingGate) -> [Client] {
         lease = gate.replyLease ?? lease
         let displaced = entries.filter { !Self.mayStay($0.value, gate) }
@@ -53,7 +54,8 @@ package struct BlockedClients<Client> {
     }
 
     private static func mayStay(_ entry: Entry, _ gate: ServingGate) -> Bool {
-        guard entry.primarySince == gate.routing.primarySince else { return false }
+        guard entry.primarySince == gate.routing.primarySince, !gate.routing.isClosed(entry.slot)
+        else { return false }
         switch gate.admit(ServingGate.Request(.slot(entry.slot), readsCopies: entry.readsCopy)) {
         case .serve, .readCopy: return true
         // Nothing is written while a handover is decided. If it is given up, the order still holds.

@@ -59,7 +59,9 @@ package final class ClientSession {
         }
         let mark = reply.count
         let route = thread.commands.routing(of: frame, for: id, in: thread.database)
-        var request = ServingGate.Request(id, frame, at: route, readsCopies: thread.readsCopies)
+        var request = ServingGate.Request(
+            id, frame, at: route, readsCopies: thread.readsCopies, in: thread.database)
+        request.author = thread.author
         // Only `EXEC` needs room.
         request.write = nil
         let isAdmitted = admit(request, thread, into: &reply) {
@@ -128,7 +130,9 @@ package final class ClientSession {
         into reply: inout ReplyWriter
     ) {
         guard let transaction else { return reply.error("ERR EXEC without MULTI") }
-        let verdict = thread.gate.admit(transaction.request(readsCopies: thread.readsCopies))
+        var request = transaction.request(readsCopies: thread.readsCopies)
+        request.author = thread.author
+        let verdict = thread.gate.admit(request)
         if case .wait(let reason) = verdict { return thread.wait(for: reason) }
         if watched.areUndecided(at: thread.gate) { return thread.wait(for: .service) }
         if verdict.dependsOnKeys { thread.dependOnKeys() }
@@ -322,6 +326,8 @@ package protocol CommandThread {
     var database: Database? { get }
     /// `READONLY`: the client reads from replicas, and knows that they may be behind.
     var readsCopies: Bool { get }
+    /// Whether the client is an ordinary one, or an import of this cluster.
+    var author: RequestAuthor { get }
     /// Set if `ASKING` came before the present command, or before its `MULTI`.
     var asking: Asking? { get }
     /// The client's part in client-side caching, for its present command.
@@ -370,6 +376,8 @@ extension CommandThread {
     package var database: Database? { gate.routing.keyspace.firstDatabase }
 
     package func select(_: Database) {}
+
+    package var author: RequestAuthor { .client }
 
     package var tracker: Tracker { Tracker() }
 

@@ -20,6 +20,11 @@ extension ServingGate {
         /// Whether it may write keys of any slot, as `FLUSHALL` does. It waits for every slot that
         /// changes hands, because it could not remove keys that the other shard has by now.
         var writesAllKeys = false
+        /// The only database that ``touchesAllKeys`` concerns; nil if there may be others.
+        var database: Database?
+        /// Whether it is a transaction with `SELECT`, whose keys may be in any database.
+        var selectsDatabase = false
+        package var author = RequestAuthor.client
         /// Whether it runs scripts, which may touch keys that it does not name.
         var hasScripts = false
         /// Whether its keys are sharded channels. Messages change no data, so they need no lease.
@@ -35,12 +40,16 @@ extension ServingGate {
         }
 
         /// A command that is executed now.
+        ///
+        /// - Parameter selected: The client's database; nil in the keyspace `slots`.
         package init(
-            _ id: CommandID, _ frame: CommandFrame, at routing: KeyRouting, readsCopies: Bool
+            _ id: CommandID, _ frame: CommandFrame, at routing: KeyRouting, readsCopies: Bool,
+            in selected: Database? = nil
         ) {
             self.init(routing, isWrite: id.isWrite, readsCopies: readsCopies)
             touchesAllKeys = !id.isKeyed && id.touchesAllKeys
             spansDatabase = !id.isKeyed && id.staysInDatabase
+            if spansDatabase { database = selected }
             writesAllKeys = touchesAllKeys && isWrite
             if isWrite { write = WriteSize(id, frame) }
         }
@@ -71,12 +80,22 @@ extension ServingGate {
             case .readCopy, .serveWithoutLease, .wait, .refuse: false
             }
         }
+
+        /// Whether closed slots decide the answer. A redirect comes first, because the owner may
+        /// know that the slot is open again. A closed slot without an owner is about to get one.
+        fileprivate var yieldsToClosure: Bool {
+            switch self {
+            case .serve, .openSlot, .readCopy, .serveWithoutLease, .refuse(.unassigned): true
+            case .wait, .refuse: false
+            }
+        }
     }
 
     /// Decides by the routing, the lease and the disk of the last refresh. It locks nothing.
     ///
-    /// The verdict is ``Verdict/serve`` if ``isClear`` holds, the slot is owned here, and a write
-    /// is below ``writeByteLimit``. The path of `GET` and `SET` tests that by itself.
+    /// The verdict is ``Verdict/serve`` if ``isClear`` holds, the slot is owned here and not
+    /// closed, and a write is below ``writeByteLimit``. The path of `GET` and `SET` tests that by
+    /// itself.
     package func admit(_ request: Request) -> Verdict {
         if request.writesAllKeys, hasPausedSlots { return .wait(.service) }
         let verdict: Verdict =
@@ -85,6 +104,9 @@ extension ServingGate {
             case .anywhere: routeWithoutSlot(request)
             case .crossSlot: .refuse(.crossSlot)
             }
+        if verdict.yieldsToClosure, let refusal = refusal(ofClosed: request) {
+            return .refuse(refusal)
+        }
         guard let write = request.write, verdict.dependsOnKeys else { return verdict }
         if isThrottled { return .wait(.links) }
         switch room(for: write) {
@@ -97,8 +119,8 @@ extension ServingGate {
     }
 
     /// Whether this node alone serves the slot now, as its primary.
-    package func serves(_ slot: HashSlot) -> Bool {
-        if case .serve = admit(Request(.slot(slot))) { true } else { false }
+    package func serves(_ slot: HashSlot, isWrite: Bool = false) -> Bool {
+        if case .serve = admit(Request(.slot(slot), isWrite: isWrite)) { true } else { false }
     }
 
     /// Whether the cluster has databases, and this node is neither their primary nor a replica.
@@ -199,6 +221,8 @@ package enum Refusal: Hashable, Sendable {
     /// In the keyspace `databases`: a spare, or a primary without a lease.
     case notPrimary
     case diskFull
+    /// An operation has closed the slot to clients.
+    case closed(by: JobID, SlotClosure.Mode, KeyspaceKind)
 }
 
 extension ReplyWriter {
@@ -215,6 +239,8 @@ extension ReplyWriter {
         case .notPrimary:
             error("READONLY This node is not an active primary; connect to the primary.")
         case .diskFull: refuseForFullDisk()
+        case .closed(let job, let mode, let keyspace):
+            error(text: Refusal.line(closedBy: job, mode, keyspace))
         }
     }
 }

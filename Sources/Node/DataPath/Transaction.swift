@@ -26,6 +26,8 @@ package struct Transaction {
     package private(set) var routing = KeyRouting.anywhere
     /// Whether a command may select another database. Only `EXEC` finds out where the keys are.
     var maySelect = false
+    /// Whether a command is `SELECT`. That of a script counts only for the script.
+    private var hasSelect = false
     /// Whether a command reads or writes keys without naming them, as `FLUSHALL` does.
     private var touchesAllKeys = false
     private var spansDatabase = false
@@ -91,6 +93,7 @@ package struct Transaction {
         request.spansDatabase = spansDatabase
         request.writesAllKeys = writesAllKeys
         request.hasScripts = hasScripts
+        request.selectsDatabase = maySelect && hasSelect
         guard hasWrites, !isAborted else { return request }
         request.write = WriteSize(byteCount: bytes.count + uncompressedByteCount, diskUse)
         return request
@@ -152,6 +155,7 @@ package struct Transaction {
         if id.isKeyed, !spec.categories.contains(.string) { searchCount += frame.count }
         if spec.categories.contains(.stream), frame.mayTrimWhileAdding { trimCount += 1 }
         if spec.isCostly { costlyCount += 1 }
+        if spec.maySelect, spec.script == nil { hasSelect = true }
         flushes = flushes || id.touchesAllKeys && id.isWrite
         if id.isWrite {
             hasWrites = true

@@ -135,12 +135,18 @@ package struct AssignmentDispatcher: Sendable {
         }
         if view.membership == .removed { clusterAfterRemoval = view.state.id }
         followArchive(view, through: ports)
-        if mayFollow(view, with: ports.foundKeys), let assignment = MemberAssignment(view) {
+        if view.condition.isAdopting, member?.replication.role == .primary(isFollowed: true) {
+            // In its next cluster, the store marks all keys as outdated. Replicas that got these
+            // effects would lose the keys too, although their shard may still need them.
+            retire(keepingReplicas: false, through: ports)
+        } else if mayFollow(view, with: ports.foundKeys), let assignment = MemberAssignment(view) {
             if assignment != member || view.state.id != lastState?.id {
                 follow(assignment, in: view, through: ports)
             }
             lastState = view.state
             clusterAfterRemoval = nil
+        } else if view.state.processes[view.selfID]?.boot == .replaced {
+            retire(keepingReplicas: true, through: ports)
         }
         let hasOtherEntries = followEntries(view)
         let hasOtherMoves = hasOtherEntries && followMoves(view)
@@ -174,6 +180,16 @@ package struct AssignmentDispatcher: Sendable {
         member = assignment
         ports.send(.follow(sent, holds ? ports.published.effects.holdAll() : nil))
         if isOtherRole || sent.removal != nil { awaitData(through: ports) }
+    }
+
+    /// Ends the role of this node before it has another one.
+    private mutating func retire(keepingReplicas: Bool, through ports: some AssignmentPorts) {
+        guard var retired = member else { return }
+        retired.isRetired = true
+        if !keepingReplicas { retired.followers = [] }
+        guard retired != member else { return }
+        member = retired
+        ports.send(.follow(retired, nil))
     }
 
     /// Nil unless the node has left a cluster, and its store is still the one that it had there.
@@ -226,6 +242,9 @@ package struct AssignmentDispatcher: Sendable {
     private func mayFollow(_ view: ClusterView, with keys: FoundKeys?) -> Bool {
         if Mutant.oldAssignmentFollowed.isPlanted { return true }
         if isBeforeRemoval(view.state) { return false }
+        // Lost nodes that return during a recovery may make a replica of a surviving primary. The
+        // forced state lets it continue its history, so its keys must stay as they are.
+        if view.condition.isFenced { return false }
         if member != nil { return true }
         guard let keys else { return false }
         // Another cluster has another log. An entry that names this process is newer than all keys.

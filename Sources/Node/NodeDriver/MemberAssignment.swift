@@ -34,6 +34,12 @@ package struct MemberAssignment: Hashable, Sendable {
     /// Whether this primary has no use for keys of any other shard. One with slots may have brought
     /// them into the cluster, with their keys.
     package var hasNoSlots = false
+    /// Whether the recovery of a quorum (DESIGN D40) or a new identity has ended this role, and the
+    /// node has no other one yet. The role may be of a log that is given up, so the node decides
+    /// nothing in it. It only reports its data to the leader, which chooses the primary anew.
+    package var isRetired = false
+    /// Whether an export needs the backlog of a primary.
+    package var isExporting = false
 
     package init(
         _ replication: ReplicationAssignment, inSync: [InSyncMember] = [],
@@ -68,6 +74,7 @@ package struct MemberAssignment: Hashable, Sendable {
             stopping = inSync.filter { granted[$0.node] != nil }
         }
         failoverPauseEnd = view.state.pause(of: .failover, at: 0)?.expiresAt ?? 0
+        isExporting = view.state.isExporting
         guard view.state.automation.hasHadSpec else { return }
         // A node that joins again replays its former roles. As a spare it would give up its keys.
         guard view.selfNode?.raftID == view.raft.selfID.rawValue else { return nil }

@@ -18,6 +18,9 @@ package protocol NodePorts {
     /// Closes the streams from and to the address, because the other end may have lost them.
     func renewStreams(to address: NodeAddress)
 
+    /// Closes all streams to other nodes, so that each begins again with a new greeting.
+    func restartStreams()
+
     /// Gives all messages since the last call to the network.
     func flush()
 

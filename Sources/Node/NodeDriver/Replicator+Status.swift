@@ -11,7 +11,7 @@ extension Replicator {
         status.formerID = store.histories?.former.last?.history.replicationID
         status.formerEnd = store.histories?.former.last?.end ?? 0
         if let histories = store.histories {
-            let oldest = histories.former.first?.history ?? histories.current
+            let oldest = histories.oldest
             status.historySince = histories.current.since
             // The history of another shard may be numbered by the log of another cluster.
             status.origin = oldest.shard == assignment.shard ? oldest.since : 0

@@ -31,6 +31,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// The store's count of copies when this member got its primary, or was last in sync.
     private var formerCopyCount = 0
     private var stalls = StallWatch()
+    /// See ``MemberAssignment/isRetired``.
+    private var isRetired = false
     /// Called when the rule changes, before the store takes a write under the new rule.
     private let release: (ReplyRule) -> Void
 
@@ -67,10 +69,12 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
         let isOtherPromise = settings.durability != self.settings.durability
         self.settings = settings
+        isRetired = asked.isRetired
         restraints = (asked.successors, asked.failoverPauseEnd)
         inSync.apply(asked.inSync)
         inSync.stopping = asked.stopping
         inSync.stallAllowance = settings.stallAllowance
+        replicator.store.keepBacklog(for: .export, asked.isExporting)
         // A new primary takes writes at once, and a former one takes none any more.
         let isPromoted = assignment.isPrimary && isOther
         if isPromoted { releaseReplies(as: assignment, again: true) }
@@ -143,7 +147,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// - Parameter isMoving: Whether a migration waits for the replicas in sync. Silent ones then
     ///   leave the set after two seconds.
     package func proposal(isMoving: Bool, at now: Instant) -> ClusterCommand? {
-        guard let assignment = replicator.assignment, assignment.isPrimary, hasPeers else {
+        guard let assignment = replicator.assignment, assignment.isPrimary, hasPeers, !isRetired
+        else {
             return nil
         }
         replicator.excuseReplicas(at: now)
@@ -278,7 +283,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     private func nextRule(as assignment: ReplicationAssignment) -> ReplyRule {
         if Mutant.promiseBroken.isPlanted { return .all }
         guard assignment.isPrimary, settings.durability == .sync else { return .all }
-        guard inSync.committed.isEmpty, settings.requiresReplicas else {
+        // A retired primary cannot take a lost replica out of the set, so it must not wait for one.
+        guard isRetired || inSync.committed.isEmpty && settings.requiresReplicas else {
             return inSync.awaited.isEmpty ? .all : .through(inSync.released)
         }
         if case .reads = rule, lacksReplicas { return rule }
@@ -304,7 +310,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         if let assignment = replicator.assignment {
             // A member that has not yet heard of the latest primary answers, too. Its report names
             // the primary that its data is from.
-            guard assignment.shard == request.shard, assignment.since <= request.primarySince
+            guard assignment.shard == request.shard,
+                assignment.since <= request.primarySince || isRetired
             else { return false }
             if Mutant.oldAssignmentFollowed.isPlanted, assignment.since != request.primarySince {
                 return false

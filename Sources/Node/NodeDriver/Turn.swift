@@ -23,11 +23,14 @@ package struct Turn: Sendable {
     /// Nil when the view has not changed.
     private let view: ClusterView?
     private let probes: [WatchedThread]
+    /// Whether the node has entered another timeline, which its streams must greet with.
+    private let changesTimeline: Bool
 
     fileprivate init(of engine: inout ClusterEngine, at now: Instant) {
         probes = engine.takeThreadProbes(at: now)
         identity = engine.peerIdentity
         actions = engine.takeActions()
+        changesTimeline = engine.state.timeline != identity.timeline
         leaseDeadline = engine.leaseDeadline
         waitDeadline = engine.waitDeadline
         nextDeadline = engine.nextDeadline
@@ -61,6 +64,7 @@ package struct Turn: Sendable {
         publishLease(through: ports)
         for (id, result) in unsent { ports.answer(id, result) }
         if !answers.isEmpty { handOver(tasks, to: ports) }
+        if changesTimeline { ports.restartStreams() }
         for thread in probes { ports.probe(thread) }
         ports.wake(at: nextDeadline)
     }
@@ -134,7 +138,8 @@ extension ClusterEngine {
                 persisted(write.token, releasing: write.messagesAfterFlush, at: now)
             case .snapshot(let snapshot, let dropThrough):
                 snapshotSaved(snapshot.point, dropThrough: dropThrough, at: now)
-            case .distrustLog, .record: break
+            case .distrustLog: break
+            case .record(let stored): recorded(stored)
             case .adopt(let stored): adopted(stored, at: now)
             }
         }

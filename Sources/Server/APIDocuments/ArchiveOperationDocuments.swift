@@ -21,6 +21,8 @@ extension ArchiveOperationDocument: OperationDetails {
     }
 
     package var picture: [String] {
+        guard let key_count, let keys_created, let keys_replaced, let keys_kept, let keys_expired
+        else { return [Self.bar(percent)] }
         let changes =
             ": \(keys_created) created, \(keys_replaced) replaced, \(keys_kept) kept, "
             + "\(keys_expired) expired"

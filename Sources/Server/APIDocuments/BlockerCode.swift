@@ -37,6 +37,12 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case locksOut = "locks_out"
     /// A token, library, function or restore point with this name already exists.
     case nameTaken = "name_taken"
+    /// The cluster has a quorum or a leader, so there is no quorum to recover.
+    case hasQuorum = "has_quorum"
+    /// A node that the request names as lost is running. Stop it, or leave it out.
+    case nodeRunning = "node_running"
+    /// A node does not respond. Start it, or name it as lost.
+    case nodeNotNamed = "node_not_named"
     /// The joining node has users of its own, which it would lose.
     case discardsUsers = "discards_users"
     /// The joining node has function libraries of its own, which it would lose.
@@ -47,6 +53,8 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case slotUnassigned = "slot_unassigned"
     /// The slot's previous owner may still be serving it. Retry shortly.
     case slotQuarantined = "slot_quarantined"
+    /// The operation in `subject` has closed the slots to clients.
+    case slotsClosed = "slots_closed"
     /// The request conflicts with the operation in `subject`.
     case conflictingOperation = "conflicting_operation"
     /// This node accepts no changes until it has joined the other cluster.
@@ -79,10 +87,15 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case notReady = "not_ready"
     /// The import source rejected a command or sent unreadable data.
     case sourceUnreadable = "source_unreadable"
-    /// The source contains data that this cluster does not support. Set `partial` to skip it.
+    /// The receiving side of an import or an export cannot store some of the data. For an import,
+    /// set `partial` to skip that data.
     case unsupportedData = "unsupported_data"
     /// The import temporarily cannot read or write some keys, and will retry.
     case importStalled = "import_stalled"
+    /// The export temporarily cannot read or write some keys, and will retry.
+    case exportStalled = "export_stalled"
+    /// The export's target rejected a command, is paused, or is this cluster.
+    case targetUnusable = "target_unusable"
     /// An archive object is missing, damaged, or encrypted with a different key.
     case damagedArchive = "damaged_archive"
     /// A node cannot access the archive. The message gives the reason.

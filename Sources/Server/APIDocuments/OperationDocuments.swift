@@ -7,13 +7,16 @@ public enum OperationKind: String, Hashable, Sendable, CaseIterable {
     case rebalance
     case drain
     case keyImport = "import"
+    case keyExport = "export"
     case keyOperation = "key_operation"
     case membership
     case plan
     case maintenance
     case backup
+    case quorumRecovery = "quorum_recovery"
     case verification
     case restore
+    case shardRecovery = "shard_recovery"
 }
 
 /// Whether an operation runs, and how it ended.
@@ -28,7 +31,8 @@ extension OperationDocument {
     /// The member of its kind; nil if it has none.
     package var details: (any OperationDetails)? {
         let members: [(any OperationDetails)?] = [
-            migration, `import`, key_operation, maintenance, archive, failover,
+            migration, `import`, export, key_operation, maintenance, archive, failover,
+            shard_recovery,
         ]
         return members.lazy.compactMap(\.self).first
     }
@@ -77,11 +81,15 @@ extension DryRunStepDocument {
         case automate
         case moveSlots = "move_slots"
         case importKeys = "import_keys"
+        case exportKeys = "export_keys"
         case visitKeys = "visit_keys"
         case updateOperation = "update_operation"
         case cancelOperation = "cancel_operation"
         case cutOver = "cut_over"
         case closeSlot = "close_slot"
+        case closeToClients = "close_to_clients"
+        case closeToWrites = "close_to_writes"
+        case reopenSlots = "reopen_slots"
         case acknowledgeFailover = "acknowledge_failover"
         case dismissFinding = "dismiss_finding"
         case transferLeadership = "transfer_leadership"
@@ -107,7 +115,9 @@ extension DryRunStepDocument {
         case deleteBackupSchedule = "delete_backup_schedule"
         case createRestorePoint = "create_restore_point"
         case deleteRestorePoint = "delete_restore_point"
+        case recoverShard = "recover_shard"
         case resetArchive = "reset_archive"
+        case recoverQuorum = "recover_quorum"
     }
 }
 

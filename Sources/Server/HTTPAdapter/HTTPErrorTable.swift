@@ -26,6 +26,10 @@ extension BlockerCode {
         case .damagedArchive: self = .damagedArchive
         case .archiveUnavailable: self = .archiveUnavailable
         case .nameTaken: self = .nameTaken
+        case .slotsClosed: self = .slotsClosed
+        case .hasQuorum: self = .hasQuorum
+        case .nodeRunning: self = .nodeRunning
+        case .nodeNotNamed: self = .nodeNotNamed
         }
     }
 }

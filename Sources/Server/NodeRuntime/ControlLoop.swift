@@ -349,6 +349,8 @@ extension ControlLoop: NodePorts {
 
     func renewStreams(to address: NodeAddress) { bus.renewStreams(to: address) }
 
+    func restartStreams() { bus.restartStreams() }
+
     func flush() { bus.flush() }
 
     func write(_ tasks: [StoreTask]) { writer?.enqueue(tasks) }

@@ -68,7 +68,8 @@ struct EventLog {
             if !learners.isEmpty { fields["learners"] = members(learners) }
             if !leaving.isEmpty { fields["leaving"] = members(leaving) }
             log.info("raft members changed", metadata: fields)
-        case .joined, .removed, .joinTakenBack, .hostsMixed, .notFormed, .routeChanged:
+        case .joined, .removed, .joinTakenBack, .hostsMixed, .notFormed, .routeChanged,
+            .recoveryPromised, .timelineChanged:
             writeMembership(event)
         case .leaseGained, .leaseEnded, .leaderMissing, .storageFull, .diskHangs, .diskWritesAgain,
             .threadStuck, .threadsRun, .secondLeaderFound, .otherLeaderWasFirst, .fsyncOverdue:
@@ -93,6 +94,14 @@ struct EventLog {
         switch event {
         case .notFormed(let reason):
             log.notice("waiting to form or join the cluster", metadata: ["reason": "\(reason)"])
+        case .recoveryPromised(let attempt):
+            log.warning(
+                "quorum recovery has begun; this node stops voting and serving until it has ended",
+                metadata: ["recovery": .number(attempt)])
+        case .timelineChanged(let number):
+            log.notice(
+                "this node follows the cluster's recovered quorum",
+                metadata: ["recovery": .number(number)])
         case .joined(let cluster):
             log.notice("joined a cluster", metadata: ["cluster_id": "\(cluster)"])
         case .removed(let cluster):

@@ -89,7 +89,8 @@ package enum RESPErrorTable {
                 + first.code.rawValue
         case .servesSlots, .hasReplicas, .lastNode, .olderRelease, .noCandidate, .noMemory,
             .noClusterSecret, .limitReached, .roleTooHigh, .locksOut, .contradictsSpec,
-            .damagedArchive, .archiveUnavailable, .nameTaken:
+            .damagedArchive, .archiveUnavailable, .hasQuorum, .nodeRunning, .nodeNotNamed,
+            .nameTaken, .slotsClosed:
             return "ERR \(blockers.map(\.message).joined(separator: "; "))"
         }
     }

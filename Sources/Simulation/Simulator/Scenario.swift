@@ -322,6 +322,9 @@ package struct Scenario: Sendable {
         Scenario("founders", "nodes form and grow their cluster by themselves") {
             .founders(&$0)
         },
+        Scenario("moved-founders", "all nodes restart at new addresses, with new founders") {
+            .movedFounders(&$0)
+        },
         Scenario("autopilot", "the planner repairs shards while nodes fail and leave") {
             .repairing(&$0)
         },
@@ -386,8 +389,14 @@ package struct Scenario: Sendable {
         Scenario("restores", "a restore undoes a mistake while nodes and the bucket fail") {
             .restoring(&$0)
         },
+        Scenario("closed-slots", "a restore keeps clients out of its slots while nodes fail") {
+            .closingSlots(&$0)
+        },
         Scenario("lost-shards", "a shard is lost for good, often while the bucket is away") {
             .losingShard(&$0)
+        },
+        Scenario("lost-quorum", "most voters are lost or cut off, and operators recover") {
+            .losingQuorum(&$0)
         },
         Scenario("databases", "one shard serves several databases while its nodes fail") {
             .databases(&$0)

@@ -45,12 +45,13 @@ struct Emberctl: ParsableCommand {
                 name: "Data",
                 subcommands: [
                     KeysCommand.self, FunctionCommand.self, ImportCommand.self,
-                    SetAsideCommand.self,
+                    ExportToCommand.self, SetAsideCommand.self,
                 ]),
             CommandGroup(
                 name: "Saving",
                 subcommands: [
                     Backup.self, Restore.self, RestorePointCommand.self, ArchiveCommand.self,
+                    RecoverCommand.self,
                 ]),
             CommandGroup(
                 name: "Access",

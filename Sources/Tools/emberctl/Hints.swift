@@ -76,6 +76,8 @@ extension BlockerDocument {
                 --sentinel-username
                 """
                 : "provide the source's credentials with --password-file and --username"
+        case .targetUnusable? where message.contains("AUTH") || message.contains("WRONGPASS"):
+            "provide the target's credentials with --password-file and --username"
         case .contradictsSpec?:
             "to allow changes that conflict with the spec, run 'emberctl spec set --shape advise'"
         case .archiveUnavailable?: "'emberctl archive status' shows the state of the archive"
@@ -138,6 +140,10 @@ extension String {
         "GET /v1/archive": "'emberctl archive status'",
         "POST /v1/archive/reset": "'emberctl archive reset'",
         "set allow_eviction": "add --allow-eviction",
+        "with writers_stopped": "with --writers-stopped",
+        "writers_stopped and verify": "--writers-stopped and --verify",
+        "writers_stopped applies": "--writers-stopped applies",
+        "set close_slots": "add --close-slots",
         "set on_conflict to keep": "add --on-conflict keep",
         "set merge and upload.keep_existing": "add --on-conflict keep or replace",
         "GET /v1/whoami": "'emberctl whoami'",

@@ -7,7 +7,7 @@ import re
 import httpx
 
 from Tests.Harness.cluster import Cluster
-from Tests.Harness.processes import wait_until
+from Tests.Harness.processes import end, wait_until
 from Tests.Harness.resp import slot_of
 from Tests.Harness.servers import Peer, with_archive, with_tls, with_token
 
@@ -21,6 +21,8 @@ QUERIES = {
     "getHotKeys": {"window": "100ms"}, "listNodeStatistics": {"include_history": True},
     "getLiveness": {"verbose": True}, "getReadiness": {"verbose": True},
 }
+# Only a cluster that has lost nodes has these to read.
+READS_OF_RECOVERIES = ("getQuorumRecovery", "getShardRecovery")
 
 
 def record(contract, directory):
@@ -29,7 +31,9 @@ def record(contract, directory):
         node = cluster.nodes[0]
         with httpx.Client(verify=node.tls, timeout=90,
                           headers={"Authorization": f"Bearer {node.token}"}) as http:
-            return Recording(contract, cluster, http).run()
+            replies = Recording(contract, cluster, http).run()
+    with Cluster(has_spec=True) as cluster, httpx.Client(timeout=90) as http:
+        return replies + Recording(contract, cluster, http).recover()
 
 
 class Recording:
@@ -49,6 +53,19 @@ class Recording:
                      self.begin_long_operations, self.log_a_script, self.read_everything,
                      self.end_long_operations, self.provoke_errors, self.reassign_a_slot):
             step()
+        return self.replies
+
+    def recover(self):
+        """Two of three nodes are lost, and with them the quorum and their shards."""
+        wait_until(lambda: self.cluster.get("/v1/raft")["failure_tolerance"] > 0, "three voters")
+        lost = self.cluster.nodes[1:]
+        end(lost)
+        names = [node.address for node in lost]
+        for path, body in (("/v1/quorum_recoveries", {"lost_node_ids": names}),
+                           ("/v1/shard_recoveries", {"shard_ids": names, "source": "empty"})):
+            self.ask("GET", f"{path}/{self.operate(path, body)['id']}")
+            self.ask("GET", path)
+        self.change("DELETE", "/v1/slots/closures")
         return self.replies
 
     def ask(self, method, path, body=None, *, node=None, status=None, **query):
@@ -96,7 +113,7 @@ class Recording:
             wait_until(lambda: self.cluster.operation(job)["phase"] == "following",
                        "the import follows the source", 60)
             self.ask("GET", f"/v1/imports/{job['id']}")
-            self.operate(f"/v1/operations/{job['id']}/cutover")
+            self.operate(f"/v1/operations/{job['id']}/cutover", {})
 
     def configure(self):
         self.change("PUT", "/v1/users/ann", {"role": "operator", "passwords": ["a long text"]})
@@ -163,7 +180,7 @@ class Recording:
     def read_everything(self):
         """The reads come from the contract, so a new one cannot be forgotten."""
         for name, operation in self.contract.operations.items():
-            if operation["method"] == "get":
+            if operation["method"] == "get" and name not in READS_OF_RECOVERIES:
                 path = re.sub(r"(\w+)/\{\w+\}", lambda match: f"{match[1]}/{self.items[match[1]]}",
                               operation["path"])
                 if path.startswith("/role/"):

@@ -42,6 +42,27 @@ import WireCodec
         }
     }
 
+    /// The last two nodes are no founders, but the quorum needs one of them.
+    @Test(arguments: [true, false])
+    func `members that have all moved find each other through the new founders`(isListed: Bool) {
+        let cluster = formed(3, replicas: 0)
+        #expect(cluster.runUntilAssigned([cluster.addNode(), cluster.addNode()]))
+        #expect(cluster.convergeVoters(5, standbys: 0))
+        for index in 0..<5 { cluster.kill(index) }
+        if isListed { cluster.settings.forming.founders = (500..<503).map { Self.founder($0) } }
+        let running = 1..<5
+        for index in running { cluster.move(index, to: "127.0.0.1", port: UInt16(7_501 + index)) }
+        let isWell = cluster.run(for: .seconds(10)) {
+            running.allSatisfy { index in
+                running.allSatisfy {
+                    cluster.state(index)?.nodes[cluster.id($0)]?.address
+                        == cluster.nodes[$0].address
+                }
+            }
+        }
+        #expect(isWell == isListed, "\(cluster.trace)")
+    }
+
     @Test func `founders of databases make one shard, and take only nodes with that keyspace`()
         throws
     {
@@ -158,7 +179,7 @@ import WireCodec
         cluster.wipe(0)
         cluster.run(for: .seconds(20))
         #expect(cluster.state(0)?.slots(servedBy: former) == slots)
-        #expect(cluster.blocker(0)?.contains("unassign the shard's slots") == true)
+        #expect(cluster.blocker(0)?.contains("run 'emberctl recover shard'") == true)
         _ = cluster.answer(1, .propose(.unassignSlots(slots, from: nil)))
         #expect(cluster.runUntilAssigned([0]), "\(cluster.trace)")
         #expect(cluster.state(0)?.nodes.count == 3)

@@ -10,6 +10,7 @@ extension VirtualCluster {
         var boot = Boot.none
         var place = BootPlace.unknown
         var level: FeatureLevel?
+        var promise: Timeline?
         var hardState = HardState()
         var snapshot: SnapshotToInstall?
         var entries: [RaftEntry<ClusterCommand>] = []
@@ -36,6 +37,7 @@ extension VirtualCluster {
             case .record(let stored):
                 place = stored.place
                 level = stored.level
+                promise = stored.promise
             case .adopt(let stored):
                 self = Disk(identity: stored.identity, boot: stored.boot, place: stored.place)
             }

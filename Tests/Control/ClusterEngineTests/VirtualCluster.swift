@@ -132,12 +132,13 @@ final class VirtualCluster {
         if index < zones.count { settings.zone = zones[index] }
         if oldNodes.contains(index) { settings.featureLevels = [.oldest] }
         ownSettings(index, &settings)
+        var stored = StoredIdentity(
+            identity: disk.identity, boot: disk.boot, place: disk.place, level: disk.level)
+        stored.promise = disk.promise
         do {
             nodes[index].engine = try ClusterEngine(
-                StoredIdentity(
-                    identity: disk.identity, boot: disk.boot, place: disk.place,
-                    level: disk.level),
-                at: nodes[index].place, address: nodes[index].address, recovered: disk.recovered,
+                stored, at: nodes[index].place, address: nodes[index].address,
+                recovered: disk.recovered,
                 hasForgotten: disk.hasLostLog, isForced: disk.isForced,
                 snapshotBytes: disk.snapshot?.bytes, settings: settings, seed: random.next(),
                 now: now,
@@ -201,7 +202,7 @@ final class VirtualCluster {
             after: disk.entries, from: disk.snapshot, of: disk.identity.cluster)
         guard let state,
             let forced = disk.recovered.forcingConfiguration(
-                of: disk.identity.raftID, withState: state.wireBytes)
+                of: disk.identity.raftID, withState: { _ in state.wireBytes })
         else { return false }
         nodes[index].disk.write(forced.write)
         nodes[index].disk.isForced = true
@@ -394,6 +395,7 @@ final class VirtualCluster {
 
         // Engines are asked themselves for their leases, views and deadlines.
         func renewStreams(to address: NodeAddress) { cluster.renewals.append((index, address)) }
+        func restartStreams() {}
         func flush() {}
         /// A node without threads: nobody is behind its engine, unless a test says so.
         var topologyInUse: TopologyVersion {

@@ -37,7 +37,7 @@ import Testing
     private func force(_ disk: MemoryDisk) throws {
         let state = try recovered(disk)
         var log = try TestLog.open(on: disk).log
-        let forced = try #require(state.forcingConfiguration(of: survivor, withState: [7]))
+        let forced = try #require(state.forcingConfiguration(of: survivor, withState: { _ in [7] }))
         #expect(forced.previous.voters == [RaftID(1), RaftID(2), RaftID(3)])
         log.append(forced.write)
         try log.flush()
@@ -82,9 +82,11 @@ import Testing
     @Test func `who is alone already, or no member, is left as it is`() throws {
         let disk = try disk()
         try force(disk)
-        #expect(try recovered(disk).forcingConfiguration(of: survivor, withState: []) == nil)
         #expect(
-            try recovered(try self.disk()).forcingConfiguration(of: RaftID(9), withState: []) == nil
+            try recovered(disk).forcingConfiguration(of: survivor, withState: { _ in [] }) == nil)
+        #expect(
+            try recovered(try self.disk()).forcingConfiguration(
+                of: RaftID(9), withState: { _ in [] }) == nil
         )
     }
 }

@@ -91,11 +91,6 @@ import WireSpecimens
             name: "main", addresses: [.init(host: "h", port: 26_379)], usesTLS: true)
         let request = ImportRequest(from: .sentinels(sentinels), by: peer.node, boot: 1)
         #expect(try ImportRequest(wireBytes: request.wireBytes) == request)
-        var access = ImportAccess(
-            of: JobID(high: 1, low: 2), username: nil, password: nil, nodes: [])
-        access.sentinelUsername = "user"
-        access.sentinelPassword = "secret"
-        #expect(try ImportAccess(wireBytes: access.wireBytes) == access)
     }
 
     @Test func `a snapshot below the oldest level is refused, and says why`() throws {

@@ -21,7 +21,26 @@ extension Draw {
             )
         }
         return changes.map { .archive($0) } + steps.map { .steerArchiveJob(jobID(), $0) }
-            + jobs.map { .createJob($0) }
+            + jobs.map { .createJob($0) } + shardRecoveryCommands()
+    }
+
+    private mutating func shardRecoveryCommands() -> [ClusterCommand] {
+        var receiver = ShardRecoveryRequest.Receiver(shardID(), of: fewSlots())
+        receiver.replicas = list(0...2) { $0.node() }
+        var part = ShardRecoveryRequest.Part(of: shardID(), after: counter(), at: time())
+        part.nodes = list(0...2) { $0.node() }
+        part.slots = fewSlots()
+        part.receivers = [receiver]
+        part.time = optional { $0.time() }
+        part.replacesKeys = bool()
+        let source = ShardRecoveryRequest.Source.allCases[int(0...2)]
+        let kind = Job.Kind.shardRecovery(ShardRecoveryRequest([part], from: source))
+        return [
+            .createJob(Job(id: jobID(), kind: kind, createdAt: 1, createdBy: "test")),
+            .steerShardRecovery(jobID(), .assign),
+            .steerShardRecovery(
+                jobID(), .restore(RestoreRequest(reading()), as: jobID(), at: time())),
+        ]
     }
 
     mutating func addArchive(to state: inout ClusterState) {
@@ -54,7 +73,9 @@ extension Draw {
         var restore = RestoreRequest(reading())
         restore.pattern = optional { $0.bytes(0...9) }
         restore.onConflict = RestoreRequest.Conflict.allCases[int(0...2)]
+        restore.closesSlots = bool()
         restore.takesUsers = bool()
+        restore.isClusterRecovery = restore.takesUsers
         restore.takesFunctions = bool()
         restore.takesSettings = bool()
         return [.backup(backup), .verify(reading()), .restore(restore)]

@@ -11,7 +11,12 @@ extension Draw {
             node: node(), cluster: clusterID(), boot: boot(), address: address(),
             level: level().number)
         identity.restartWait = .milliseconds(int(0...PeerIdentity.restartWaitLimit))
+        identity.timeline = timeline()
         return identity
+    }
+
+    mutating func timeline() -> Timeline {
+        bool() ? .original : Timeline(after: .original, replacing: [], id: counter())
     }
 
     package mutating func introduction() -> Introduction {
@@ -42,7 +47,6 @@ extension Draw {
             ("topology", .topology(topologyRequest())), ("twin", .findClone(of: node(), boot())),
             ("report", .report), ("health", .health(healthReport())),
             ("formation", .formation(formationStatus(), joining: optional { $0.clusterID() })),
-            ("share import", .shareImport(importAccess())), ("find import", .findImport(jobID())),
             ("settle", .quiesce(quiesceRequest(), Term(3))),
             ("resume", .resume(shardID(), Term(3))),
             ("inquire moves", .query(.moves)), ("inquire room", .query(.room)),

@@ -163,6 +163,7 @@ extension Draw {
             return .migration(plan)
         }
         if int(0...3) == 0 { return .keyImport(importRequest()) }
+        if int(0...5) == 0 { return .keyExport(exportRequest()) }
         if int(0...2) == 0 {
             var request = FailoverRequest(
                 shard: shardID(), successor: optional { $0.node() },
@@ -274,10 +275,11 @@ extension Draw {
                     rateLimit: optional { $0.counter() }, priority: optional { $0.int(0...9) },
                     isPaused: optional { $0.bool() }, cutOver: optional { $0.cutOver() },
                     dueTime: optional { $0.time() })),
-            .countKeys(jobID(), Int(counter() >> 2)), .openSlot(job()),
-            .steerImport(jobID(), runner: node(), Boot(rawValue: counter()), importStep()),
+            .openSlot(job()),
+            .changeClosure(ClosureChange(.confirm(jobID(), revision: counter()))),
+            .changeClosure(ClosureChange(.reopen(fewSlots(), seen: counter()))),
         ]
-            + keyJobCommands()
+            + keyJobCommands() + copyCommands()
             + [.moved(sourceSince: counter()), .returned(sourceSince: 1), .sourceLost, .targetLost]
             .map { .closeSlot(SlotClosing(slot(), opening: counter(), $0, at: time())) }
     }
@@ -286,6 +288,13 @@ extension Draw {
         Outage(
             of: shardID(), primarySince: counter(), bool() ? .unserved : .diskFull,
             noticedAt: time())
+    }
+
+    private mutating func closure() -> SlotClosure {
+        var closure = SlotClosure(
+            SlotSet(slot()), to: bool() ? .all : .writes, by: jobID(), at: counter())
+        closure.isInForce = bool()
+        return closure
     }
 
     private mutating func openSlot() -> OpenSlot {
@@ -458,6 +467,7 @@ extension Draw {
         }
         if bool() { state.failoverEstimates = OrderedTable([estimate()]) }
         if bool() { state.openSlots = OrderedTable([openSlot()]) }
+        if bool() { state.closures = OrderedTable([closure()]) }
         if bool() { addAccess(to: &state) }
         if bool() { state.functions = functionTable() }
         if bool() { state.audit.changes = OrderedTable([auditRecord()]) }
@@ -465,6 +475,7 @@ extension Draw {
         if bool() { state.receipts = OrderedTable([receipt()]) }
         if bool() { state.formation = formation() }
         if bool() { state.jobRecords.keyJobs = OrderedTable([keyJobRecord()]) }
+        if bool() { state.jobRecords.copies = OrderedTable([copyRecord()]) }
         if bool() { state.outages = OrderedTable([outage()]) }
         if bool() { state.impairments = OrderedTable([impairment()]) }
         if bool() { state.clockSkews = OrderedTable([clockSkew()]) }

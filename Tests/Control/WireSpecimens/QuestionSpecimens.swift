@@ -3,6 +3,7 @@ import ClusterEngine
 package import ClusterService
 import EmberCluster
 import Keyspace
+import RaftConsensus
 import WireCodec
 
 // What the service of one node asks another: every kind of question and answer.
@@ -32,7 +33,8 @@ extension Draw {
             .archive(.pause(counter())), .archive(.mark(counter())),
             .archive(.preview(RestoreRequest(reading))), .archive(.suspect("a/b")),
             .archive(.damage),
-            .usageHistory, .latency,
+            .usageHistory, .latency, .recovery(.survey), .recovery(.promise(timeline())),
+            .recovery(.force(timeline(), .audit([]))),
         ]
     }
 
@@ -53,8 +55,20 @@ extension Draw {
             .importStatus(importStatus()), .archive(.done), .archive(.run(nil, trouble: text())),
             .archive(.counts(fewSlots(), ArchiveCounts())), .archive(.failed(error())),
             .usageHistory([UsageSample(ageMilliseconds: amount(), usage: nodeUsage())]),
-            .latency(nodeLatency()),
+            .latency(nodeLatency()), .recovery(survivorReport()),
         ]
+    }
+
+    private mutating func survivorReport() -> SurvivorReport {
+        var report = SurvivorReport(
+            of: optional { RaftID($0.counter()) },
+            last: LogPosition(index: LogIndex(counter()), term: Term(counter())),
+            configuration: RaftConfiguration(voters: [RaftID(1)]), nodes: list(0...3) { $0.node() })
+        report.boot = boot()
+        report.hearsLeader = bool()
+        report.promise = optional { $0.timeline() }
+        report.isPromiseDurable = bool()
+        return report
     }
 
     private mutating func slowCommand() -> SlowCommand {

@@ -120,6 +120,7 @@ extension Draw {
         replica.replicaOf = shardID()
         return [
             job(of: .join(replica)),
+            job(of: .quorumRecovery(QuorumRecoveryRequest(lostNodes: list(0...3) { $0.node() }))),
             job(of: .membership(change)), job(of: .plan(PlanRequest(specRevision: counter()))),
             step,
         ]

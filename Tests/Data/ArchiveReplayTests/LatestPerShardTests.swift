@@ -56,6 +56,29 @@ import Testing
         #expect(try await restore().strings["b"] == "1")
     }
 
+    @Test func `shards with missing segments each end before their own damage`() async throws {
+        for _ in 0..<9 {
+            cluster.run("INCR a", "INCR b")
+            cluster.tick()
+            for shard in 0...1 { try await cluster.writeSegments(of: shard) }
+        }
+        try await cluster.archive()
+        for (shard, lostCount) in [(0, 2), (1, 6)] {
+            let names = cluster.segments.filter { $0.contains("\(cluster.log.shards[shard])") }
+            cluster.objects[names[names.count - lostCount]] = nil
+        }
+        var catalog = cluster.catalog
+        let scrubber = Scrubber(at: cluster.location, catalog.names)
+        try await scrubber.check(catalog)
+        catalog.apply(scrubber.report)
+        let end = try #require(catalog.window.last?.end)
+        let common = try #require(try await cluster.location.reading(at: end, in: catalog))
+        let reading = try await cluster.location.latestPerShard(after: common, in: catalog)
+        let reader = try await ArchiveReader(
+            reading, in: cluster.catalog, at: cluster.location, ArchiveReader.Settings(), seed: 5)
+        #expect(cluster.strings(in: try await reader.keys(of: usedSlots)) == ["a": "4", "b": "8"])
+    }
+
     @Test func `a shard that has lost its keys ends before that loss`() async throws {
         cluster.failOver(0, keeping: nil)
         cluster.tick()

@@ -24,6 +24,16 @@ import WireCodec
         #expect(try saved.wasProtected() == isRestricted)
     }
 
+    @Test func `a sharded cluster takes one of the numbered databases only if it is named`() throws
+    {
+        var policy = RestorePolicy()
+        #expect(throws: ClusterError.self) { try policy.mapping(from: .databases, to: .slots) }
+        #expect(try policy.mapping(from: .databases, to: .databases).database == nil)
+        #expect(try policy.mapping(from: .slots, to: .databases).database == .zero)
+        policy.database = .zero
+        #expect(try policy.mapping(from: .databases, to: .slots).database == .zero)
+    }
+
     @Test func `a filter turns the default off, and an option overrides it`() {
         func parts(_ change: (inout RestorePolicy) -> Void) -> [RestoredPart] {
             var policy = RestorePolicy()

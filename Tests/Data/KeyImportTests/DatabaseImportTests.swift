@@ -9,26 +9,19 @@ import Testing
     private func following(
         databaseCount: Int? = 4, merges: Bool = false, isWatched: Bool = false
     ) throws -> ImportWorld {
-        let world = ImportWorld(
-            seed: 1, merges: merges, databaseCount: databaseCount, isWatched: isWatched)
-        world.faults = 0
-        try world.run(until: { world.progress.phase == .following })
-        world.run(steps: 400)
-        return world
+        try .following(.init(databaseCount: databaseCount, merges: merges, isWatched: isWatched))
     }
 
     private func expectEqualKeys(_ world: ImportWorld) throws {
         try world.cutOver()
-        #expect(world.cluster == world.source)
-        #expect(world.restarts == 0)
+        #expect(world.node.restarts.isEmpty)
     }
 
     @Test(arguments: 4...5 as ClosedRange<UInt64>)
     func `whatever crosses databases, each has its keys in the end`(seed: UInt64) throws {
-        let world = ImportWorld(seed: seed, databaseCount: 4, isWatched: seed > 4)
+        let world = ImportWorld(seed: seed, .init(databaseCount: 4, isWatched: seed > 4))
         var random = SplitMix64(seed: seed)
         for database in 1..<4 { world.model.execute("SET {0}0 \(database)", in: database) }
-        world.faults = Int(seed % 2)
         for round in 0..<80 {
             let key = "{0}\(random.next() % 12)"
             let other = random.next() % 4
@@ -39,44 +32,44 @@ import Testing
             ]
             let command = commands[round == 30 ? 7 : Int(random.next() % (round % 3 == 0 ? 8 : 7))]
             world.model.execute(command, in: Int(random.next() % 4))
-            if round % 20 == 10 { world.move() }
+            if round % 20 == 10 { world.moveSlots() }
+            if seed % 2 == 1, round % 4 == 3 { world.inject(.droppedConnection) }
             if round % 25 == 24 { world.changeStandAloneSource() }
-            world.run(steps: round % 4 * 20)
+            world.run(steps: round % 4 * 10)
         }
         let shard = world.model.shards[0]
-        if shard.replicated != nil { world.model.promoteReplica(of: shard) }
+        if shard.replicated != nil { world.model.promoteReplica(of: shard, downtime: 0) }
         try world.cutOver()
-        #expect(world.cluster == world.source, "seed \(seed)")
     }
 
-    @Test(arguments: [1, 3, 5, 8])
+    @Test(arguments: 1...4)
     func `a value that was read before FLUSHDB does not stay`(steps: Int) throws {
         let world = try following()
         for key in 0..<9 { world.model.execute("SET {0}\(key) old", in: 2) }
-        world.run(steps: steps * 2)
+        world.run(steps: steps)
         world.model.execute("FLUSHDB", in: 2)
         try expectEqualKeys(world)
     }
 
     @Test func `a refused SELECT puts no key into another database`() throws {
         let world = try following()
-        world.selectRefusals = 2
+        world.own.selectRefusals = 2
         world.model.execute("SET {0}1 other", in: 3)
         try world.run(until: { world.cluster["3/{0}1"] != nil })
-        #expect(world.cluster["{0}1"] == "first" && world.selectRefusals == 0)
+        #expect(world.cluster["{0}1"] == "first" && world.own.selectRefusals == 0)
     }
 
     @Test func `a promoted replica has keys that a scan of its primary has missed`() throws {
         let world = try following(isWatched: true)
         let shard = world.model.shards[0]
         world.model.execute("SWAPDB 0 1", in: 0)
-        shard.replicated = (shard.keys, shard.commands.count)
+        shard.stopReplicating()
         world.model.execute("FLUSHDB", in: 1)
-        world.run(steps: 1_500)
+        world.run(steps: 300)
         #expect(world.cluster.isEmpty)
         world.model.promoteReplica(of: shard)
+        try world.run(until: { world.cluster["1/{0}1"] == "first" })
         try expectEqualKeys(world)
-        #expect(world.cluster["1/{0}1"] == "first")
     }
 
     @Test(arguments: [nil, 4])
@@ -84,45 +77,42 @@ import Testing
         let world = try following(databaseCount: count, isWatched: true)
         let shard = world.model.shards[0]
         world.model.set("{0}1", to: "replicated")
-        shard.replicated = (shard.keys, shard.commands.count)
+        shard.stopReplicating()
         world.model.set("{0}1", to: "lost")
         world.run(steps: 600)
         #expect(world.cluster["{0}1"] == "lost")
         world.model.promoteReplica(of: shard)
         // No report has named this address.
-        shard.port += 10
+        shard.primary.port += 10
         try expectEqualKeys(world)
     }
 
-    @Test func `a cut-over holds back every replica that a sentinel could promote`() throws {
+    @Test func `a cutover holds back every replica that a sentinel could promote`() throws {
         let world = try following(isWatched: true)
+        let listed = ModelServer(port: 90)
         // The sentinel also lists the import, with port 0.
-        world.watchedReplicas = [90: "slave", 91: "s_down,slave", 0: "slave"]
-        for port in [world.model.shards[0].port + 1, 90] {
-            world.silentPort = port
-            #expect(world.finish(sparing: nil)?.contains("s:\(port) is not responding") == true)
-            world.silentPort = nil
-            #expect(
-                world.finish(sparing: port) == """
-                    the source has a new replica, s:\(port), on which \
-                    writes have not been paused
-                    """)
+        world.model.watchedReplicas = [
+            (listed, "slave"), (ModelServer(port: 91), "s_down,slave"),
+            (ModelServer(port: 0), "slave"),
+        ]
+        for port in [world.model.shards[0].replica.port, 90] {
+            world.model.silentPort = port
+            try world.attemptCutover()
+            #expect(world.blocker.contains("s:\(port) is not responding"))
         }
-        world.silentPort = 91
+        world.model.silentPort = 91
         try expectEqualKeys(world)
+        #expect(listed.pausedUntil > world.time + 500_000)
     }
 
-    @Test func `a replica with priority 0 need not answer for a cut-over`() throws {
+    @Test(arguments: [false, true])
+    func `a replica with priority 0 need not answer for a cutover`(isSilent: Bool) throws {
         let world = try following(isWatched: true)
-        let linked = world.model.shards[0].port + 1
-        world.watchedReplicas = [linked: "slave,never"]
-        #expect(
-            world.finish(sparing: linked) == """
-                the source has a new replica, s:\(linked), on which \
-                writes have not been paused
-                """)
-        world.silentPort = linked
+        let linked = world.model.shards[0].replica
+        world.model.watchedReplicas = [(linked, "slave,never")]
+        if isSilent { world.model.silentPort = linked.port }
         try expectEqualKeys(world)
+        #expect((linked.pausedUntil == 0) == isSilent)
     }
 
     @Test func `a priority of 0 counts only if all sentinels that answer list it`() throws {
@@ -134,46 +124,41 @@ import Testing
         #expect(topology.candidates.map(\.port) == [3])
     }
 
-    @Test(arguments: 1...2 as ClosedRange<UInt64>)
-    func `a Redis Cluster that reshards goes into database 0`(seed: UInt64) throws {
-        let world = ImportWorld(seed: seed, shards: 3, databaseCount: 4)
-        world.faults = 0
-        for round in 0..<30 {
-            world.changeSource()
-            world.run(steps: 10, isWriting: true)
-            world.run(steps: round % 4 * 30)
-        }
-        for shard in world.model.shards where shard.replicated != nil {
-            world.model.promoteReplica(of: shard)
-        }
-        try world.cutOver()
-        #expect(world.cluster == world.source, "seed \(seed)")
-    }
-
     @Test(arguments: ["MOVE {0}1 3", "SWAPDB 3 0"])
     func `a database beyond the setting ends the import`(command: String) throws {
         let world = try following(databaseCount: 3)
         world.model.execute(command, in: 0)
-        try world.run(until: { world.end != nil })
-        #expect(world.end == .failed(.lacksDatabase(3)))
+        try world.run(until: { world.job.status.isEnded })
+        #expect(world.job.status == .failed(.unsupported("\(ImportError.lacksDatabase(3))")))
     }
 
     @Test func `a merge ends at FLUSHDB, and keeps the other keys`() throws {
         let world = try following(merges: true)
         world.model.execute("FLUSHDB", in: 0)
-        try world.run(until: { world.end != nil })
-        #expect(world.end == .anew("a database on the source was flushed or swapped"))
+        try world.run(until: { world.job.status.isEnded })
+        #expect(world.failure.contains("a database on the source was flushed or swapped"))
         #expect(world.cluster["{0}other"] == "kept")
     }
 
     @Test func `a plan says how far to raise the setting`() throws {
-        let routes = ImportRoutes(try oneNode(.databases))
+        let state = try oneNode(.databases)
+        let node = try #require(state.nodes.first?.id)
         var survey = ImportSurvey(sources: [])
         for number in [17, 40, 2_000] { survey.leftOut.note(LeftOut(.database(number))) }
         survey.check(
-            ImportRequest(from: .file("f"), by: routes.nodes[0].id, boot: 1), routes, .init())
+            ImportRequest(from: .file("f"), by: node, boot: 1), ImportRoutes(state), .init())
         #expect(survey.blockers == [.leavesOut(LeftOut(.database(2_000))), .lacksDatabase(40)])
         #expect("\(survey.blockers[1])".contains("emberctl config set databases=41"))
+    }
+
+    @Test(arguments: [(1, 1, true), (1, 2, true), (1, 3, false), (2, 3, true), (2, 5, false)])
+    func `half of the sentinels must answer`(answering: Int, of count: Int, suffices: Bool) throws {
+        var topology = SourceTopology(sentinelCount: count)
+        let report = try SentinelReport(naming: 1, epoch: 1)
+        topology.update(sentinels: Array(repeating: report, count: answering))
+        #expect((topology.doubtAboutPrimary == nil) == suffices)
+        // Copying may go on.
+        #expect(topology.blocker == nil)
     }
 
     @Test func `the newest configuration of the sentinels counts`() throws {
@@ -202,9 +187,9 @@ extension ImportWorld {
     fileprivate func changeStandAloneSource() {
         let shard = model.shards[0]
         if shard.replicated == nil {
-            shard.replicated = (shard.keys, shard.commands.count)
+            shard.stopReplicating()
         } else {
-            model.promoteReplica(of: shard)
+            model.promoteReplica(of: shard, downtime: 0)
         }
     }
 }

@@ -23,7 +23,7 @@ import Testing
         sample.add(0xFB, [0x81, 0x7F] + [UInt8](repeating: 0xFF, count: 7) + [0])
         for _ in 0..<3 { sample.add(0xFB, [0x81, 0, 0, 1, 0, 0, 0, 0, 0, 0]) }
         let (progress, end) = try read(sample.file)
-        #expect(end == .end(.finished))
+        #expect(end == nil)
         #expect(progress.totalKeyCount == RDBStream.keyCountLimit)
     }
 
@@ -46,7 +46,7 @@ import Testing
     @Test(arguments: ["$5", "$EOF:mark"])
     func `a snapshot must end as the source has announced`(head: String) {
         let stream = SourceStream()
-        _ = stream.greeting(nil)
+        _ = stream.greeting(nil, at: .zero)
         stream.receive(Array("+OK\r\n+FULLRESYNC h 1\r\n\(head)\r\n".utf8))
         stream.receive(RDBSample().file + Array("*1\r\n".utf8))
         #expect(throws: ImportError.rdb(.damaged(offset: RDBSample().file.count))) {

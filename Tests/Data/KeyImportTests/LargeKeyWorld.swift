@@ -102,10 +102,11 @@ final class LargeKeyWorld {
     func cutOver() throws {
         for _ in 0..<200 where end == nil {
             carryOut(session.observe([try report()], since: now.instant, at: now))
-            _ = session.finish(paused: [Self.address], since: now.instant)
+            if session.cutOverBlocker() == nil, !session.isDraining { session.drain() }
             run(steps: 30)
+            if session.isDrained { return }
         }
-        try #require(end == .finished, "\(session.progress)")
+        try #require(session.isDrained, "\(session.progress), \(end as Any)")
     }
 
     private var now: ImportTime {
@@ -150,6 +151,7 @@ final class LargeKeyWorld {
     private func take(_ words: [[UInt8]], size: Int) -> [UInt8] {
         let name = String(decoding: words[0], as: UTF8.self)
         largestRequest = max(largestRequest, size)
+        if name == "WAIT" || name == "DBSIZE" { return Array(":0\r\n".utf8) }
         if name == "MULTI" { queued = [] }
         if name == "CLIENT" || name == "MULTI" { return Array("+OK\r\n".utf8) }
         if name == "EXEC", let unit = queued.take() {

@@ -133,6 +133,44 @@ import Testing
         expect(.unknownRecord(26, offset: valkey.count), valkey + [26])
     }
 
+    @Test(arguments: ["REDIS0015", "VALKEY081"])
+    func `the newest versions are read`(header: String) throws {
+        var sample = RDBSample(header)
+        sample.add(0xF5, sample.string("library"))
+        sample.addKey("k", sample.string("1"))
+        let items = try items(in: sample.file, pieces: [])
+        #expect(items.first == .library(Array("library".utf8)))
+        #expect(items.compactMap(\.key).map(\.text) == ["1"])
+    }
+
+    @Test func `new types are refused by name, and each version keeps its own numbers`() {
+        func expect(_ error: RDBError, _ header: String, _ code: UInt8) {
+            #expect(throws: error) { try items(in: RDBSample(header).bytes + [code], pieces: []) }
+        }
+        let start = RDBSample().bytes.count
+        for code: UInt8 in [29, 30, 31, 32, 0xF2] {
+            expect(.unreadableType(.templateHash), "REDIS0015", code)
+            expect(.unknownRecord(code, offset: start), "REDIS0014", code)
+            expect(.unknownRecord(code, offset: start), "VALKEY081", code)
+        }
+        // Redis has hashes with expiring fields at 23 to 25.
+        expect(.unreadableType(.pathHash), "VALKEY081", 23)
+        expect(.unknownRecord(24, offset: start), "VALKEY081", 24)
+        expect(.unknownVersion(16), "REDIS0016", 0)
+        expect(.unknownVersion(82), "VALKEY082", 0)
+    }
+
+    @Test func `a dump of a new type is left out under its name`() {
+        func name(_ code: UInt8, _ version: UInt16) -> String? {
+            var payload = [code, 0]
+            ValuePayload.seal(&payload, version)
+            return ImportedKey([1], payload: payload).leftOut?.description
+        }
+        #expect(name(29, 15) == "keys of type template hash (Redis 8.10)")
+        #expect(name(23, 81) == "keys of type path hash (Valkey 9.2)")
+        #expect(name(23, 15) == nil)
+    }
+
     @Test func `arrays, vector sets and metadata of Redis 8.8 are skipped, and streams are not`()
         throws
     {

@@ -52,7 +52,7 @@ import Testing
 
     @Test func `a source that asks for the offset gets it at once`() throws {
         let stream = SourceStream()
-        _ = stream.greeting(nil)
+        _ = stream.greeting(nil, at: .zero)
         let file = RDBSample().file
         let question = request("REPLCONF", "GETACK", "*")
         stream.receive(Array("+OK\r\n+FULLRESYNC h 5\r\n$\(file.count)\r\n".utf8) + file)

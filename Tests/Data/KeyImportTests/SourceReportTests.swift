@@ -47,7 +47,7 @@ import Testing
         var topology = SourceTopology(seeds: [address(1)])
         topology.update([try report(1, "role:master", nodes: own + lost)])
         #expect(topology.primaryReports == nil)
-        #expect(topology.blocker?.contains("slot 100 in the source cluster has no address") == true)
+        #expect(topology.blocker?.contains("slot 100 in the Redis Cluster has no address") == true)
         topology.update([try report(1, "role:master", nodes: own + " 100-16383" + lost)])
         #expect(topology.primaryReports?.count == 1)
     }
@@ -94,10 +94,6 @@ import Testing
         detached.update([first, promoted])
         #expect(detached.isPrimary(address(1)))
 
-        var resumed = SourceTopology(seeds: topology.addresses, history: topology.history)
-        resumed.update([promoted])
-        #expect(resumed.isPrimary(address(2)))
-
         topology.update([promoted])
         #expect(topology.isPrimary(address(2)) && topology.secondPrimary == nil)
         topology.update([promoted, try report(1, "role:master master_replid:c")])
@@ -114,8 +110,11 @@ import Testing
         #expect(throws: ImportError.busy("h:1 is loading its dataset")) {
             try report(1, "loading:1")
         }
-        for kind in ["redis_version:6.0.9", "ember_version:0.7.0", "redis_mode:sentinel"] {
-            #expect(throws: ImportError.self) { try report(1, kind) }
+        #expect(throws: ImportError.self) { try report(1, "redis_mode:sentinel") }
+        #expect(found.refusalAsSource == nil)
+        let ember = "ember_version:0.7.0 run_id:\(NodeID(high: 1, middle: 0, low: 0))"
+        for kind in ["redis_version:6.0.9", ember] {
+            #expect(try report(1, kind).refusalAsSource != nil)
         }
     }
 
@@ -131,11 +130,13 @@ import Testing
     }
 
     @Test func `a dry run compares the keys with the request and with the room`() throws {
-        let routes = ImportRoutes(try oneNode())
+        let state = try oneNode()
+        let routes = ImportRoutes(state)
+        let node = try #require(state.nodes.first?.id)
         func blockers(_ survey: ImportSurvey, lenient: Bool) -> [ImportError] {
             var survey = survey
             let request = ImportRequest(
-                from: .file("f"), by: routes.nodes[0].id, boot: 1, merges: lenient,
+                from: .file("f"), by: node, boot: 1, merges: lenient,
                 isPartial: lenient)
             let info = "maxmemory:5000\r\nused_memory:1000\r\n"
             survey.targets = [ImportTarget(address(1), keyCount: 7, info: info)]

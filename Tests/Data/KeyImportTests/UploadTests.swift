@@ -18,9 +18,11 @@ import Testing
         static let now: Int64 = 1_000_000
 
         init(
-            _ upload: ImportUpload, merges: Bool = false, mayEvict: Bool = false, replicas: Int = 0
+            _ upload: ImportUpload, merges: Bool = false, isPartial: Bool = false,
+            mayEvict: Bool = false, replicas: Int = 0
         ) throws {
-            session = ImportSession(of: upload, merges: merges, mayEvict: mayEvict)
+            session = ImportSession(
+                of: upload, merges: merges, isPartial: isPartial, mayEvict: mayEvict)
             session.follow(ImportRoutes(try Self.cluster(replicas: replicas)))
             tick()
             take(session.opened(try #require(target), at: clock))
@@ -118,6 +120,20 @@ import Testing
         return upload
     }
 
+    @Test(arguments: [false, true])
+    func `only a partial upload skips the keys of another database`(isPartial: Bool) throws {
+        var sample = RDBSample()
+        sample.add(0xFE, [3])
+        sample.addKey("other", sample.string("1"))
+        let files = sample.file + Self.file(("a", nil))
+        let request = ImportUpload(name: "u", byteCount: files.count, keyCount: 1)
+        let upload = try Conversation(request, isPartial: isPartial)
+        try upload.upload(files)
+        #expect(upload.commands() == (isPartial ? ["RESTORE a"] : []))
+        #expect((upload.end == nil) == isPartial)
+        #expect(upload.session.progress.leftOut.map(\.kind) == (isPartial ? [.database(3)] : []))
+    }
+
     @Test func `files may be cut anywhere, and expired keys are counted`() throws {
         let upload = try Conversation(Self.upload())
         for byte in Self.files { try upload.upload([byte]) }
@@ -160,8 +176,8 @@ import Testing
 
     @Test func `new routes need new confirmations`() throws {
         let upload = try written()
-        try upload.answer(":0", ":2")
         upload.session.follow(ImportRoutes(try Conversation.cluster(replicas: 1)))
+        try upload.answer(":0", ":2")
         upload.tick()
         #expect(upload.end == nil)
         #expect(upload.commands() == ["WAIT 1", "DBSIZE"])

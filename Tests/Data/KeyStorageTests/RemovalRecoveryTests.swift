@@ -30,13 +30,21 @@ import Testing
         func show(_ view: ClusterView) {}
     }
 
-    private static func viewOfFounder() -> ClusterView {
+    private static func viewOfFounder(hasReplica: Bool = false) -> ClusterView {
         var state = ClusterState(id: founded)
-        _ = state.apply(.form(founder: node, address: .none), at: 1)
+        _ = state.apply(.found(founder: node, address: .none, at: .highest), at: 1)
         let slots = SlotAssignment(shard: state.nodes[node]!.shard, slots: .all)
         _ = state.apply(.assignSlots([slots]), at: 2)
         let process = NodeProcess(id: node, boot: 1, place: .unknown)
         _ = state.apply(.admitProcess(process, after: .none), at: 3)
+        if hasReplica {
+            let replica = NodeID(high: 2, middle: 0, low: 0)
+            let address = NodeAddress(host: "h", respPort: 2, httpPort: 2, busPort: 2)
+            let admission = NodeAdmission(id: replica, address: address, slots: SlotSet(), nonce: 1)
+            _ = state.apply(.admitNode(admission), at: 4)
+            _ = state.apply(.arriveNode(replica, nonce: 1), at: 5)
+            _ = state.apply(.replicate(replica, slots.shard, expecting: nil), at: 6)
+        }
         let raft = RaftView(
             selfID: RaftID(1), role: .leader, term: Term(1), leader: RaftID(1), commit: LogIndex(3),
             applied: LogIndex(3), lastIndex: LogIndex(3), snapshotIndex: .zero, isJoint: false,
@@ -84,6 +92,20 @@ import Testing
 
     @Test func `a log that may have lost newer keys is no evidence of a removal`() throws {
         #expect(try !findsRemoval(after: Self.former, Self.founded, losesCheckpoint: true))
+    }
+
+    @Test func `a removed primary ends the links to its replicas before it changes its cluster`() {
+        let ports = Ports()
+        ports.foundKeys = FoundKeys()
+        var dispatcher = AssignmentDispatcher()
+        var view = Self.viewOfFounder(hasReplica: true)
+        dispatcher.publish(view, through: ports)
+        #expect(ports.assignment?.replication.role == .primary(isFollowed: true))
+        #expect(ports.assignment?.followers == nil)
+        view.condition.isFenced = true
+        view.condition.isAdopting = true
+        dispatcher.publish(view, through: ports)
+        #expect(ports.assignment?.followers == [])
     }
 
     @Test func `keys of the new cluster stay`() throws {

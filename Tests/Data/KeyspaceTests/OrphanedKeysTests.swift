@@ -101,6 +101,17 @@ import Testing
             apply(.failOver(failover))
         }
 
+        func recoverQuorum(losing lost: NodeID) {
+            index += 1_000
+            state.assumeLostEntries(before: index, on: [lost])
+            let job = Job(
+                id: JobID(high: index, low: 0),
+                kind: .quorumRecovery(QuorumRecoveryRequest(lostNodes: [lost])), createdAt: 0,
+                createdBy: "test")
+            apply(.createJob(job))
+            apply(.endJob(job.id, .succeeded, at: 0))
+        }
+
         func close(_ outcome: SlotClosing.Outcome) {
             let opening = state.openSlots[slot]!.opening
             apply(.closeSlot(SlotClosing(slot, opening: opening, outcome, at: 0)))
@@ -228,6 +239,34 @@ import Testing
         node.write()
         node.move(from: node.own, to: node.other, as: status)
         node.expectDropped()
+    }
+
+    @Test func `the keys of a move that only the lost nodes have finished are saved`() {
+        let node = Primary(isOwner: false)
+        node.apply(.createJob(node.migration(from: node.other, to: node.own)))
+        #expect(node.store.keyspace.beginArrival(in: SlotSet(Self.slot)))
+        node.write()
+        #expect(node.store.keyspace.endArrival(in: SlotSet(Self.slot), as: node.index + 1))
+        node.recoverQuorum(losing: Self.nodes[0])
+        node.expectKeptUntilSaved()
+    }
+
+    @Test func `keys that have moved after a recovery of the quorum are not saved`() {
+        let node = Primary(isOwner: true)
+        node.write()
+        node.recoverQuorum(losing: Self.nodes[0])
+        node.move(from: node.own, to: node.other)
+        node.expectDropped()
+    }
+
+    @Test(arguments: [false, true])
+    func `no slots move to a lost primary before it is chosen again`(isTargetLost: Bool) {
+        let node = Primary(isOwner: true)
+        let job = node.migration(from: node.own, to: node.other)
+        let pause = node.pause(for: job, from: node.own, to: node.other)
+        node.recoverQuorum(losing: Self.nodes[isTargetLost ? 1 : 0])
+        _ = node.state.apply(.moveSlots(pause), at: node.index + 1)
+        #expect(node.state.slots.owner(of: Self.slot) == (isTargetLost ? node.own : node.other))
     }
 
     @Test func `the copy for a cancelled move is not saved`() {

@@ -150,6 +150,33 @@ import Testing
         }
     }
 
+    @Test func `RESTORE takes the newest versions, and names their new types`() {
+        let store = StoreHarness()
+        func restore(_ body: [UInt8], version: UInt16) -> String {
+            var payload = body
+            ValuePayload.seal(&payload, version)
+            let words = ["RESTORE", "k", "0"].map { Array($0.utf8) }
+            return store.send(bytes: words + [payload, Array("REPLACE".utf8)])
+        }
+        for version: UInt16 in [15, 81] {
+            #expect(restore([0, 1, 0x61], version: version) == "+OK\r\n")
+            #expect(restore([0, 1, 0x61], version: version + 1).contains("version or checksum"))
+        }
+        // A hash with one field that does not expire, in the layout of Valkey.
+        let hash: [UInt8] = [22, 1, 1, 0x66, 1, 0x76] + [UInt8](repeating: 0xFF, count: 8)
+        #expect(restore(hash, version: 81) == "+OK\r\n")
+        #expect(restore([31, 0], version: 15).contains("template hash (Redis 8.10)"))
+        #expect(restore([23, 0], version: 81).contains("path hash (Valkey 9.2)"))
+        #expect(store.send("HGET", "k", "f") == "$1\r\nv\r\n")
+    }
+
+    @Test(arguments: [15, 81] as [UInt16])
+    func `function dumps of the newest versions are read`(version: UInt16) throws {
+        var payload: [UInt8] = [0xF5, 1, 0x61]
+        ValuePayload.seal(&payload, version)
+        #expect(try payload.withUnsafeBytes { try FunctionPayload.sources(in: $0) } == [[0x61]])
+    }
+
     @Test func `RESTORE puts back what DUMP has taken, with the time that it is given`() {
         let store = StoreHarness()
         _ = store.send("SET", "a", "12")

@@ -67,6 +67,7 @@ extension Draw {
         case 6: return .unassignSlots(slots(), from: nil)
         case 7: return .releaseSlots(someShard(state), upTo: state.revision)
         case 8: return roleStep(state)
+        case 9 where bool(): return closureStep(state)
         default: return migrationStep(state)
         }
     }
@@ -255,10 +256,24 @@ extension Draw {
             createdBy: "test", idempotencyKey: bool() ? nil : "key \(int(0...5))")
     }
 
+    private mutating func closureStep(_ state: ClusterState) -> ClusterCommand {
+        guard let closure = state.closures.randomElement(using: &generator), int(0...3) > 0 else {
+            let upload = ImportUpload(name: "a", byteCount: 1, keyCount: 1, slots: slots())
+            var request = ImportRequest(from: .upload(upload), by: someNode(state), boot: 1)
+            request.closesSlots = true
+            return .createJob(job(of: .keyImport(request)))
+        }
+        return switch int(0...2) {
+        case 0: .changeClosure(ClosureChange(.confirm(closure.id, revision: closure.revision)))
+        case 1: .changeClosure(ClosureChange(.reopen(slots(), seen: state.revision)))
+        default: .endJob(closure.id, bool() ? .succeeded : .cancelled, at: 1)
+        }
+    }
+
     private mutating func jobStep(_ state: ClusterState) -> ClusterCommand {
         let id = state.jobs.randomElement(using: &generator)?.id ?? JobID(high: 1, low: 99)
         return switch int(0...4) {
-        case 4: .countKeys(id, int(0...9))
+        case 4: .updateCopy(id, .count(int(0...9)))
         case 0: .advanceJob(id, phase: "phase \(int(0...1))")
         case 1: .endJob(id, .running, at: 1)
         case 2: .endJob(id, .succeeded, at: 1)

@@ -51,7 +51,7 @@ enum SourceTarget: FuzzTarget {
     /// Everything that was read, as text, and why the rest was not.
     private static func events(_ bytes: [UInt8], pieces: [Int]) -> [String] {
         let stream = SourceStream()
-        _ = stream.greeting(nil)
+        _ = stream.greeting(nil, at: .zero)
         return read(bytes, pieces, receive: stream.receive) { () throws(ImportError) in
             try stream.next().map { "\($0), \(stream.position?.offset ?? 0)" }
         }

@@ -11,9 +11,10 @@ import Testing
         "getReadiness", "getPrimaryRole", "getReplicaRole", "getLeaderRole",
         "getScrapeTargets", "getOpenAPI", "getIndex", "getConsoleFile", "getDocs", "getDocsFile",
         // emberctl reads operations of all kinds from `/v1/operations`.
-        "listDrains", "listFailovers", "listImports", "listKeyOperations", "listMigrations",
-        "listRebalances", "listRestores", "getDrain", "getFailover", "getImport", "getKeyOperation",
-        "getMigration", "getRebalance", "getRestore",
+        "listQuorumRecoveries", "getQuorumRecovery", "listShardRecoveries", "getShardRecovery",
+        "listDrains", "listExports", "listFailovers", "listImports", "listKeyOperations",
+        "listMigrations", "listRebalances", "listRestores", "getDrain", "getExport", "getFailover",
+        "getImport", "getKeyOperation", "getMigration", "getRebalance", "getRestore",
         // emberctl takes these items from their lists.
         "getToken", "getBackup", "getBackupSchedule", "getPause", "getRestorePoint",
         // emberctl has the same facts from the topology, or from the operation.

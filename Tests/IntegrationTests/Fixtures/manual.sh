@@ -66,6 +66,38 @@ has_all_types() {
         (($(redis-cli -c -p "$1" httl "$2:hash" fields 1 f) > 0))
 }
 
+ledger_program=$1/Tests/IntegrationTests/Fixtures/ledger.py
+
+# Starts an application that increments, appends and reads keys of all shards, through these ports.
+# After `stop_ledger`, it continues the same ledger, so that it can move to a new cluster.
+start_ledger() {
+    python3 "$ledger_program" run "$TMPDIR/ledger" "$@" &
+    ledger_process=$!
+    wait_for_ledger
+}
+
+# Waits until the application has had 300 more requests acknowledged.
+wait_for_ledger() {
+    local count
+    count=$(grep -cs reply "$TMPDIR/ledger" || true)
+    eventually "((\$(grep -cs reply '$TMPDIR/ledger' || true) + 0 > ${count:-0} + 300))"
+}
+
+stop_ledger() { kill "$ledger_process" && { wait "$ledger_process" || true; }; }
+
+# Call this when the nodes have been killed. No later write may be lost.
+note_loss() { loss_time=$(date +%s.%N); }
+
+# Stops the application, and compares the cluster at port $1 with its ledger. Only the writes
+# between the time $2 (for `date -d`) and `note_loss` may be missing, and only those in the slots $3
+# if these are given. Without a time, no acknowledged write may be missing.
+check_ledger() {
+    wait_for_ledger
+    stop_ledger
+    python3 "$ledger_program" check "$TMPDIR/ledger" "$1" \
+        ${2:+"$(date -d "$2" +%s.%N)" "$loss_time" "${3:-0-16383}"}
+}
+
 # The recipes for disasters begin with the functions below. Their keys have the tags {b}, {c} and
 # {a}, which belong to the first, second and third shard.
 

@@ -68,7 +68,7 @@ import Testing
         progress.copiedKeyCount = 15
         progress.waitingKeyCount = 5
 
-        let report = ImportStatus(of: job, request, progress, in: draft.state)
+        let report = ImportStatus(of: job, progress, in: draft.state)
         #expect(report.percent == (status == .succeeded ? 100 : 25))
         #expect(report.millisecondsLeft == nil)
     }

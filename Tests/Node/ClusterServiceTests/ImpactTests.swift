@@ -68,6 +68,33 @@ extension ViewDraft {
         #expect((smaller.voterCount, smaller.liveVoterCount) == (5, 5))
     }
 
+    /// Node 1 is the only voter after a quorum recovery. Nodes that are down never get a vote.
+    @Test(arguments: [(1, 1), (2, 1), (3, 3), (4, 3)])
+    func `the removal of a dead node without a vote is no risk to the quorum`(
+        survivors: Int, voters: Int
+    ) {
+        var draft = Self.six
+        draft.voters = [draft.voters[0]]
+        for number in survivors + 1...6 { draft.health[number] = .dead }
+        for number in [6, 5] {
+            let step = Impact.Step.apply(.removeNode(node(number)))
+            let after = Impact(of: step, in: draft.view)
+            #expect(after.state.nodes[node(number)] == nil)
+            #expect((after.voterCount, after.liveVoterCount) == (voters, voters))
+            let risks = Impact.risks(of: step, in: draft.view).map(\.message)
+            #expect(!risks.contains { $0.contains("quorum") || $0.contains("voter") }, "\(risks)")
+            draft.apply(.removeNode(node(number)))
+        }
+    }
+
+    @Test func `dead voters still count when a live one is removed`() {
+        var draft = Self.six
+        for number in [2, 3, 6] { draft.health[number] = .dead }
+        #expect(Impact(in: draft.view).hasQuorum)
+        #expect(!Impact(of: .apply(.removeNode(node(5))), in: draft.view).hasQuorum)
+        #expect(Impact(of: .apply(.removeNode(node(6))), in: draft.view).hasQuorum)
+    }
+
     @Test(arguments: [
         ([1, 1, 0], 1, 1), ([1, 0, 0], 0, 0), ([2, 1, 1], 1, 0), ([1, 0], 1, 1), ([2, 1, 0], 2, 2),
         ([0], 0, 0), ([2], 2, 0),

@@ -29,7 +29,7 @@ import Testing
     @Test func `a shard without a living node is named, and who must come back`() throws {
         let text = try #require(try trouble { $0.health = [1: .dead, 3: .left] })
         #expect(text.contains("all nodes of shard \(shard(1).short) are down"))
-        #expect(text.contains("10.0.0.1:7001 is back, or you can cancel it"))
+        #expect(text.contains("10.0.0.1:7001 is back, or when you recover the shard"))
     }
 
     @Test func `a target without a living node is named`() throws {

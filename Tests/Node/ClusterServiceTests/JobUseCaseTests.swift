@@ -140,8 +140,7 @@ import Testing
         let steps = Mutex(0)
         // The clock is stopped, so only the node can end the wait.
         let ended = try await ticking { [control] in
-            guard control.published.view.state.jobs[job.id]?.phase == ImportRequest.cancelPhase
-            else {
+            guard control.published.view.state.jobs[job.id]?.copyPhase == .cancelling else {
                 return
             }
             // At first it has not heard of it, and notes a phase of its own.
@@ -152,15 +151,15 @@ import Testing
             control.publish { draft in
                 draft.apply(
                     isFirst
-                        ? .advanceJob(job.id, phase: "following")
+                        ? .updateCopy(job.id, .advance(to: .copying))
                         : .endJob(job.id, .cancelled, at: 7))
             }
         } during: {
             try await service.cancelJob(job.id.description).commit()
         }
         #expect(ended.status == .cancelled && ended.endedAt == 7)
-        let asking = EngineCall.propose(.advanceJob(job.id, phase: ImportRequest.cancelPhase))
-        #expect(control.calls == [asking, asking])
+        let asking = EngineCall.propose(.advanceJob(job.id, phase: CopyPhase.cancelling.rawValue))
+        #expect(control.calls == [asking])
     }
 
     @Test func `an import whose node does not answer is cancelled all the same`() async throws {

@@ -28,17 +28,19 @@ private struct StubImports: KeyImports {
         return progress
     }
 
-    func begin(
-        _ job: JobID, _ request: ImportRequest, _ credentials: ImportCredentials,
-        reportingTo service: ClusterService
-    ) {}
-    func resume(_ job: JobID, _ request: ImportRequest, reportingTo service: ClusterService) {}
+    func begin(_: Job, _: ImportCredentials, reportingTo _: ClusterService) {}
     func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async {}
     func fence(_ routes: ImportRoutes) async {}
     func survey(
         _ request: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey {
         await NoImports().survey(request, credentials, routes)
+    }
+    func survey(
+        _: ExportRequest, _: ImportCredentials, _: ImportRoutes, in _: ClusterState,
+        countsKeys _: Bool
+    ) async -> ExportSurvey {
+        ExportSurvey()
     }
     func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget {
         try await NoImports().connect(by: delivery)

@@ -72,12 +72,13 @@ import Testing
                 ]
                 .contains(where: operation.path.hasPrefix)
                 || [
-                    "getSnapshot", "startRestore", "startImport", "uploadImportData",
+                    "startQuorumRecovery", "getSnapshot", "startRestore", "startImport",
+                    "uploadImportData", "startExport", "startShardRecovery",
                     "restoreUsers", "listSlotKeys", "listKeys",
                     "getLibrary", "setLibrary", "deleteLibrary", "restoreFunctions",
                     "deleteSetAside", "listNodeLogs", "getShardRDB",
                     "startKeyOperation", "getKeyOperationResult",
-                    "dismissFinding",
+                    "dismissFinding", "reopenSlots",
                 ]
                 .contains(operation.id)
             #expect((role == "admin") == isAdmin, "\(operation.id)")

@@ -80,7 +80,7 @@ struct NamingTests {
             "acknowledgeFailover", "addNode", "applySpecPlan", "assignSlots", "bootstrapCluster",
             "cancelJoin", "cancelOperation", "closeClients", "cutOverOperation", "dismissFinding",
             "endMaintenanceWindow", "pauseOperation", "removeNode", "renewMaintenanceWindow",
-            "resetArchive", "restoreFunctions", "restoreUsers", "resumeOperation",
+            "reopenSlots", "resetArchive", "restoreFunctions", "restoreUsers", "resumeOperation",
             "transferLeadership", "unassignSlots", "uploadImportData", "verifyArchive",
             "verifyBackup", "verifyShard", "watchEvents",
         ]

@@ -63,6 +63,45 @@ import WireCodec
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a cancelled restore shows counts only if it has written nothing`(hasWritten: Bool)
+        async throws
+    {
+        try await RunningAPI.run { api in
+            Exchanges.fillArchive(api.cluster)
+            api.cluster.follow { $0.hasKeys = false }
+            let job = try await start(latest, at: api)
+            if hasWritten { beginWriting(job, in: api.cluster) }
+            api.cluster.apply(.endJob(job.id, .cancelled, at: StubCluster.created))
+            let details = try await api.send(.get("/v1/restores/\(job.id)")).json()["archive"]
+            #expect(details?["slots_left"]?.integer == 16_384)
+            #expect(details?["keys_created"]?.integer == (hasWritten ? nil : 0))
+        }
+    }
+
+    @Test func `a preview that times out shows no counts`() async throws {
+        try await RunningAPI.run { api in
+            Exchanges.fillArchive(api.cluster)
+            api.cluster.archive.follow { $0.previewedSlots = SlotSet([StubCluster.range(0, 9)]) }
+            let plan = try await api.send(.post("/v1/restores?dry_run", latest))
+            let preview = try plan.json()["restore"]
+            #expect(preview?["slots_counted"]?.integer == 10)
+            #expect(!plan.text.contains("keys_created") && !plan.text.contains("key_count"))
+        }
+    }
+
+    @Test func `a recovery needs another cluster in the archive`() async throws {
+        try await RunningAPI.run { api in
+            Exchanges.fillArchive(api.cluster)
+            let own = #","cluster_id":"\#(StubCluster.initialState.id)""#
+            for (member, hint) in [("", "no other cluster"), (own, "not the ID of this cluster")] {
+                let body = #"{"recover_cluster":true\#(member)}"#
+                let reply = try await api.send(.post("/v1/restores", body))
+                #expect(reply.status == 400 && reply.text.contains(hint), "\(reply.text)")
+            }
+        }
+    }
+
     @Test func `a restore from another source does not finish an interrupted one`() async throws {
         try await RunningAPI.run { api in
             Exchanges.fillArchive(api.cluster)

@@ -67,7 +67,8 @@ import Testing
         let kinds = [
             "bootstrapCluster": "bootstrap", "addNode": "join",
             "startFailover": "failover", "startMigration": "migration", "startDrain": "drain",
-            "startRebalance": "rebalance", "startImport": "import",
+            "startRebalance": "rebalance", "startImport": "import", "startExport": "export",
+            "startQuorumRecovery": "quorum_recovery", "startShardRecovery": "shard_recovery",
             "startKeyOperation": "key_operation", "applySpecPlan": "plan",
             "startBackup": "backup", "verifyBackup": "verification", "startRestore": "restore",
         ]
@@ -99,7 +100,8 @@ import Testing
                     made.object?.filter { $0.value == .null }.keys.sorted() == [
                         "ended_at", "error",
                     ])
-                let hasCollection = exchange.request.target == "/v1/\(kind)s"
+                let plural = kind.hasSuffix("y") ? kind.dropLast() + "ies" : kind + "s"
+                let hasCollection = exchange.request.target == "/v1/\(plural)"
                 let collection = hasCollection ? exchange.request.target : "/v1/operations"
                 let own = "\(collection)/\(made["id"]?.string ?? "")"
                 #expect(reply.fields["location"] == own)

@@ -253,7 +253,7 @@ import Testing
         "client|setinfo", "cluster|myshardid", "cluster|cancelslotmigrations",
         "cluster|getslotmigrations", "cluster|migrateslots", "cluster|migration",
         "cluster|slot-stats", "clusterscan", "waitaof", "client|no-touch", "msetex", "zrank",
-        "zrevrank", "delex", "delifeq", "digest",
+        "zrevrank", "delex", "delifeq", "digest", "changedkeys",
         "commandlog|get", "commandlog|help", "commandlog|len", "commandlog|reset",
         "hexpire", "hexpireat", "hexpiretime", "hgetdel", "hgetex",
         "hpersist", "hpexpire", "hpexpireat", "hpexpiretime", "hpttl", "hsetex", "httl",

@@ -54,6 +54,22 @@ private final class WalkedNode {
         #expect(start.duration(to: node.walk.due) == .seconds(3))
     }
 
+    @Test(arguments: SlotClosure.Mode.allCases)
+    func `a job waits for a slot that is closed to it`(mode: SlotClosure.Mode) {
+        let closed = ClusterFixture.alone().closing(keySlot("t"), to: mode)
+        let counting = WalkedNode(.count)
+        let deleting = WalkedNode(.delete)
+        for node in [counting, deleting] {
+            node.published.publish(closed.view, at: node.time)
+            node.run(turns: 5)
+        }
+        #expect(counting.walk.slots.isEmpty == (mode == .writes))
+        #expect(deleting.keyspace.storedKeyCount() == 600)
+        deleting.published.publish(closed.reopened.view, at: deleting.time)
+        deleting.run()
+        #expect(deleting.keyspace.storedKeyCount() == 300)
+    }
+
     @Test func `a type narrows the pattern`() {
         let node = WalkedNode(.delete, type: "set")
         node.send("SADD {t}a x")

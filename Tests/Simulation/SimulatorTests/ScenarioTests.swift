@@ -63,6 +63,15 @@ import Testing
         #expect(try run.count(of: "lostShards") == 1)
     }
 
+    @Test(arguments: ["kill 2", "cut 2"])
+    func `the survivors recover once more when the chosen node is lost`(loss: String) throws {
+        let folder = try TemporaryDirectory()
+        let text = "1.0 quorum doomed 1\n1.0 quorum \(loss)\n2.0 quorum ask 1\n2.0 quorum ask 2\n"
+        try folder.write(Array(text.utf8), to: "faults")
+        let run = try PassedRun("lost-quorum", seed: 258, ["--schedule", folder("faults")])
+        #expect(try run.count(of: "recoveries") == 2)
+    }
+
     @Test func `a replica gets the effects that have spilled during its copy`() throws {
         #expect(try PassedRun("databases", seed: 40_040).count(of: "spills") > 0)
     }

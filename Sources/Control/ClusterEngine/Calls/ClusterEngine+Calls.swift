@@ -24,13 +24,12 @@ extension ClusterEngine {
             local.report = report
             outbox.answer(caller, .success(.reports([])))
         case .collectReports(let addresses): collectReports(of: addresses, for: caller, at: now)
-        case .shareImport(let access): shareImport(access, for: caller)
-        case .findImport(let job): findImport(job, for: caller)
         case .query(let question, let shards):
             query(question, of: shards, for: caller, at: now)
         case .awaitApplied(let index): awaitApplied(index, for: caller, at: now)
         case .forward(let request, let timeout):
             forward(request, within: timeout, for: caller, at: now)
+        case .recover(let step): take(step, for: caller, at: now)
         }
     }
 
@@ -247,8 +246,8 @@ extension ClusterEngine {
         case (_, .success(.applied(let outcome, let revision))): .proposed(outcome, at: revision)
         case (_, .success(.readable(let revision))): .readIndex(revision)
         case (_, .success(.met)), (_, .success(.leads)), (_, .success(.levels)),
-            (_, .success(.primaries)), (_, .success(.importAccess)), (_, .success(.lagging)),
-            (_, .success(.forwarded)), (_, .success(.reports)):
+            (_, .success(.primaries)), (_, .success(.lagging)),
+            (_, .success(.forwarded)), (_, .success(.reports)), (_, .success(.survivor)):
             preconditionFailure("\(result) is no answer to a change or a read")
         }
     }

@@ -12,7 +12,7 @@ extension ClusterEngine {
         _ request: ServiceRequest, within timeout: Duration, for caller: CallID, at now: Instant
     ) {
         guard hasRoomForCalls else { return outbox.answer(caller, .failure(.overloaded)) }
-        guard let address = state.nodes[request.node]?.address else {
+        guard let address = routableMembers[request.node]?.address else {
             return outbox.answer(caller, .failure(.unknownNode(request.node)))
         }
         guard gossip.health(of: request.node)?.isPresent != false else {

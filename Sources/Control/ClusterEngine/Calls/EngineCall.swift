@@ -31,16 +31,14 @@ package enum EngineCall: Equatable, Sendable {
     case setReport(NodeReport)
     /// Ask the nodes at these addresses for their reports. They need not be members.
     case collectReports([NodeAddress])
-    /// Give some members the access of the import that this process runs.
-    case shareImport(ImportAccess)
-    /// Get the access of an import that this process has taken over.
-    case findImport(JobID)
     /// Ask the primaries of these shards, or of all that have slots.
     case query(PrimaryQuestion, of: Set<ShardID>? = nil)
     /// Wait until every member has applied the entry, for two seconds at most.
     case awaitApplied(Revision)
     /// Have another node answer the request of a client.
     case forward(ServiceRequest, within: Duration)
+    /// Take a step in the recovery of a lost quorum.
+    case recover(RecoveryStep)
 }
 
 /// The result of an ``EngineCall``.
@@ -56,11 +54,10 @@ package enum EngineAnswer: Equatable, Sendable {
     case levels(LevelSurvey)
     /// One for each address that was asked; nil where no answer has come in time.
     case reports([ReportAnswer?])
-    /// Nil if this node does not have it yet.
-    case importAccess(ImportAccess?)
     /// All that primaries have answered in time.
     case primaries(PrimaryAnswer)
     /// The members that have not confirmed the entry, ascending.
     case lagging([NodeID])
     case forwarded(ForwardOutcome)
+    case survivor(SurvivorReport)
 }

@@ -22,7 +22,7 @@ extension ClusterEngine {
         attendArrivals(at: now)
         if followRumors(at: now) || separateAddresses(at: now) || releaseQuarantine(at: now)
             || reportOutages(at: now) || assignNewcomers(at: now)
-            || expireFormerLeases(at: now)
+            || expireFormerLeases(at: now) || confirmClosures(at: now)
         {
             return
         }
@@ -34,6 +34,27 @@ extension ClusterEngine {
         guard let report = granter.report(of: shard) else { return 0 }
         if Mutant.engineSpeaksForThreads.isPlanted { return report.applied }
         return report.seen
+    }
+
+    /// Records that closed slots are closed on every primary (DESIGN D39).
+    ///
+    /// A primary that has not heard of a closure serves the slots until its lease ends. It gets no
+    /// further lease, because closing has changed the revision of its shard. A former owner may
+    /// serve them until their quarantine ends.
+    private mutating func confirmClosures(at now: Instant) -> Bool {
+        for closure in state.closures where !closure.isInForce {
+            var mayBeServed =
+                state.quarantine.contains { !$0.slots.intersection(closure.slots).isEmpty }
+                || state.shardsServing(closure.slots).contains {
+                    seenRevision(of: $0) < closure.revision && now <= granter.latestEnd(of: $0)
+                }
+            if Mutant.closureConfirmedEarly.isPlanted { mayBeServed = false }
+            if mayBeServed { continue }
+            let change = ClosureChange(.confirm(closure.id, revision: closure.revision))
+            proposeInternally(.changeClosure(change), at: now)
+            return true
+        }
+        return false
     }
 
     /// Frees slots whose former owner has seen the removal, or can hold no lease.

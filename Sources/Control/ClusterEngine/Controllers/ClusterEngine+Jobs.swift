@@ -21,9 +21,16 @@ extension ClusterEngine {
             case .bootstrap, .join: gatherNodes(for: job, at: now)
             // These have controllers of their own.
             case .failover, .migration, .plan, .maintenance, .archive: continue
+            // The leader's service reads the archive for it.
+            case .shardRecovery: continue
             case .membership(let change): watchCopy(job, change, at: now)
-            case .keyImport(let request): watchImport(job, request, at: now)
+            case .keyImport(let request): watchCopy(job, request, at: now)
+            case .keyExport(let request): watchCopy(job, request, at: now)
             case .keyJob: watchKeyJob(job, at: now)
+            case .quorumRecovery:
+                let step: JobStep =
+                    haveShardsRecovered ? .end(.succeeded) : .setPhase("failing over")
+                take(step, for: job, at: now)
             }
             if calls.hasEngineChange { return }
         }

@@ -12,7 +12,7 @@ import WireCodec
 extension ClusterEngine {
     /// Whether the leader itself keeps this node up to date.
     func isFed(at now: Instant) -> Bool {
-        guard !local.awaitsReadmission else { return false }
+        guard !local.awaitsReadmission, !isFenced else { return false }
         if raft.isLeader { return true }
         guard let heard = raft.lastHeardLeader else { return false }
         return heard.advanced(by: settings.raft.electionTimeout) > now

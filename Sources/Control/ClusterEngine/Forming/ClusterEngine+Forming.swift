@@ -19,7 +19,8 @@
 // that has promised an attempt joins no earlier one, and one that has begun a join promises none.
 //
 // If all founders have lost their disks, only the other members know of the cluster. So its leader
-// polls the founders that it misses, and so do members without a leader.
+// polls the founders that it misses, and so do members without a leader. That poll also lets the
+// members find each other when all of them have restarted at new addresses.
 
 @_spi(Mutants) import EmberCluster
 import GossipProtocol
@@ -134,13 +135,26 @@ extension ClusterEngine {
 
     /// Shows founders with an empty disk that their cluster exists.
     private mutating func remindFounders(at now: Instant) {
-        guard
-            raft.isLeader || isLost(at: now)
-                || hasMissedLeader(for: FounderPoll.leaderSilence, at: now)
-        else { return }
+        guard raft.isLeader || lacksLeader(at: now) else { return }
         let alive = raft.isLeader ? state.nodes.filter { isAlive($0.id) } : []
         let present = Set(alive.map(\.address.bus))
         pollFounders(joining: nil, at: now) { !present.contains($0.bus) }
+    }
+
+    private func lacksLeader(at now: Instant) -> Bool {
+        !raft.isLeader
+            && (isLost(at: now) || hasMissedLeader(for: FounderPoll.leaderSilence, at: now))
+    }
+
+    /// Contacts a member that has answered a poll from an address which the log does not list.
+    ///
+    /// A poll does not change addresses itself, because a process that runs on a copied disk
+    /// answers it too. The request and its reply pass the usual checks, and then both sides follow.
+    private mutating func contactMovedFounder(_ peer: PeerIdentity, at now: Instant) {
+        guard peer.cluster == local.cluster, peer.node != local.id, lacksLeader(at: now),
+            state.nodes[peer.node]?.address != peer.address
+        else { return }
+        outbox.ask(.standing, as: local.nextRequestID(), to: peer.address)
     }
 
     mutating func formationAsked(
@@ -276,7 +290,9 @@ extension ClusterEngine {
         _ status: FormationStatus, _ enrollment: Enrollment?, to id: UInt64, by peer: PeerIdentity,
         at now: Instant
     ) {
-        guard founders.answered(id, by: peer, status), let enrollment else { return }
+        guard founders.answered(id, by: peer, status) else { return }
+        if formationStage.isMember { contactMovedFounder(peer, at: now) }
+        guard let enrollment else { return }
         if case .refused(let error) = enrollment {
             return founders.refused(by: peer.cluster, error)
         }

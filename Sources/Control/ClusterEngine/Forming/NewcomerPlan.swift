@@ -68,7 +68,7 @@ struct NewcomerPlan {
                     reattach the disk, or make a spare the shard's replica and force an unsafe \
                     failover
                     """
-                    : "reattach the disk, force a failover, or unassign the shard's slots")
+                    : "reattach the disk, force a failover, or run 'emberctl recover shard'")
     }
 
     // MARK: Replacing

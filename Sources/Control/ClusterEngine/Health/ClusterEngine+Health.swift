@@ -1,6 +1,6 @@
 // Each node measures itself, and reports its symptoms to the leader (DESIGN D34).
 
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 import GossipProtocol
 import RaftConsensus
 import WireCodec
@@ -21,7 +21,8 @@ extension ClusterEngine {
 
     /// Says what the Redis clients of this node experience (DESIGN D38).
     package mutating func clients(have symptoms: ClientProblem.Symptoms) {
-        meter.clientSymptoms = symptoms
+        // A node that an interrupted recovery has left fenced looks well to gossip.
+        meter.clientSymptoms = isFenced ? symptoms.union(.lockedOut) : symptoms
     }
 
     /// Says how much processor time all threads of this process have used since its start.
@@ -56,8 +57,9 @@ extension ClusterEngine {
         if !wasOverdue, let age = overdueFsync { outbox.log(.fsyncOverdue(for: age)) }
         announcePendingImpairments()
         let hasCutLink = state.cutLinks.contains { $0.ends.contains(local.id) }
-        let isRecorded =
+        var isRecorded =
             state.impairments[local.id] != nil || state.clientProblems[local.id] != nil
+        if Mutant.endedLockoutStays.isPlanted { isRecorded = state.impairments[local.id] != nil }
         let isListed = (isRecorded || hasCutLink) && meter.hasFullWindow
         guard isListed || limits.hasSymptom(meter.report) || limits.hasSymptom(former), let leader
         else { return }

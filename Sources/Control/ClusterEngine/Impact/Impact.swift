@@ -176,20 +176,33 @@ private struct Projection {
 
     // MARK: Voters
 
-    /// The voter controller chooses anew when the nodes that may vote change. It prefers live ones.
     var voters: (count: Int, reaches: [Int]) {
-        let willing = state.nodes.filter { $0.voting != .never }.map(\.id)
-        if willing.count != view.state.nodes.count(where: { $0.voting != .never }) {
-            let count = state.voterTarget()
-            let live = willing.filter(isUp)
-            // With more candidates than votes, it is not known yet whose links will count.
-            return (
-                count, live.count > count ? Array(repeating: count, count: count) : reaches(live)
-            )
-        }
         let voters = view.raft.members.filter(\.isVoter).map(\.id.rawValue)
+        let willing = state.nodes.filter { $0.voting != .never }
+        if willing.count != view.state.nodes.count(where: { $0.voting != .never }) {
+            return votersChosen(from: willing, after: voters)
+        }
         let live = state.nodes.filter { voters.contains($0.raftID) && isUp($0.id) }.map(\.id)
         return (voters.count, reaches(live))
+    }
+
+    /// The voter controller chooses anew when the nodes that may vote change. It prefers live ones.
+    ///
+    /// It never promotes a node that is down, and never grows the group to an even size. So after a
+    /// quorum recovery, two survivors of six members have one voter, and not five.
+    private func votersChosen(
+        from willing: [ClusterNode], after voters: [UInt64]
+    ) -> (count: Int, reaches: [Int]) {
+        var pool = willing.filter { voters.contains($0.raftID) }
+        pool += willing.filter { !voters.contains($0.raftID) && view.health(of: $0.id).isPresent }
+        let target = state.voterTarget()
+        if pool.count < target, pool.count > voters.count, pool.count.isMultiple(of: 2) {
+            pool.removeLast()
+        }
+        let count = max(1, min(target, pool.count))
+        let live = pool.map(\.id).filter(isUp)
+        // With more candidates than votes, it is not known yet whose links will count.
+        return (count, live.count > count ? Array(repeating: count, count: count) : reaches(live))
     }
 
     private func reaches(_ voters: [NodeID]) -> [Int] {

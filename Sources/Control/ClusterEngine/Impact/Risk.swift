@@ -107,9 +107,12 @@ extension Impact {
             add(.stopsWrites, "the cluster would lose its quorum, so all shards would stop serving")
         } else if before.failureTolerance > 0, failureTolerance == 0 {
             add(nil, "the loss of one more voter would stop all shards")
-        } else if state.voterTarget() < before.state.voterTarget() {
-            let count = state.voterTarget().of("voter")
-            add(nil, "the cluster would have \(count) instead of \(before.state.voterTarget())")
+        } else if case let former = min(before.state.voterTarget(), before.voterCount),
+            state.voterTarget() < former
+        {
+            add(
+                nil,
+                "the cluster would have \(state.voterTarget().of("voter")) instead of \(former)")
         }
         let old = before.state.settings
         let new = state.settings

@@ -15,7 +15,7 @@ extension ClusterEngine {
     private var mayUseLease: Bool {
         var isSealed = state.seal != nil
         if Mutant.sealedServesOn.isPlanted { isSealed = false }
-        var isFit = !local.awaitsReadmission && follower.dispute == nil
+        var isFit = !local.awaitsReadmission && !isFenced && follower.dispute == nil
         if Mutant.unfitServesOn.isPlanted { isFit = true }
         // Until the applied state names this process, it may lack older entries, too. So some slots
         // may be of other shards by now.
@@ -75,7 +75,7 @@ extension ClusterEngine {
     }
 
     mutating func renewLease(at now: Instant) {
-        guard !dataPath.isLoading, !local.awaitsReadmission, !participant.isPaused,
+        guard !dataPath.isLoading, !local.awaitsReadmission, !isFenced, !participant.isPaused,
             let key = leaseKey, holder.isRequestDue(for: key, at: now),
             let leader, let shard = state.shards[key.shard]
         else { return }

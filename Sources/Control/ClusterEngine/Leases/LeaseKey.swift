@@ -42,7 +42,7 @@ extension ClusterState {
             guard let primary = shards[failover.shard]?.primary else { return nil }
             return leaseKey(of: primary, boot: processes[primary]?.boot ?? .none)
         case .requested, .audit, .changeFunctions, .updateJob, .expireLeases, .rejoinNode,
-            .changeArchive:
+            .changeClosure, .changeArchive:
             return nil
         // A layout ends only the leases of shards that have never had a slot.
         case .formation: return nil

@@ -145,7 +145,7 @@ private struct Assessment {
             return addBlocker(shared, .notReady(other.claim(on: shared)))
         }
         for node in plan.nodes {
-            if let job = state.runningImport(on: node) { addBlocker(node, .conflictingJob(job.id)) }
+            if let job = state.runningCopy(on: node) { addBlocker(node, .conflictingJob(job.id)) }
             // No override lifts this, because shards without replicas need one for every restart.
             if let risk = readings.restartRisks[node] {
                 addBlocker(node, .notReady("node \(node.short) \(risk)"))

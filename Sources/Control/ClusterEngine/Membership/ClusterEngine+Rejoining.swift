@@ -50,7 +50,7 @@ extension ClusterEngine {
     /// Why this node is no member again yet, as a clause; nil unless it is rejoining.
     var rejoiningBlocker: String? {
         guard isRejoining else { return nil }
-        let text = "the autopilot removed this node because it was down for too long"
+        let text = "the cluster removed this node because it was down for too long"
         guard let holder = state.holder(of: local.address, but: local.id) else {
             return "\(text); it is rejoining as a spare"
         }

@@ -1,6 +1,7 @@
 // `--force-new-configuration` makes one survivor of a lost majority the only voter. If the others
 // are not lost, or one of them is forced too, two nodes lead one cluster, each with a log of its
-// own. Only an operator can say which log counts.
+// own. The same happens if both sides of a partition recover their quorum by a request. Only an
+// operator can say which log counts.
 //
 //   1) As long as a forced node is the only voter, it asks all others who leads. If it finds
 //      another leader before it leads itself, the process ends.
@@ -16,8 +17,9 @@ import WireCodec
 extension ClusterEngine {
     /// Advice to an operator: how one of two leaders becomes the only one.
     package static let secondLeaderRemedy = """
-        choose the leader to keep, then stop the other leader, remove log-* from its data \
-        directory, and restart it; it rejoins with the keys on its disk
+        choose the leader to keep, then stop the other leader and the nodes that follow it, remove \
+        log-* from their data directories, and restart them; they rejoin with the keys on their \
+        disks
         """
 
     /// Whether this node is the only voter because an operator has said so.
@@ -35,8 +37,8 @@ extension ClusterEngine {
     mutating func secondLeaderFound(_ peer: PeerIdentity, at now: Instant) {
         guard splitBrain.found(peer, at: now) else { return }
         outbox.invalidateView()
-        outbox.log(
-            recovery.isComplete ? .secondLeaderFound(peer.node) : .otherLeaderWasFirst(peer.node))
+        let isTooLate = isForcedSoleVoter && !recovery.isComplete
+        outbox.log(isTooLate ? .otherLeaderWasFirst(peer.node) : .secondLeaderFound(peer.node))
     }
 
     mutating func watchSecondLeaders(at now: Instant) {

@@ -15,6 +15,8 @@ package struct StoredIdentity: WireCodable, Hashable, Sendable {
     /// Feature level of the node's cluster, as far as the node has applied it. Nil before its
     /// first entry.
     package var level: FeatureLevel?
+    /// The last attempt to recover the quorum that this node has promised (DESIGN D40).
+    package var promise: Timeline?
 
     package init(
         identity: NodeIdentity, boot: Boot, place: BootPlace = .unknown,
@@ -35,7 +37,9 @@ package struct StoredIdentity: WireCodable, Hashable, Sendable {
         writer.varint(boot.epoch)
         writer.uint32(boot.nonce)
         writer.uint64(place.rawValue)
-        if let level { writer.value(level) }
+        guard level != nil || promise != nil else { return }
+        writer.value(level ?? .oldest)
+        if let promise { writer.value(promise) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -55,5 +59,6 @@ package struct StoredIdentity: WireCodable, Hashable, Sendable {
         boot = Boot(epoch: epoch, nonce: try reader.uint32("boot nonce"))
         place = BootPlace(rawValue: try reader.uint64("place"))
         level = reader.remaining == 0 ? nil : try reader.value()
+        promise = reader.remaining == 0 ? nil : try reader.value()
     }
 }

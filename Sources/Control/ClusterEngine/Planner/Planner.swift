@@ -61,6 +61,7 @@ struct Planner {
         if let goal = plan.differences.first?.goal ?? plan.steps.first?.goal {
             applyBrakes(to: goal)
             awaitResharding()
+            awaitShardRecovery()
         }
     }
 
@@ -141,6 +142,22 @@ struct Planner {
             the autopilot is waiting, because a client such as redis-cli is moving slots, or did \
             so recently
             """)
+    }
+
+    /// Moving slots or primaries would make a restore of lost slots begin again. So only new
+    /// replicas and repairs go on while a lost shard is being recovered.
+    private mutating func awaitShardRecovery() {
+        guard let recovery = view.state.shardRecoveries.first else { return }
+        let held = plan.steps.indices.filter { index in
+            let job = plan.steps[index].job
+            if case .membership(let change) = job, change.action == .add { return false }
+            return !repairsFault(job)
+        }
+        guard let first = held.first else { return }
+        for index in held { plan.steps[index].isReady = false }
+        addBlocker(
+            .waiting, plan.steps[first].goal, wholeCluster,
+            "the autopilot is waiting until operation \(recovery.id) has recovered a lost shard")
     }
 
     /// Whether the step helps a shard that refuses writes, or that has a failing member.

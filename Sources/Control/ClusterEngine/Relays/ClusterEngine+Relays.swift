@@ -11,8 +11,9 @@ extension ClusterEngine {
     /// When the leader stalls, all nodes search at once. So each tries fewer in a large cluster.
     private var relaysPerSearch: Int { state.nodes.count <= 32 ? 5 : 2 }
 
-    /// After a restart these are the members on disk, because catching up may need a relay.
-    private var routableMembers: OrderedTable<ClusterNode> { (recovery.remembered ?? state).nodes }
+    /// After a restart these are the members on disk, because catching up may need a relay, and a
+    /// cluster without a quorum applies nothing.
+    var routableMembers: OrderedTable<ClusterNode> { (recovery.remembered ?? state).nodes }
 
     // MARK: Finding routes
 

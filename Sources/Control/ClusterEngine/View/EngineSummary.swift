@@ -5,6 +5,9 @@ package import RaftConsensus
 /// The facts that a driver or a checker needs after every input, in one piece.
 package struct EngineSummary: Sendable {
     package let identity: NodeIdentity
+    package let timeline: Timeline
+    /// Whether the recovery of a quorum keeps this node from voting and serving.
+    package let isFenced: Bool
     package let isLeader: Bool
     package let term: Term
     package let commitIndex: LogIndex
@@ -34,7 +37,8 @@ extension ClusterEngine {
     /// copy all of it.
     package mutating func summary() -> EngineSummary {
         EngineSummary(
-            identity: local.identity, isLeader: isLeader, term: term, commitIndex: commitIndex,
+            identity: local.identity, timeline: state.timeline, isFenced: isFenced,
+            isLeader: isLeader, term: term, commitIndex: commitIndex,
             applied: applied, raftConfiguration: raftConfiguration,
             stalls: gossip.counters.stalls, nodeCount: state.nodes.count, revision: state.revision,
             isSealed: state.seal != nil, hasTombstones: !state.tombstones.isEmpty,

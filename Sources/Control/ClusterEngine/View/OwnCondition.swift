@@ -22,6 +22,10 @@ package struct OwnCondition: Hashable, Sendable {
     package var hasLeft = false
     /// Why this node, which forms, joins or rejoins its cluster by itself, has no role yet.
     package var notFormed: String?
+    /// The recovery of a quorum keeps this node from voting and serving.
+    package var isFenced = false
+    /// This node is writing a new identity to its disk, for example after its removal.
+    package var isAdopting = false
     /// This node has founders, and is not in their cluster yet.
     package var awaitsCluster = false
     /// This process has applied all that was decided before it began.

@@ -40,6 +40,10 @@ package final class RoutingSnapshot: Sendable {
     private static let heldCode = UInt16.max - 1
     private static let openCode = UInt16.max - 2
     private static let goneCode = UInt16.max - 3
+    /// The slot is here, and in one of the ``closures``.
+    private static let closedCode = UInt16.max - 4
+    /// The slots of the whole cluster that are closed to clients. Nearly always empty.
+    package let closures: [ClosedRoute]
     /// The open slots in which this node has a part.
     private let openRoutes: OrderedTable<OpenRoute>
     /// Whether commands for some slots of this node wait.
@@ -106,12 +110,16 @@ package final class RoutingSnapshot: Sendable {
         self.openRoutes = openRoutes
         hasPausedSlots = !paused.isEmpty
         claimed = SlotSet()
+        closures = state.closures.map { ClosedRoute($0, in: state) }
         var coder = OwnerCoder(selfID: selfID, address: address, absent: absent)
         let codes = coder.codes(of: runs, in: state)
         let laterCodes = preview.map { coder.codes(of: $0.slots.runs, in: $0) } ?? []
         owners = [UInt16](unsafeUninitializedCapacity: HashSlot.count) { owners, count in
             owners.initialize(repeating: 0)
             for (slots, code) in codes { owners[slots].update(repeating: code) }
+            for slot in state.closedSlots.slots where owners[slot.index] == 1 {
+                owners[slot.index] = Self.closedCode
+            }
             var waiting = paused
             if Mutant.pausedStillServes.isPlanted { waiting = SlotSet() }
             for slot in waiting.slots { owners[slot.index] = Self.pausedCode }
@@ -163,6 +171,7 @@ package final class RoutingSnapshot: Sendable {
         hasPausedSlots = owners.contains { $0 >= Self.heldCode }
         self.owners = owners
         owned = other.owned
+        closures = other.closures
         openRoutes = other.openRoutes
         parameters = other.parameters
         keyspace = other.keyspace
@@ -204,7 +213,7 @@ package final class RoutingSnapshot: Sendable {
     package func route(_ slot: HashSlot) -> Route {
         switch owners[slot.index] {
         case 0: .unassigned
-        case 1: .here
+        case 1, Self.closedCode: .here
         case Self.heldCode...: .paused
         case Self.openCode: .open
         case Self.goneCode: .primaryGone
@@ -217,9 +226,20 @@ package final class RoutingSnapshot: Sendable {
         now < deadline && !isSealed
     }
 
-    /// Whether this node owns the slot: the one question of the hot path.
+    /// Whether this node owns the slot, and no operation has closed it: the one question of the hot
+    /// path.
     @inline(__always)
-    package func isOwnedHere(_ slot: HashSlot) -> Bool { owners[slot.index] == 1 }
+    package func isServedHere(_ slot: HashSlot) -> Bool { owners[slot.index] == 1 }
+
+    /// Whether this node owns the slot, which may be closed to clients.
+    package func isOwnedHere(_ slot: HashSlot) -> Bool {
+        isServedHere(slot) || owners[slot.index] == Self.closedCode
+    }
+
+    /// Whether an operation has closed the slot, to all commands or to writes.
+    package func isClosed(_ slot: HashSlot) -> Bool {
+        closures.contains { $0.closure.slots.contains(slot) }
+    }
 
     /// Whether commands for this slot wait, because it changes hands or is held.
     package func isPaused(_ slot: HashSlot) -> Bool { owners[slot.index] >= Self.heldCode }
@@ -255,6 +275,18 @@ package struct RedirectTarget: Sendable {
 
     /// `host:port`.
     package func text(forTLS isTLS: Bool) -> String { isTLS ? tls : plain }
+}
+
+/// Slots that an operation has closed to clients.
+package struct ClosedRoute: Sendable {
+    package let closure: SlotClosure
+    /// Whether the operation is an import, which sends its writes as a Redis client does.
+    package let isOfImport: Bool
+
+    fileprivate init(_ closure: SlotClosure, in state: ClusterState) {
+        self.closure = closure
+        isOfImport = state.jobs[closure.id]?.importRequest != nil
+    }
 }
 
 /// A node's part in an open slot.

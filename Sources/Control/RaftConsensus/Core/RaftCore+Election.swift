@@ -20,15 +20,23 @@ extension RaftCore {
         return configurations.hasVote(id, since: committed)
     }
 
-    /// Call this when the member has lost durable state. It may have forgotten a vote, or entries
-    /// that it acknowledged.
+    /// Call this when the member has lost durable state, or when its log is about to be replaced by
+    /// a forced one. It may have forgotten a vote, or entries that it acknowledged.
     ///
-    /// The member steps down and never campaigns again, not even as the only voter. The caller must
-    /// no longer pass messages to or from this id.
+    /// The member steps down and does not campaign, not even as the only voter. The caller must no
+    /// longer pass messages to or from this id.
     public mutating func abstain(at now: Instant) {
         isAbstaining = true
         mayHaveActions = true
         follow(nil, in: term, at: now)
+    }
+
+    /// Ends ``abstain(at:)``. That is safe only if a forced snapshot has replaced the log, and the
+    /// member has forgotten nothing.
+    public mutating func endAbstention(at now: Instant) {
+        isAbstaining = false
+        mayHaveActions = true
+        electionDeadline = isSoleVoter ? now : now.advanced(by: electionTimeout)
     }
 
     /// Whether a leader was heard within the *base* timeout. The randomized one would let a member

@@ -217,7 +217,7 @@ extension RaftCore {
 
     /// No leader sends anything else; what would break the log's order is dropped here, and what
     /// contradicts a committed entry: it is of another history, such as one that was forced upon
-    /// half of a group (``RecoveredState/forcingConfiguration(of:)``).
+    /// half of a group (``SnapshotPoint/forcing(_:after:in:gaps:)``).
     func isWellFormed(_ request: AppendRequest<Command>) -> Bool {
         var previous = (index: request.previousIndex, term: request.previousTerm)
         guard !contradictsCommitted(previous.index, previous.term) else { return false }

@@ -1,11 +1,12 @@
 // Disaster recovery: a majority of the voters is lost for ever, so nothing can be decided any more,
-// not even who else should vote. One survivor is declared the only voter, while it is stopped.
+// not even who else should vote. One survivor is declared the only voter.
 //
 // The price: entries that a lost majority committed and this survivor never received are gone, and
 // entries that it received and that were never committed will be. So the survivor with the latest
 // log (highest last term, then highest last index) is the one to choose: it has all that any
 // survivor knows to be committed. A lost member that comes back with its old disk belongs to
-// another history, in which it could still form a majority; it must never be started again.
+// another history, in which it could still form a majority. The caller must keep its messages away
+// from the group until a snapshot of the new history has replaced its log.
 
 /// The change that makes a member the only voter of its group.
 public struct ForcedConfiguration<Command: Sendable & Equatable>: Equatable, Sendable {
@@ -34,35 +35,49 @@ extension RecoveredState {
         return history.latest.configuration
     }
 
-    /// Makes `id` the only voter.
-    ///
-    /// A snapshot with the new configuration takes the place of the log. It is of a new term, in
-    /// which this member has voted for itself: nobody else can have led it. And it stands behind
-    /// all entries that were lost, so that no later entry has the index of one of these. Other
-    /// members may have data that names them.
+    /// Makes the stopped member `id` the only voter. See
+    /// ``SnapshotPoint/forcing(_:after:in:gaps:)``.
     ///
     /// - Parameters:
     ///   - id: This member.
-    ///   - state: The state machine after the last entry.
+    ///   - state: Makes the state machine after the last entry, for a snapshot at the given index.
     /// - Returns: Nil when `id` is no member, or is the only voter already.
     public func forcingConfiguration(
-        of id: RaftID, withState state: [UInt8]
+        of id: RaftID, withState state: (LogIndex) -> [UInt8]
     ) -> ForcedConfiguration<Command>? {
         let previous = configuration
         guard previous.contains(id), !(previous.voters == [id] && !previous.isJoint) else {
             return nil
         }
-        let term = hardState.term.next
-        let point = SnapshotPoint(
-            index: lastPosition.index.advanced(by: lostEntryLimit), term: term,
-            configuration: RaftConfiguration(voters: [id]))
+        let point = SnapshotPoint.forcing(id, after: lastPosition.index, in: hardState.term)
+        let term = point.term
         return ForcedConfiguration(
             previous: previous,
             write: RaftWrite(
                 token: WriteToken(1), hardState: HardState(term: term, votedFor: id),
-                snapshot: SnapshotToInstall(point: point, bytes: state), truncateFrom: nil,
+                snapshot: SnapshotToInstall(point: point, bytes: state(point.index)),
+                truncateFrom: nil,
                 entries: [], messagesAfterFlush: []),
             position: LogPosition(index: point.index, term: term))
+    }
+}
+
+extension SnapshotPoint {
+    /// The point of a snapshot that makes `id` the only voter, and takes the place of its log.
+    ///
+    /// The point is of a new term. It also stands behind all entries that were lost, so that no
+    /// later entry has the index of one of these. Other members may have data that names them.
+    ///
+    /// - Parameters:
+    ///   - last: The end of the member's log.
+    ///   - term: The member's present term.
+    ///   - gaps: More than 1 if the point must also stand behind other forced snapshots.
+    public static func forcing(
+        _ id: RaftID, after last: LogIndex, in term: Term, gaps: Int = 1
+    ) -> SnapshotPoint {
+        SnapshotPoint(
+            index: last.advanced(by: gaps * lostEntryLimit), term: term.next,
+            configuration: RaftConfiguration(voters: [id]))
     }
 }
 

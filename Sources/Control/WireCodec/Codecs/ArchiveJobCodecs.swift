@@ -60,11 +60,13 @@ extension RestoreRequest: WireCodable {
         if isPerShard { filters |= 8 }
         if allowsEviction { filters |= 16 }
         if isOfPartialBackup { filters |= 32 }
+        if isClusterRecovery { filters |= 64 }
         writer.uint8(filters)
         if let pattern { writer.counted(pattern) }
         if let database { writer.value(database.slot) }
         if slots != .all { writer.value(slots) }
         writer.uint8(onConflict.rawValue)
+        writer.bool(closesSlots)
         writer.bool(takesUsers)
         writer.bool(takesFunctions)
         writer.bool(takesSettings)
@@ -74,7 +76,7 @@ extension RestoreRequest: WireCodable {
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(try reader.value(as: ArchiveReading.self))
         let filters = try reader.uint8("filters")
-        guard filters <= 63 else { throw reader.error("filters", .unknownKind(UInt64(filters))) }
+        guard filters <= 127 else { throw reader.error("filters", .unknownKind(UInt64(filters))) }
         if filters & 1 != 0 {
             pattern = try reader.counted("pattern", limit: KeyJobRequest.patternByteLimit)
         }
@@ -84,9 +86,11 @@ extension RestoreRequest: WireCodable {
             guard slots != .all else { throw reader.error("filters", .unknownKind(4)) }
         }
         isPerShard = filters & 8 != 0
+        isClusterRecovery = filters & 64 != 0
         allowsEviction = filters & 16 != 0
         isOfPartialBackup = filters & 32 != 0
         onConflict = try reader.choice("on conflict")
+        closesSlots = try reader.bool("closes slots")
         takesUsers = try reader.bool("takes users")
         takesFunctions = try reader.bool("takes functions")
         takesSettings = try reader.bool("takes settings")

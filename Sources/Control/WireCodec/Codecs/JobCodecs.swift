@@ -4,11 +4,11 @@ import EmberCluster
 //
 // Updates are kinds of commands, and share their numbers with `ClusterCommand+Records.swift`:
 //   44 steer          job id, options change
-//   45 count keys     job id, varint count
-//   50 steer import   job id, node, varint boot, import step
 //   70 steer key job  job id, step
 //   71 maintenance    job id, update
 //   72 archive job    job id, step
+//   73 shard recovery job id, step
+//   74 update copy    job id, copy update
 // Records are sections of a snapshot, and share their tags with `ClusterState+Sections.swift`:
 //   26 key jobs       table of records
 //   28 maintenances   table of records
@@ -91,11 +91,14 @@ extension Job.Kind: WireCodable {
             writer.value(plan)
             if !plan.drained.isEmpty { writer.list(plan.drained) }
         case .keyImport(let request): writer.record(kind: 5) { $0.value(request) }
+        case .keyExport(let request): writer.record(kind: 17) { $0.value(request) }
         case .keyJob(let request): writer.record(kind: 11) { $0.value(request) }
         case .membership(let request): writer.record(kind: 12) { $0.value(request) }
         case .plan(let request): writer.record(kind: 13) { $0.value(request) }
         case .maintenance(let request): writer.record(kind: 14) { $0.value(request) }
+        case .shardRecovery(let request): writer.record(kind: 16) { $0.value(request) }
         case .archive(let request): writer.record(kind: 15) { $0.value(request) }
+        case .quorumRecovery(let request): writer.record(kind: 30) { $0.value(request) }
         }
     }
 
@@ -119,7 +122,10 @@ extension Job.Kind: WireCodable {
         case 12: self = .membership(try reader.record("member change"))
         case 13: self = .plan(try reader.record("plan"))
         case 14: self = .maintenance(try reader.record("maintenance"))
+        case 16: self = .shardRecovery(try reader.record("shard recovery"))
         case 15: self = .archive(try reader.record("archive job"))
+        case 17: self = .keyExport(try reader.record("export"))
+        case 30: self = .quorumRecovery(try reader.record("quorum recovery"))
         case let kind where kind == 20 || kind == 21:
             var target: JoinTarget = try reader.value()
             target.replicaOf = try reader.value(as: ShardID.self)
@@ -204,16 +210,11 @@ extension Job.Update {
         }
         switch self {
         case .migration(let change): command(44) { $0.value(change) }
-        case .keyImport(.count(let count)): command(45) { $0.varint(UInt64(count)) }
-        case .keyImport(.step(let step, let runner, let boot)):
-            command(50) { writer in
-                writer.value(runner)
-                writer.varint(boot.rawValue)
-                writer.value(step)
-            }
+        case .copy(let update): command(74) { $0.value(update) }
         case .keyJob(let step): command(70) { $0.value(step) }
         case .maintenance(let update): command(71) { $0.value(update) }
         case .archive(let step): command(72) { $0.value(step) }
+        case .shardRecovery(let step): command(73) { $0.value(step) }
         }
     }
 }
@@ -223,14 +224,11 @@ extension ClusterCommand {
     init(jobUpdate kind: UInt8, from reader: inout WireReader) throws(WireError) {
         switch kind {
         case 44: self = .steerMigration(try reader.value(), try reader.value())
-        case 45: self = .countKeys(try reader.value(), try reader.keyCount())
-        case 50:
-            self = .steerImport(
-                try reader.value(), runner: try reader.value(),
-                Boot(rawValue: try reader.counter("boot")), try reader.value())
         case 70: self = .steerKeyJob(try reader.value(), try reader.value())
         case 71: self = .updateJob(try reader.value(), .maintenance(try reader.value()))
         case 72: self = .updateJob(try reader.value(), .archive(try reader.value()))
+        case 73: self = .updateJob(try reader.value(), .shardRecovery(try reader.value()))
+        case 74: self = .updateCopy(try reader.value(), try reader.value())
         default: throw reader.error("command kind", .unknownKind(UInt64(kind)))
         }
     }
@@ -242,6 +240,7 @@ extension JobRecords {
         sections.add(26, table: keyJobs)
         sections.add(28, table: maintenances)
         sections.add(30, table: archiveJobs)
+        sections.add(48, table: copies)
     }
 
     /// - Returns: False if no table has the tag.
@@ -252,6 +251,7 @@ extension JobRecords {
         case 26: keyJobs = try reader.tableSection("key jobs", limit: limit)
         case 28: maintenances = try reader.tableSection("maintenances", limit: limit)
         case 30: archiveJobs = try reader.tableSection("archive jobs", limit: limit)
+        case 48: copies = try reader.tableSection("copies", limit: limit)
         default: return false
         }
         return true

@@ -3,7 +3,7 @@
 //     backup      cluster     database
 //     slots       slots       none
 //     databases   databases   only this one is restored, under its number; none for all
-//     databases   slots       this one is spread over the slots; by default 0
+//     databases   slots       this one is spread over the slots; it must be named
 //     slots       databases   all keys go into this one; by default 0
 
 package import EmberCluster

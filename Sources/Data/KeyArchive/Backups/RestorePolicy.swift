@@ -18,6 +18,8 @@ package struct RestorePolicy: Sendable {
     package var onConflict = RestoreRequest.Conflict.refuse
     /// See ``RestoreRequest/allowsEviction``.
     package var allowsEviction = false
+    /// See ``RestoreRequest/closesSlots``.
+    package var closesSlots = false
     /// These are restored, whatever the default is.
     package var added: [RestoredPart] = []
     /// These are left out, whatever the default is.
@@ -59,6 +61,16 @@ package struct RestorePolicy: Sendable {
                 pointer: "/database",
                 message: """
                     must be 0, because both the backup and the cluster are sharded (keyspace slots)
+                    """)
+        }
+        // Finding out whether the other databases are empty may take a whole replay.
+        guard database != nil || source != .databases || target != .slots else {
+            throw .invalidArgument(
+                pointer: "/database",
+                message: """
+                    is required, because the backup has numbered databases, and a sharded cluster \
+                    can take only one of them; to restore all databases, form the new cluster with \
+                    --keyspace databases
                     """)
         }
         guard slots == .all || mapping == .slots else {

@@ -16,7 +16,7 @@ extension Catalog {
         noteBackups(in: state)
         noteDamage(foundBy: state)
         for pending in state.archive.pending where pending.index > appliedIndex {
-            take(pending.request)
+            take(pending, in: state)
             appliedIndex = pending.index
         }
         followShards(of: state)
@@ -166,17 +166,17 @@ extension Catalog {
         }
     }
 
-    private mutating func take(_ request: CatalogRequest) {
-        switch request {
-        case .tenures(let new): for tenure in new { list(tenure) }
+    private mutating func take(_ pending: PendingRequest, in state: ClusterState) {
+        switch pending.request {
+        case .tenures(let new): for tenure in new { list(tenure, at: pending.index, in: state) }
         case .restart(let all):
             noteGap()
-            for tenure in all { list(tenure) }
+            for tenure in all { list(tenure, at: pending.index, in: state) }
         case .createPoint(let point):
             points.removeAll { $0.id == point.id }
             points = points.suffix(Self.pointLimit - 1) + [point]
             backdateLastState(to: point)
-        case .deletePoint, .deleteBackup, .expire: remove(by: request)
+        case .deletePoint, .deleteBackup, .expire: remove(by: pending.request)
         }
     }
 
@@ -190,13 +190,17 @@ extension Catalog {
         states[last].time = point.time
     }
 
-    private mutating func list(_ tenure: Tenure) {
+    private mutating func list(_ tenure: Tenure, at index: Revision, in state: ClusterState) {
         let formerOwners = lastOwners(of: tenure.slots).filter { streams[$0]?.isLive == true }
         for shard in tenure.shards + formerOwners {
             if streams[shard] == nil { streams[shard] = ShardStream(shard) }
             streams.update(shard) { $0.awaited = tenure.revision }
         }
-        tenures.append(ListedTenure(tenure: tenure, manifest: number, epoch: epoch))
+        let awaitsKeys = state.wasRecovering(tenure.slots, at: index)
+        // If the lost node has come back, all streams go on, and nothing else would end the span.
+        if awaitsKeys { isSpanOpen = false }
+        tenures.append(
+            ListedTenure(tenure: tenure, manifest: number, epoch: epoch, awaitsKeys: awaitsKeys))
     }
 
     /// The shards of the last listed tenure of each slot. A shard may appear several times.
@@ -330,6 +334,8 @@ extension Catalog {
             if Mutant.windowAhead.isPlanted { end = latest + 1_000 }
             spans[spans.count - 1].end = max(spans[spans.count - 1].end, end)
         } else if needed.allSatisfy(\.isCaughtUp) {
+            // A restore to these times would lack the keys that are still being recovered.
+            guard state.shardRecoveries.isEmpty, state.slotsInRecovery.isEmpty else { return }
             openSpan(reached: earliest...latest)
         }
     }
@@ -465,6 +471,18 @@ extension ShardStream {
 }
 
 extension ClusterState {
+    /// Whether a recovery still had to restore some of these slots after that entry.
+    fileprivate func wasRecovering(_ slots: SlotSet, at index: Revision) -> Bool {
+        jobs.contains { job in
+            guard let request = job.recoveryRequest, request.source != .empty,
+                request.parts.contains(where: { $0.revision < index })
+            else { return false }
+            let wasRunning = job.status == .running || index < job.revision
+            let missing = wasRunning ? request.slots : closedSlots(of: job.id)
+            return !missing.intersection(slots).isEmpty
+        }
+    }
+
     fileprivate var hasRunningMigration: Bool {
         jobs.contains { if case .migration = $0.kind { $0.status == .running } else { false } }
     }

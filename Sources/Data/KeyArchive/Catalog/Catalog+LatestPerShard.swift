@@ -17,23 +17,36 @@ extension Catalog {
     ///
     /// A migration needs no rule here: a slot is taken from its new owner only if that shard knew
     /// of the move at its cut. But a replay follows no change of owners behind a gap. So if there
-    /// is such a change, all shards stay at the end of the window.
+    /// is such a change, all shards stay at the end of the window. A shard also stays there if it
+    /// has got the slots of a lost shard, and has not archived the end of that recovery.
     ///
-    /// - Parameter common: The keys at the end of the window.
-    package func latestPerShard(after common: ArchiveReading) -> ArchiveReading {
+    /// - Parameters:
+    ///   - common: The keys at the end of the window.
+    ///   - intactEnds: For damaged runs, the last mark before the damage. A shard stops before a
+    ///     damaged run that has none.
+    package func latestPerShard(
+        after common: ArchiveReading, intactEnds: [ListedRun.ID: StreamCut] = [:]
+    ) -> ArchiveReading {
         guard let epoch = backup(common.backup)?.base?.epoch,
             tenures.allSatisfy({ $0.epoch <= epoch })
         else { return common }
         let held = shardsWithOpenSlots(since: common.cuts)
-        let cuts = streams.compactMap { stream in
+        var cuts = streams.compactMap { stream in
             let cut = common.cuts.first { $0.shard == stream.id }
-            return held.contains(stream.id) ? cut : stream.lastCut(after: cut, in: epoch)
+            guard !held.contains(stream.id) else { return cut }
+            return stream.lastCut(after: cut, in: epoch, intactEnds)
+        }
+        // Each round takes one shard back, and its slots may then fall to an earlier receiver.
+        while let shard = unfinishedReceiver(at: cuts, after: common.cuts) {
+            cuts = cuts.compactMap { cut in
+                cut.shard == shard ? common.cuts.first { $0.shard == shard } : cut
+            }
         }
         let newest = moments(at: cuts, in: epoch).map(\.time).max() ?? common.time
         return ArchiveReading(common.backup, of: cluster, cuts: cuts, at: newest)
     }
 
-    /// The shards of a reading from ``latestPerShard(after:)``, the oldest first.
+    /// The shards of a reading from ``latestPerShard(after:intactEnds:)``, the oldest first.
     package func moments(of reading: ArchiveReading) -> [ShardMoment] {
         guard let epoch = backup(reading.backup)?.base?.epoch else { return [] }
         return moments(at: reading.cuts, in: epoch).sorted { $0.time < $1.time }
@@ -42,13 +55,32 @@ extension Catalog {
     private func moments(at cuts: [StreamCut], in epoch: UInt64) -> [ShardMoment] {
         owners(at: cuts, in: epoch).filter { !$0.isImport }.compactMap { source in
             guard let cut = cuts.first(where: { $0.shard == source.shard }) else { return nil }
-            // An idle shard archives no marks. Its run says for how long nothing has changed.
-            let idle = streams[cut.shard]?.runs.last {
-                $0.run.history == cut.history && $0.run.end == cut.offset
-            }
-            let time = max(idle?.run.knownTime ?? cut.mark.time, window.last?.end ?? .min)
+            let time = max(knownTime(at: cut), window.last?.end ?? .min)
             return ShardMoment(shard: cut.shard, slots: source.slots, time: time)
         }
+    }
+
+    /// An idle shard archives no marks. Its run says for how long nothing has changed.
+    func knownTime(at cut: StreamCut) -> Int64 {
+        let idle = streams[cut.shard]?.runs.last {
+            $0.run.history == cut.history && $0.run.end == cut.offset
+        }
+        return idle?.run.knownTime ?? cut.mark.time
+    }
+
+    /// A shard that has half-restored slots at the cuts, and did not have them at the common ones.
+    private func unfinishedReceiver(at cuts: [StreamCut], after common: [StreamCut]) -> ShardID? {
+        func knows(_ tenure: Tenure, at cuts: [StreamCut]) -> Bool {
+            cuts.contains { $0.shard == tenure.shard && $0.mark.revision >= tenure.revision }
+        }
+        var rest = SlotSet.all
+        for listed in tenures.reversed() where knows(listed.tenure, at: cuts) {
+            let tenure = listed.tenure
+            let isCurrent = !rest.intersection(tenure.slots).isEmpty
+            if listed.awaitsKeys, isCurrent, !knows(tenure, at: common) { return tenure.shard }
+            rest = rest.subtracting(tenure.slots)
+        }
+        return nil
     }
 
     /// Both sides of each slot that was open at the cuts, or was opened later.
@@ -56,7 +88,7 @@ extension Catalog {
     /// They must stay at a common time. Suppose that a key moves, and the target dies before it
     /// has archived the arrival. A later cut of the source has the removal, so the key would be
     /// on neither side.
-    private func shardsWithOpenSlots(since cuts: [StreamCut]) -> Set<ShardID> {
+    func shardsWithOpenSlots(since cuts: [StreamCut]) -> Set<ShardID> {
         var shards: Set<ShardID> = []
         var closed = SlotSet()
         for tenure in tenures.reversed().map(\.tenure) {
@@ -75,13 +107,19 @@ extension ShardStream {
     /// The last mark that follows the cut without a gap or damage, and before a loss of all keys.
     ///
     /// - Parameter cut: Nil for a shard that has begun after the end of the window.
-    fileprivate func lastCut(after cut: StreamCut?, in epoch: UInt64) -> StreamCut? {
+    func lastCut(
+        after cut: StreamCut?, in epoch: UInt64, _ intactEnds: [ListedRun.ID: StreamCut]
+    ) -> StreamCut? {
         guard let first = cut.map(index(of:)) ?? runs.indices.first else { return cut }
         var last = cut
         for position in first..<runs.count {
             let listed = runs[position]
             let isConnected = position == first || listed.origin == .continuation
-            guard isConnected, listed.epoch <= epoch, listed.damage == nil else { break }
+            guard isConnected, listed.epoch <= epoch else { break }
+            guard listed.damage == nil else {
+                let end = intactEnds[listed.id]
+                return end?.mark.time ?? .min > last?.mark.time ?? .min ? end : last
+            }
             let run = listed.run
             // A successor's run may not have come as far as the run before it.
             guard run.segmentCount > 0, run.last.time > last?.mark.time ?? .min else { continue }

@@ -58,8 +58,12 @@ extension Catalog {
     }
 
     /// The runs in which a time of the window is found. The last one comes first.
-    package func runs(of stream: ShardStream, at time: Int64) -> [ListedRun] {
-        guard let epoch = span(at: time)?.epoch else { return [] }
+    ///
+    /// - Parameter start: An earlier time of the window, if `time` may be behind its end.
+    package func runs(
+        of stream: ShardStream, at time: Int64, after start: Int64? = nil
+    ) -> [ListedRun] {
+        guard let epoch = span(at: start ?? time)?.epoch else { return [] }
         return stream.runs.filter { $0.epoch <= epoch && $0.startTime <= time }.reversed()
     }
 

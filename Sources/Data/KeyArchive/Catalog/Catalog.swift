@@ -86,6 +86,9 @@ struct ListedTenure: Hashable, Sendable {
     /// The first one that had it.
     let manifest: UInt64
     let epoch: UInt64
+    /// Whether it began during the recovery of a lost shard, so that the slots may lack keys. A
+    /// recovery that succeeds begins another tenure.
+    let awaitsKeys: Bool
 }
 
 /// A backup that was running at the last manifest.
@@ -366,10 +369,19 @@ extension ArchiveLocation {
     package func state(
         of reading: ArchiveReading, in catalog: Catalog
     ) async throws(ArchiveError) -> SavedState {
-        if !reading.cuts.isEmpty, let state = catalog.state(at: reading.time) {
-            return try await read(catalog.names.state(state))
+        guard !reading.cuts.isEmpty, let state = catalog.state(at: reading.time) else {
+            return try await index(of: try catalog.backup(of: reading), in: catalog).state
         }
-        return try await index(of: try catalog.backup(of: reading), in: catalog).state
+        do { return try await read(catalog.names.state(state)) } catch {
+            guard error.damagedObject != nil else { throw error }
+            // The manifests of a lost cluster do not know of the damage, so the copies are tried.
+            for copy in catalog.states where copy.revision == state.revision && copy != state {
+                if let saved: SavedState = try? await read(catalog.names.state(copy)) {
+                    return saved
+                }
+            }
+            throw error
+        }
     }
 
     /// Writes a manifest.

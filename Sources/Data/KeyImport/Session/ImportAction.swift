@@ -1,20 +1,20 @@
 package import EmberCluster
 
-/// A connection of an import. A later one for the same purpose has a higher number.
+/// A connection of an import or an export. A later one for the same purpose has a higher number.
 package struct ImportLink: Hashable, Sendable {
     enum Purpose: Hashable, Sendable {
-        /// The replication stream of a source.
+        /// The feed of a source.
         case stream(Int)
         /// Reads values of keys that have changed at a source.
         case values(Int)
-        /// A primary of this cluster.
+        /// A primary of the target.
         case target(Int)
     }
 
     let purpose: Purpose
     let number: Int
 
-    /// Whether keys are written to the other side.
+    /// Whether keys are written to the server at the other end.
     package var leadsToTarget: Bool { if case .target = purpose { true } else { false } }
 }
 
@@ -32,7 +32,7 @@ package enum ImportAction: Hashable, Sendable {
 }
 
 package enum ImportEnd: Hashable, Sendable {
-    /// The cluster has every key as it is at the sources.
+    /// The cluster has every key of the files.
     case finished
     /// Keys may be missing in the cluster. The copy must begin anew.
     case anew(String)

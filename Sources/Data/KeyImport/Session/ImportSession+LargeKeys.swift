@@ -1,4 +1,5 @@
-// A large key is read once. From then on the source's commands on it are forwarded, each once:
+// With a replication stream, a large key is read once. From then on the source's commands on it are
+// forwarded, each once:
 //
 // 1) A value is read at a known offset of the stream: that of the snapshot, or the one that `INFO`
 //    states before and after its `DUMP`. It has the commands up to there, and no others.
@@ -15,14 +16,15 @@ extension ImportSession {
     /// Whether to leave the next commands of a source unread. They may have to follow a value that
     /// is on its way, or the cluster is behind. Beyond the limit they only name keys to read again.
     func holdsCommands(of number: Int) -> Bool {
-        guard !largeKeys.isEmpty, sources[number].stream.unreadByteCount < Self.heldByteLimit
+        guard !largeKeys.isEmpty, let stream = sources[number].stream,
+            stream.unreadByteCount < Self.heldByteLimit
         else { return false }
         return isFull || sources[number].valuesLink.isOpen && sources[number].values.awaitsOffsets
     }
 
     /// Takes the last command of a stream, which changes a large key.
     func forward(_ words: [[UInt8]], on names: [KeyName], of number: Int) {
-        let offset = sources[number].stream.position?.offset ?? 0
+        let offset = sources[number].stream?.position?.offset ?? 0
         func copy(of name: KeyName) -> LargeKeys.Copy? {
             largeKeys.copy(of: name).flatMap { $0.source == number ? $0 : nil }
         }
@@ -30,7 +32,7 @@ extension ImportSession {
         let commands = ForwardedCommand.all(for: words, in: names.first?.database) { name in
             copy(of: name).flatMap { offset > $0.offsets.upperBound ? $0 : nil }
         }
-        for command in commands where !isFull {
+        for command in commands where !isFull && comparison == nil {
             guard let target = target(of: command.keys[0].name.slot) else { continue }
             targets[target].writer.forward(command)
             largeKeys.note(command)
@@ -43,10 +45,11 @@ extension ImportSession {
     ///
     /// - Parameter offsets: Of the source's stream before and after the read, if they are known.
     func write(_ key: ImportedKey, of number: Int, within offsets: ClosedRange<Int64>?) {
+        guard !compares(key) else { return }
         largeKeys.note(key, of: number, within: offsets, readAt: time.instant)
         write(key)
         // The value replaces what later commands have done to the former copy.
-        if let offsets, sources[number].stream.position?.offset ?? 0 > offsets.lowerBound {
+        if let offsets, sources[number].stream?.position?.offset ?? 0 > offsets.lowerBound {
             reread(key.fullName)
         }
     }
@@ -59,6 +62,6 @@ extension ImportSession {
         for key in command.keys { reread(key.name) }
     }
 
-    /// Writers of the source wait during a cut-over, so no read is deferred then.
-    var readTime: Instant { progress.phase == .cuttingOver ? .distantFuture : time.instant }
+    /// Writers of the source wait during a cutover, so no read is deferred then.
+    var readTime: Instant { drainStage != nil ? .distantFuture : time.instant }
 }

@@ -1,4 +1,4 @@
-// The side of an import that reads streams and values from the sources.
+// The side of a copy that reads feeds and values from the sources.
 
 import EmberCluster
 package import RDBFormat
@@ -10,10 +10,13 @@ extension ImportSession {
     private static let reconnectTimeout = Duration.seconds(600)
     /// The owner takes the libraries several times a second. This is enough for 64 full sources.
     private static let libraryByteLimit = 64 * FunctionTable.byteLimit
+    /// An export with so many changed keys stops asking for more. If the backlog has moved on by
+    /// the time it asks again, it compares the shard.
+    private static let namedKeyLimit = 1_000_000
 
     // MARK: Connections
 
-    /// Values are read only while the stream runs, so that both come from the same process.
+    /// Values are read only while the feed runs, so that both come from the same process.
     func openSourceLinks() {
         for number in sources.indices where !sources[number].isRetired {
             let address = sources[number].address
@@ -22,7 +25,7 @@ extension ImportSession {
             {
                 actions.append(address.map { .open(link, $0) } ?? .openFile(link))
             }
-            if let address, sources[number].stream.isLive,
+            if let address, sources[number].feed.isLive,
                 let link = sources[number].valuesLink.open(at: time.instant)
             {
                 actions.append(.open(link, address))
@@ -30,9 +33,10 @@ extension ImportSession {
         }
     }
 
-    /// The stream of a source has broken. It goes on by `PSYNC` if its snapshot was complete.
+    /// The feed of a source has broken. It continues on a new connection, unless its snapshot was
+    /// incomplete.
     func interrupt(_ number: Int, _ reason: String) {
-        guard sources[number].stream.hasCopied else {
+        guard sources[number].feed.hasCopied else {
             return end(.anew("the source closed the connection during the full sync: \(reason)"))
         }
         for name in disconnect(number) { reread(name) }
@@ -45,26 +49,27 @@ extension ImportSession {
             sources[number].valuesLink.abandon(at: time.instant),
         ]
         for case let link? in links { actions.append(.close(link)) }
-        sources[number].stream.disconnect()
+        sources[number].feed.disconnect()
         sources[number].mark = nil
-        // A source that has restarted holds nobody back, so its stream has another end.
-        if progress.phase == .cuttingOver { _ = goOn() }
+        // A source that has restarted holds nobody back, so its feed has another end.
+        endDrain()
         return sources[number].values.takeUnconfirmed()
     }
 
-    func acknowledge() {
-        for source in sources {
-            if let bytes = source.stream.acknowledgement { send(source.streamLink.link, bytes) }
-        }
+    func sendHeartbeat(to number: Int) {
+        let source = sources[number]
+        guard export == nil || source.values.backlog < Self.namedKeyLimit else { return }
+        send(source.streamLink.link, source.feed.heartbeat(at: time.instant))
     }
 
     func checkSilence() {
-        for source in sources where !source.isRetired && !source.stream.isLive {
-            guard let address = source.address else { continue }
+        for source in sources where !source.isRetired && !source.feed.isLive {
+            // An export waits for as long as a shard of this cluster is down.
+            guard let address = source.address, export == nil else { continue }
             let silence = source.heardAt.duration(to: time.instant)
-            if source.stream.hasCopied, silence > Self.reconnectTimeout {
+            if source.feed.hasCopied, silence > Self.reconnectTimeout {
                 end(.failed(.notReached(address, "no response for ten minutes")))
-            } else if !source.stream.hasCopied, source.isReading, silence > Self.snapshotTimeout {
+            } else if !source.feed.hasCopied, source.isReading, silence > Self.snapshotTimeout {
                 end(.anew("the source \(address) has stopped sending its snapshot"))
             }
         }
@@ -72,8 +77,10 @@ extension ImportSession {
 
     /// Names a source that was copied and has no connection now; nil if there is none.
     var silence: String? {
-        for source in sources where source.stream.hasCopied && !source.stream.isLive {
-            if let address = source.address, !source.isRetired {
+        for source in sources where source.feed.hasCopied && !source.feed.isLive {
+            let isNew =
+                source.syncedAt == nil && source.heardAt.duration(to: time.instant) < .seconds(2)
+            if let address = source.address, !source.isRetired, !isNew {
                 return "the source \(address) is not responding"
             }
         }
@@ -85,7 +92,7 @@ extension ImportSession {
     func read(_ number: Int) throws(ImportError) {
         do throws(ImportError) {
             try readValues(of: number)
-            try readStream(of: number)
+            try readFeed(of: number)
         } catch {
             guard error == .historyLost || error.mayPass else { throw error }
             // The next reports show whether another node has the history.
@@ -94,21 +101,21 @@ extension ImportSession {
         }
     }
 
-    private func readStream(of number: Int) throws(ImportError) {
-        let stream = sources[number].stream
-        while stream.isLive ? !holdsCommands(of: number) : stream.hasCopied || !isFull, !hasEnded,
-            let event = try stream.next(isLarge: { largeKeys.contains($0) })
+    private func readFeed(of number: Int) throws(ImportError) {
+        let feed = sources[number].feed
+        while feed.isLive ? !holdsCommands(of: number) : feed.hasCopied || !isFull, !hasEnded,
+            let event = try feed.next(at: time.instant, isLarge: { largeKeys.contains($0) })
         {
             try take(event, of: number)
         }
-        if let offset = stream.position?.offset {
+        if let offset = sources[number].stream?.position?.offset {
             sources[number].syncedAt = sources[number].syncedAt ?? time.instant
             if let mark = sources[number].mark, mark.offset <= offset {
                 sources[number].values.confirm(before: mark.time)
                 sources[number].mark = nil
             }
         }
-        let isReading = stream.hasCopied || !isFull
+        let isReading = feed.hasCopied || !isFull
         if isReading != sources[number].isReading {
             sources[number].isReading = isReading
             sources[number].heardAt = time.instant
@@ -116,16 +123,14 @@ extension ImportSession {
         }
     }
 
-    private func take(_ event: SourceStream.Event, of number: Int) throws(ImportError) {
+    private func take(_ event: FeedEvent, of number: Int) throws(ImportError) {
         switch event {
         case .ask(let bytes): send(sources[number].streamLink.link, bytes)
         case .key(let key):
-            if progress.copiedKeyCount == 0 { firstKeyAt = time.instant }
-            progress.copiedKeyCount += 1
-            progress.copyTime = firstKeyAt.duration(to: time.instant)
+            countCopied(1)
             guard takesFromUpload(key) else { return }
             guard isCurrent(inSnapshot: key.name, of: number) else { return reread(key.fullName) }
-            if let offset = sources[number].stream.position?.offset {
+            if let offset = sources[number].stream?.position?.offset {
                 largeKeys.note(key, of: number, within: offset...offset, readAt: nil)
             }
             write(key)
@@ -139,17 +144,48 @@ extension ImportSession {
             if let announced = upload?.request.keyCount, progress.copiedKeyCount != announced {
                 throw .wrongKeyCount(progress.copiedKeyCount, announced: announced)
             }
-            if let bytes = sources[number].stream.acknowledgement {
+            if let bytes = sources[number].stream?.acknowledgement {
                 send(sources[number].streamLink.link, bytes)
             }
         case .changed(let names): for name in names { reread(name, namedBy: number) }
         case .command(let words, let names): forward(words, on: names, of: number)
-        case .changedAll: end(.anew("the source was flushed, or its databases were swapped"))
+        case .changedAll(let reason): end(.anew(reason))
         case .replaced(let databases, let areEmpty):
             recheck(databases, areEmpty: areEmpty, at: number)
         case .trimmed(let slots): recheck(slots, mayMissDeletions: !followsEveryNode)
-        case .emptied(let slots): recheck(slots, mayMissDeletions: true)
+        case .emptied(let slots):
+            // A shard of this cluster also empties the slots that it has given away.
+            recheck(
+                export == nil ? slots : slots.intersection(self.slots(of: number)),
+                mayMissDeletions: true)
+        case .appeared(let database):
+            try requireOneDatabase(at: number)
+            sources[number].values.scan(database)
+        case .began: try beginFeed(of: number)
+        case .caughtUp(let instant): sources[number].values.confirm(before: instant)
+        case .hasMore: sendHeartbeat(to: number)
         }
+    }
+
+    /// A feed without a snapshot names changes from now on, so scans must name the other keys.
+    private func beginFeed(of number: Int) throws(ImportError) {
+        try requireOneDatabase(at: number)
+        for database in missingDatabases { sources[number].values.scan(database) }
+        guard sources[number].syncedAt == nil else {
+            return recheck(slots(of: number), mayMissDeletions: true)
+        }
+        sources[number].syncedAt = time.instant
+        listSource(number, slots(of: number))
+    }
+
+    private func requireOneDatabase(at number: Int) throws(ImportError) {
+        if merges, databases(of: number).count > 1 { throw .ambiguousDatabases }
+    }
+
+    private func countCopied(_ count: Int) {
+        if progress.copiedKeyCount == 0 { firstKeyAt = time.instant }
+        progress.copiedKeyCount += count
+        progress.copyTime = firstKeyAt.duration(to: time.instant)
     }
 
     private func readValues(of number: Int) throws(ImportError) {
@@ -164,7 +200,9 @@ extension ImportSession {
                     reread(key.fullName)
                     continue
                 }
+                if feedKind == .tracking { noteStream(key) }
                 write(try storedPart(of: key), of: number, within: offsets)
+            case .missing(let name): reread(name)
             case .ask(let name):
                 let slot = name.sourceSlot
                 if let importer = sourceSlots[slot.index].importer {
@@ -174,8 +212,20 @@ extension ImportSession {
                 }
             case .later(let name, let reason): postpone(name, reason)
             case .names(let names): for name in names { reread(KeyName(name, in: firstDatabase)) }
-            case .scanned(let names): for name in names { reread(name) }
+            case .scanned(let names):
+                try requireDatabase(of: names.first)
+                if progress.phase == .copying, feedKind != .replication { countCopied(names.count) }
+                for name in names { reread(name) }
             }
+        }
+    }
+
+    private func noteStream(_ key: ImportedKey) {
+        if key.isStream {
+            // A drain has not read this stream again, and the value may be older than the drain.
+            if streams.insert(key.fullName).inserted, isDraining { reread(key.fullName) }
+        } else if !streams.isEmpty {
+            streams.remove(key.fullName)
         }
     }
 
@@ -191,7 +241,7 @@ extension ImportSession {
 
     /// - Throws: Unless the import may leave things out.
     package func leaveOut(_ thing: LeftOut) throws(ImportError) {
-        let takesDatabases = databases.count != nil && topology?.isCluster != true
+        let takesDatabases = databaseCount != nil && topology?.isCluster != true
         guard isPartial else {
             throw ImportError(leavingOut: thing, takesDatabases: takesDatabases)
         }
@@ -208,6 +258,11 @@ extension ImportSession {
                 them
                 """)
         }
+    }
+
+    /// Deletes the function libraries that only this source has reported.
+    func forgetLibraries(of source: Int) {
+        if export == nil { libraryCommands.append((.load([], deletingOthers: true), source)) }
     }
 
     /// Returns the changes of function libraries since the last call, in their order. The owner
@@ -245,7 +300,7 @@ extension ImportSession {
     func sendReads() {
         for number in sources.indices where sources[number].valuesLink.isOpen && !isFull {
             let requests = sources[number].values.takeRequests(
-                at: time.instant, isLarge: largeKeys.contains)
+                at: time.instant, isLarge: { feedKind == .replication && largeKeys.contains($0) })
             send(sources[number].valuesLink.link, requests)
         }
     }

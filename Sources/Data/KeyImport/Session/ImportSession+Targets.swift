@@ -1,4 +1,4 @@
-// The side of an import that writes to the primaries of this cluster.
+// The side of a copy that writes to the primaries of the target.
 
 import EmberCluster
 import RDBFormat
@@ -8,18 +8,22 @@ extension ImportSession {
     /// Higher: more memory here.
     private static let pendingByteLimit = 8 << 20
     private static let returnedKeyLimit = 10_000
-    /// Slots that a primary lists at a time.
-    private static let listingLimit = 8
 
-    /// The slots have moved, or a shard has another primary.
-    ///
-    /// Writes under way are answered first. Otherwise an old value could arrive after a new one
-    /// that took the other way. The next input returns the actions.
+    /// Slots of this cluster have moved, or one of its shards has another primary. The next input
+    /// returns the actions.
     package func follow(_ routes: ImportRoutes) {
+        if export == nil { route(to: routes) } else { followShards(routes) }
+    }
+
+    /// Writes under way are answered first. Otherwise an old value could arrive after a new one
+    /// that took the other way.
+    func route(to routes: ImportRoutes) {
         newRoutes = routes
         targetCredentials = routes.credentials
-        databases.count = routes.databaseCount
-        for source in sources { source.stream.databaseCount = importedDatabaseCount }
+        databaseCount = routes.databaseCount
+        rechecks.listsSlots = routes.listsSlots
+        for source in sources { source.feed.databaseCount = copiedDatabaseCount }
+        if exchange(&rechecks.listsAllAtStart, with: false) { listTarget(.all, isWhole: true) }
         adoptRoutes()
     }
 
@@ -27,7 +31,7 @@ extension ImportSession {
         guard let routes = newRoutes else { return }
         for number in targets.indices {
             // A former primary executes no more writes, and one that hangs never answers them.
-            if !routes.nodes.contains(where: { $0.id == targets[number].node }),
+            if !routes.nodes.contains(where: { $0.id == targets[number].node.id }),
                 let link = targets[number].link.abandon(at: time.instant)
             {
                 actions.append(.close(link))
@@ -38,20 +42,22 @@ extension ImportSession {
         guard targets.allSatisfy(\.writer.isIdle) else { return }
         newRoutes = nil
         let positions = routes.nodes.map { node in
-            if let position = targets.firstIndex(where: { $0.node == node.id }) {
-                targets[position].address = node.address
+            if let position = targets.firstIndex(where: { $0.node.id == node.id }) {
+                targets[position].node = node
                 return position
             }
             let link = LinkState(.target(targets.count))
             let writer = KeyWriter(
-                to: node.id, keepsExisting: upload?.request.keepsExisting == true)
-            targets.append(Target(node: node.id, address: node.address, writer: writer, link: link))
+                keepsExisting: upload?.request.keepsExisting == true, foreign: export?.target)
+            targets.append(Target(node: node, writer: writer, link: link))
             return targets.count - 1
         }
         let former = exchange(&owners, with: routes.owners.map { $0.map { positions[$0] } })
-        if former != owners { databases.targetScans.restart() }
-        upload?.targets = zip(positions, routes.replicaCounts).map {
-            UploadState.Target(position: $0, replicaCount: $1)
+        if former != owners { rechecks.targetScans.restart() }
+        if export == nil {
+            confirmations = positions.map { Confirmation(position: $0) }
+        } else {
+            export?.targetsWithoutLibraries = Set(positions)
         }
     }
 
@@ -65,7 +71,7 @@ extension ImportSession {
     func openTargetLinks() {
         for number in targets.indices where owners.contains(number) {
             if let link = targets[number].link.open(at: time.instant) {
-                actions.append(.open(link, targets[number].address))
+                actions.append(.open(link, targets[number].node.address))
             }
         }
     }
@@ -83,7 +89,7 @@ extension ImportSession {
     func target(of slot: HashSlot) -> Int? {
         guard newRoutes == nil else { return nil }
         if owners[slot.index] == nil {
-            progress.trouble = "slot \(slot) has no owner; assign it to continue the import"
+            progress.trouble = "slot \(slot) has no owner in the target; assign it to continue"
         }
         return owners[slot.index]
     }
@@ -99,24 +105,32 @@ extension ImportSession {
             if isConfirmed { take(.taken, of: number) }
             check(command, isConfirmed: isConfirmed)
         case .returned(let key, let reason):
-            progress.trouble = "node \(targets[number].node.short): \(reason)"
+            progress.trouble = "\(targets[number].node.name): \(reason)"
             retryLater(key)
-        case .listed(_, let names?): for name in names { reread(KeyName(name)) }
-        case .listed(let slot, nil): refusedListings.insert(slot)
+        case .listed(_, let names?): for name in names { probe(KeyName(name)) }
+        case .listed(let slot, nil): rechecks.refusedSlots.insert(slot)
         case .scanned(let reply): take(scanned: reply)
         case .unselected(let reason):
-            progress.trouble = "node \(targets[number].node.short): \(reason)"
+            progress.trouble = "\(targets[number].node.name): \(reason)"
             if let link = targets[number].link.abandon(at: time.instant) {
                 actions.append(.close(link))
             }
             for answer in targets[number].writer.reset(reason) { take(answer, of: number) }
-        case .confirmed(let keyCount): upload?.confirm(number, keyCount: keyCount)
+        case .confirmed(let keyCount): noteConfirmation(of: number, keyCount: keyCount)
         case .unconfirmed(let reason):
-            upload?.blocker = "node \(targets[number].node.short): \(reason)"
+            confirmationTrouble = "\(targets[number].node.name): \(reason)"
+            noteConfirmation(of: number, keyCount: nil)
+        case .found(let found, let expected): take(found, expected: expected)
+        case .libraries(let refusal?):
+            progress.trouble = "\(targets[number].node.name): \(refusal)"
+            if owners.contains(number) { export?.targetsWithoutLibraries.insert(number) }
+        case .libraries(nil): break
         }
     }
 
-    private func retryLater(_ key: ImportedKey) {
+    /// The target may still execute a write that has no answer. Only a new connection fences it.
+    func retryLater(_ key: ImportedKey) {
+        repeatDrain()
         largeKeys.forgetCopy(of: key.fullName)
         returned.append(key)
         returnedByteCount += key.byteCount
@@ -128,25 +142,13 @@ extension ImportSession {
         returned = []
         returnedByteCount = 0
         for key in keys {
-            if topology == nil { write(key) } else { reread(key.fullName) }
+            if isOfFiles { write(key) } else { reread(key.fullName) }
         }
-        unlisted = unlisted.union(refusedListings)
-        refusedListings = SlotSet()
-        databases.isScanRefused = false
+        rechecks.retryRefused()
     }
 
-    /// A listing follows the earlier writes to its slot on the same connection, so it shows them.
     func sendWrites() throws(ImportError) {
-        while targets.allSatisfy({ $0.writer.listingCount < Self.listingLimit }),
-            let slot = unlisted.removeFirst()
-        {
-            if let target = target(of: slot) {
-                targets[target].writer.list(slot)
-            } else {
-                refusedListings.insert(slot)
-            }
-        }
-        scanTarget()
+        sendListings()
         guard time.instant < writeDeadline else { return }
         for number in targets.indices where targets[number].link.isOpen {
             send(targets[number].link.link, try targets[number].writer.takeRequests())

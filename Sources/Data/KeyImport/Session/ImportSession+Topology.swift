@@ -1,10 +1,10 @@
 // An import follows the failovers and the resharding of its source. Three rules keep it right:
 //
-// 1) Every node that has slots is followed, from a snapshot on.
+// 1) Every node that has slots is followed, from a snapshot or a scan on.
 // 2) A value counts only if its node has owned the slot from before the value was read until it is
 //    written. Any other value is only a name, which is read from the present owner.
-// 3) When a slot changes hands, all its keys are read again: those that this cluster has, and those
-//    that the source has. Redis 8 drops a moved slot without naming its keys.
+// 3) When a slot changes hands, all its keys are rechecked. Redis 8 drops a moved slot without
+//    naming its keys.
 
 package import EmberCluster
 
@@ -18,8 +18,8 @@ struct SourceSlot: Sendable {
 }
 
 extension ImportSession {
-    /// Takes a round of reports. To be called about once a second, with the nodes of
-    /// ``SourceTopology/addresses`` that have answered.
+    /// Takes a round of reports from the foreign side. To be called about once a second, with the
+    /// nodes of ``SourceTopology/addresses`` that have answered.
     ///
     /// - Parameters:
     ///   - sentinels: Those that have answered before these nodes were asked.
@@ -36,8 +36,13 @@ extension ImportSession {
             topology.update(reports)
             self.topology = topology
             defer { polledAt = start }
+            guard export == nil else {
+                let changed = followTarget(topology)
+                if !changed.isEmpty { endDrain() }
+                return recheck(changed, mayMissDeletions: false)
+            }
             guard followPrimaries(of: topology) else { return }
-            let (moved, opened) = assignSlots(by: topology)
+            let (moved, opened) = assignSlots(to: topology.primaries)
             let isSeen = !topology.hasAtomicMoves || wasFollowed && followsEveryNode
             recheck(moved, mayMissDeletions: !isSeen)
             recheck(opened, mayMissDeletions: false)
@@ -56,10 +61,21 @@ extension ImportSession {
         sources.firstIndex { !$0.isRetired && $0.address == address }
     }
 
-    func addSource(_ address: ImportAddress) {
-        sources.append(Source(sources.count, address, SourceStream(), at: time.instant))
-        sources.last?.stream.databaseCount = importedDatabaseCount
-        if progress.phase == .cuttingOver { _ = goOn() }
+    /// - Parameter shard: Nil for a foreign server.
+    func addSource(_ address: ImportAddress, of shard: ShardID? = nil) {
+        let feed: any ChangeFeed =
+            if let shard {
+                BacklogFeed(of: shard)
+            } else if feedKind == .replication {
+                SourceStream()
+            } else {
+                TrackingFeed(of: address, isTracking: feedKind == .tracking)
+            }
+        feed.databaseCount = copiedDatabaseCount
+        var source = Source(sources.count, address, feed, at: time.instant)
+        source.shard = shard
+        sources.append(source)
+        endDrain()
     }
 
     /// Continues a stream at each promoted replica, and begins one at each new primary.
@@ -72,7 +88,7 @@ extension ImportSession {
         for report in reports {
             let number = sources.firstIndex { source in
                 !source.isRetired && source.address.map(topology.isPrimary) == false
-                    && (!report.isCluster || report.continues(source.stream.position?.history))
+                    && (!report.isCluster || report.continues(source.stream?.position?.history))
             }
             guard let number else {
                 addSource(report.address)
@@ -89,11 +105,11 @@ extension ImportSession {
     /// A slot that nobody claims keeps its owner: two nodes report at different moments.
     ///
     /// - Returns: The slots with another owner, and those with another importer.
-    func assignSlots(by topology: SourceTopology) -> (moved: SlotSet, opened: SlotSet) {
+    func assignSlots(to primaries: [SourceTopology.Primary]) -> (moved: SlotSet, opened: SlotSet) {
         var moved = SlotSet()
         var opened = SlotSet()
         var importers: [Int: Int] = [:]
-        for primary in topology.primaries {
+        for primary in primaries {
             let number = position(of: primary.address)
             for slot in primary.slots.slots where sourceSlots[slot.index].owner != number {
                 sourceSlots[slot.index].owner = number
@@ -118,19 +134,19 @@ extension ImportSession {
             retire(number)
         } else if let lostAt = source.lostAt, lostAt < start, topology.isPrimary(address) {
             end(.anew("\(ImportError.historyLost)"))
-        } else if let report, source.mark == nil, report.history == source.stream.position?.history
-        {
+        } else if let report, source.mark == nil, source.stream?.follows(report) == true {
             sources[number].mark = (start, report.offset)
         }
     }
 
     /// Stops following a node that has given its slots away.
-    private func retire(_ number: Int) {
+    func retire(_ number: Int) {
         // The end of its stream is lost, and it may have removed keys there.
         guard !merges else { return end(.anew("a primary has left the source cluster")) }
         let names = disconnect(number)
         sources[number].values = ValueReader()
         sources[number].isRetired = true
+        forgetLibraries(of: number)
         for name in names { reread(name) }
     }
 
@@ -145,43 +161,24 @@ extension ImportSession {
 
     /// Rule 2 for a key of a snapshot.
     func isCurrent(inSnapshot name: [UInt8], of number: Int) -> Bool {
-        guard topology != nil else { return true }
+        guard !isOfFiles else { return true }
         let index = keySlot(name).index
         if sourceSlots[index].owner == nil { sourceSlots[index].owner = number }
         return sourceSlots[index].owner == number
             && sourceSlots[index].changedAt <= sources[number].addedAt
     }
 
-    /// Rule 3. An import that merges cannot distinguish its own keys in this cluster from others.
-    /// It goes on only if the streams name every key that the source removes.
-    func recheck(_ slots: SlotSet, mayMissDeletions: Bool) {
-        guard !slots.isEmpty else { return }
-        if merges, mayMissDeletions {
-            return end(
-                .anew(
-                    "the source moved or flushed slots without reporting which keys were deleted"))
-        }
-        if !merges, let firstDatabase {
-            databases.targetScans.add(firstDatabase, slots: slots)
-        } else if !merges {
-            unlisted = unlisted.union(slots)
-        }
-        for slot in slots.slots {
-            sourceSlots[slot.index].changedAt = time.instant
-            for case let number? in [
-                sourceSlots[slot.index].owner, sourceSlots[slot.index].importer,
-            ] {
-                sources[number].values.list(slot)
-            }
-        }
-    }
-
     // MARK: Cutting over
 
-    /// Why the writers of the source should not be held back now; nil if nothing is in the way.
-    package var cutOverBlocker: String? {
+    /// Why a drain could miss writes now; nil if nothing is in the way.
+    ///
+    /// - Parameter isPaused: Whether the source was paused. Its sentinels then keep attempting a
+    ///   failover, which finds no replica to promote.
+    package func cutOverBlocker(isPaused: Bool = false) -> String? {
+        guard export == nil else { return targetBlocker }
         guard let topology else { return nil }
-        if let blocker = topology.blocker ?? topology.doubtAboutPrimary { return blocker }
+        let blocker = isPaused ? topology.slotWithoutAddress : topology.blocker
+        if let blocker = blocker ?? topology.doubtAboutPrimary { return blocker }
         if let second = topology.secondPrimary {
             return """
                 both \(second) and \(topology.addresses[0]) accept writes as primaries; stop one \
@@ -193,54 +190,13 @@ extension ImportSession {
         }
         for source in sources where !source.isRetired {
             guard let address = source.address else { continue }
-            guard source.stream.hasCopied else { return "\(address) is still being copied" }
-            guard source.stream.isLive, let report = topology.report(of: address), report.isPrimary,
-                report.history == source.stream.position?.history
+            guard source.feed.hasCopied else { return "\(address) is still being copied" }
+            guard source.feed.isLive, let report = topology.report(of: address), report.isPrimary,
+                source.feed.follows(report)
             else {
                 return "\(address) is not responding, or its role or replication ID has changed"
             }
         }
-        return topology.candidates.first { topology.report(of: $0) == nil }.map {
-            """
-            the replica \($0) is not responding, and the sentinels could promote it; make it \
-            reachable from this node, or stop it and wait until the sentinels mark it as down
-            """
-        }
-    }
-
-    /// Clients write to the sources no more, so their streams end where the latest reports say.
-    ///
-    /// - Parameters:
-    ///   - paused: The nodes that hold their writers back.
-    ///   - start: Since then. A later round of reports was observed.
-    /// - Returns: Why the import cannot end now; nil if it will.
-    package func finish(paused: [ImportAddress], since start: Instant) -> String? {
-        guard polledAt >= start else {
-            return "the source has not reported its replication offset since writes were paused"
-        }
-        if let cutOverBlocker { return cutOverBlocker }
-        guard sourceAddresses.allSatisfy(paused.contains) else {
-            return "the primaries of the source changed during the cut-over"
-        }
-        if let replica = topology?.candidates.first(where: { !paused.contains($0) }) {
-            return "the source has a new replica, \(replica), on which writes have not been paused"
-        }
-        for number in sources.indices {
-            sources[number].end = sources[number].address.flatMap {
-                topology?.report(of: $0)?.offset
-            }
-        }
-        progress.phase = .cuttingOver
         return nil
-    }
-
-    /// Clients write to the sources again.
-    ///
-    /// - Returns: False if the import has ended before.
-    package func goOn() -> Bool {
-        guard !hasEnded else { return false }
-        for number in sources.indices { sources[number].end = nil }
-        progress.phase = .following
-        return true
     }
 }

@@ -1,36 +1,14 @@
-// The rules of an import whose files a client sends. Such an import restores a backup, so nobody
-// can fetch a lost key from its source later. It ends only when each primary has confirmed that it
-// still serves, and that its replicas have the keys.
+// The rules of an import whose files a client sends. Such an import may restore a backup, so nobody
+// can fetch a lost key from its source later.
 
 import EmberCluster
 import RDBFormat
 
 struct UploadState {
-    /// A primary with slots.
-    struct Target {
-        /// In the targets of the session.
-        let position: Int
-        let replicaCount: Int
-        /// Nil until the primary has confirmed.
-        var keyCount: Int?
-    }
-
     let request: ImportUpload
     let mayEvict: Bool
-    /// New routes replace these, so every primary must confirm again.
-    var targets: [Target] = []
     /// Keys that were written, and that have no expiry time, also in no field.
     var persistentKeyCount = 0
-    /// When all keys were written for the first time.
-    var writtenAt: Instant?
-    /// Why the last confirmation has failed.
-    var blocker: String?
-    var isConfirmed = false
-
-    mutating func confirm(_ position: Int, keyCount: Int) {
-        guard let index = targets.firstIndex(where: { $0.position == position }) else { return }
-        targets[index].keyCount = keyCount
-    }
 }
 
 extension ImportSession {
@@ -52,48 +30,40 @@ extension ImportSession {
         return true
     }
 
-    func watchUpload() throws(ImportError) {
-        guard let upload else { return }
+    /// Files need no cutover. Their drain begins when they are read.
+    func watchFiles() throws(ImportError) {
+        guard isOfFiles else { return }
         let source = sources[0]
-        guard source.stream.hasCopied else {
-            if source.isReading, source.heardAt.duration(to: time.instant) > Self.uploadTimeout {
+        guard source.feed.hasCopied else {
+            if let upload, source.isReading,
+                source.heardAt.duration(to: time.instant) > Self.uploadTimeout
+            {
                 throw .interrupted(
-                    "the client has sent nothing for a minute, after \(source.stream.byteCount) "
+                    "the client has sent nothing for a minute, after \(source.feed.byteCount) "
                         + "of \(upload.request.byteCount) bytes; start the import again")
             }
             return
         }
-        guard upload.writtenAt != nil || progress.waitingKeyCount == 0 else { return }
-        let since = upload.writtenAt ?? time.instant
-        self.upload?.writtenAt = since
-        guard since.duration(to: time.instant) <= Self.stallTimeout else {
-            throw .notTaken(upload.blocker ?? "a primary is not responding")
+        if drainStage == nil { drain() }
+        let since = max(lastTaken, source.heardAt)
+        if drainStage == .confirming, since.duration(to: time.instant) > stallTimeout {
+            throw .notTaken(confirmationTrouble ?? "a primary is not responding")
         }
-        if newRoutes == nil { collectConfirmations(upload) }
     }
 
-    private func collectConfirmations(_ upload: UploadState) {
-        let open = upload.targets.filter { $0.keyCount == nil }
-        for target in open where targets[target.position].writer.isIdle {
-            targets[target.position].writer.confirm(
-                replicaCount: target.replicaCount, hasDatabases: databases.count != nil)
-        }
-        guard open.isEmpty else { return }
+    /// Whether the confirmed counts include all keys of an upload. If not, all primaries are asked
+    /// again, because slots may have moved between their answers.
+    func hasUploadedKeys() -> Bool {
         // Beside other keys the sum proves nothing, and a cache need not keep what it has taken.
-        let isAlone = !merges && upload.request.slots.count == HashSlot.count
-        let count = upload.targets.reduce(0) { $0 + ($1.keyCount ?? 0) }
-        guard isAlone, !upload.mayEvict, count < upload.persistentKeyCount else {
-            self.upload?.isConfirmed = true
-            self.upload?.blocker = nil
-            return
-        }
-        // Slots may have moved between the answers, so all primaries are asked again.
-        self.upload?.blocker =
+        guard let upload, !merges, upload.request.slots.count == HashSlot.count, !upload.mayEvict,
+            confirmedKeyCount < upload.persistentKeyCount
+        else { return true }
+        confirmationTrouble = """
+            the cluster contains \(confirmedKeyCount) keys, but \(upload.persistentKeyCount) keys \
+            without an expiry time were uploaded; a client deleted some, or they were evicted \
+            after maxmemory was lowered
             """
-            the cluster contains \(count) keys, but \(upload.persistentKeyCount) keys without an \
-            expiry time were uploaded; a client deleted some, or they were evicted after maxmemory \
-            was lowered
-            """
-        for index in upload.targets.indices { self.upload?.targets[index].keyCount = nil }
+        forgetConfirmations()
+        return false
     }
 }

@@ -1,27 +1,32 @@
-// A copy of the keys of one or several sources into this cluster.
+// A copy of the keys of one or several source servers to the primaries of a target. This cluster is
+// the target of an import, and the source of an export (DESIGN D41).
 //
-//     source  ── snapshot ─────────────────────────────▶ RESTORE ──▶ the primary of the slot
-//             ── commands ──▶ names of changed keys
+//     source  ── snapshot, if its feed has one ────────▶ RESTORE ──▶ the primary of the slot
+//             ── feed, SCAN ──▶ names of keys
 //             ◀── DUMP ────────────┘
 //             ── values ───────────────────────────────▶ RESTORE, DEL ──▶ "
 //
 // Commands of clients, such as INCR, are not repeated here. They only name the keys to read from
 // the source again. So it does no harm if a connection breaks, a slot moves or a primary fails in
-// the middle: the key is read and written once more. The cluster has what the source has when no
+// the middle: the key is read and written once more. The target has what the source has when no
 // changed key is left and the source changes no more.
 //
 // Large keys are the exception: `ImportSession+LargeKeys.swift` says when their commands are
-// forwarded. `ImportSession+Databases.swift` has the commands that name no key.
+// forwarded. `ImportSession+Rechecks.swift` handles the changes that no feed names.
 
 package import EmberCluster
 import RDBFormat
 
 package final class ImportSession {
-    /// One replication stream, which may go on at another node.
+    /// One shard of the source. Its feed may continue at another node.
     struct Source {
         /// Nil for a file.
         var address: ImportAddress?
-        let stream: SourceStream
+        let feed: any ChangeFeed
+        /// The same, if it is a replication stream or a file.
+        let stream: SourceStream?
+        /// Nil unless the source is this cluster.
+        var shard: ShardID?
         var values = ValueReader()
         var streamLink: LinkState
         var valuesLink: LinkState
@@ -29,19 +34,18 @@ package final class ImportSession {
         /// The node has no slots any more, and is not followed.
         var isRetired = false
         let addedAt: Instant
-        /// When its snapshot had begun.
+        /// When its snapshot or its first scan had begun.
         var syncedAt: Instant?
         var heardAt: Instant
         /// When the node refused to continue the stream.
         var lostAt: Instant?
         /// Values that were read before `time` are confirmed when the stream reaches `offset`.
         var mark: (time: Instant, offset: Int64)?
-        /// The last offset of the stream; nil while clients write to the source.
-        var end: Int64?
 
-        init(_ number: Int, _ address: ImportAddress?, _ stream: SourceStream, at now: Instant) {
+        init(_ number: Int, _ address: ImportAddress?, _ feed: any ChangeFeed, at now: Instant) {
             self.address = address
-            self.stream = stream
+            self.feed = feed
+            stream = feed as? SourceStream
             streamLink = LinkState(.stream(number))
             valuesLink = LinkState(.values(number))
             addedAt = now
@@ -50,23 +54,27 @@ package final class ImportSession {
     }
 
     struct Target {
-        let node: NodeID
-        var address: ImportAddress
+        var node: ImportRoutes.Node
         var writer: KeyWriter
         var link: LinkState
     }
 
-    let credentials: SourceCredentials?
+    /// For the login at the sources.
+    var credentials: SourceCredentials?
     let isPartial: Bool
     /// The cluster may have keys that are not of the source.
     let merges: Bool
+    /// Nil unless the source is a foreign server.
+    let feedKind: ChangeFeedKind?
 
     /// Positions never change.
     var sources: [Source] = []
-    /// Nil for a file.
+    /// The foreign side: the source of an import, or the target of an export. Nil for files.
     package internal(set) var topology: SourceTopology?
     /// Nil unless a client sends the keys.
     var upload: UploadState?
+    /// Nil for an import.
+    var export: ExportState?
     /// When the latest round of reports began.
     var polledAt = Instant.zero
     var sourceSlots = [SourceSlot](repeating: SourceSlot(), count: HashSlot.count)
@@ -77,7 +85,22 @@ package final class ImportSession {
     var libraryCommands: [(command: LibraryCommand, source: Int)] = []
     var libraryByteCount = 0
 
-    var databases = DatabaseState()
+    /// All streams that were read, if the feed misses the changes of their consumer groups.
+    var streams: Set<KeyName> = []
+    /// Nil unless the session is being drained.
+    var drainStage: DrainStage?
+    /// One for each primary of this cluster. New routes replace them.
+    var confirmations: [Confirmation] = []
+    /// The keys that this cluster had at the end of the last drain.
+    var confirmedKeyCount = 0
+    /// Why the last confirmation has failed.
+    var confirmationTrouble: String?
+    /// Nil unless values are compared before they are written.
+    var comparison: ComparisonState?
+
+    var rechecks = RecheckState()
+    /// Of the target; nil if only database 0 is copied.
+    var databaseCount: Int?
     var targets: [Target] = []
     /// Position in ``targets`` for each slot.
     var owners: [Int?] = []
@@ -87,48 +110,69 @@ package final class ImportSession {
     /// Keys that no primary has taken yet. They are tried again at the next tick.
     var returned: [ImportedKey] = []
     var returnedByteCount = 0
-    /// Slots whose keys in this cluster must all be read from the source again.
-    var unlisted = SlotSet()
-    /// The same, from the next tick on.
-    var refusedListings = SlotSet()
     var writeDeadline = Instant.distantFuture
 
     var firstKeyAt = Instant.zero
     var lastTaken = Instant.zero
     /// Whether keys were written that the cluster has not taken.
     var awaitsTargets = false
-    private var lastAcknowledgement = Instant.zero
+    private var lastRetry = Instant.zero
     /// Of the latest input.
     private(set) var time = ImportTime(.zero, unixMilliseconds: 0)
     var actions: [ImportAction] = []
     private(set) var hasEnded = false
     package internal(set) var progress = ImportProgress()
 
-    private static let acknowledgementInterval = Duration.seconds(1)
+    private static let retryInterval = Duration.seconds(1)
     /// With fewer keys on their way, operators may cut over.
     private static let followingBacklog = 10_000
-    /// A primary that takes no key for so long does not recover by itself.
-    static let stallTimeout = Duration.seconds(60)
 
-    /// - Parameter topology: Its primaries are known.
+    /// An import from a server.
+    ///
+    /// - Parameters:
+    ///   - topology: Its primaries are known.
+    ///   - hasEarlierCopy: Whether the cluster has keys that must go unless the source has them.
     package init(
         from topology: SourceTopology, _ credentials: SourceCredentials?, isPartial: Bool,
-        merges: Bool = false
+        merges: Bool = false, feed: ChangeFeedKind = .replication, hasEarlierCopy: Bool = false
     ) {
         self.topology = topology
         self.credentials = credentials
         self.isPartial = isPartial
         self.merges = merges
+        feedKind = feed
         progress.phase = .copying
+        rechecks.listsAllAtStart = hasEarlierCopy
         for primary in topology.primaries { addSource(primary.address) }
-        _ = assignSlots(by: topology)
+        _ = assignSlots(to: topology.primaries)
     }
 
-    /// An import of an RDB file of so many bytes. It ends by itself when all keys are written.
+    /// An export of so many keys. ``follow(_:)`` names the shards of this cluster.
+    ///
+    /// - Parameters:
+    ///   - topology: Of the target. Its primaries have answered in the latest round.
+    ///   - credentials: For the login at the target.
+    package init(
+        to topology: SourceTopology, _ target: ExportTarget, _ credentials: SourceCredentials?,
+        keyCount: Int
+    ) {
+        self.topology = topology
+        export = ExportState(target: target, credentials: credentials)
+        isPartial = false
+        merges = false
+        feedKind = nil
+        progress.phase = .copying
+        progress.totalKeyCount = keyCount
+        rechecks.listsAllAtStart = target.keyCount > 0
+        _ = followTarget(topology)
+    }
+
+    /// An import of an RDB file of so many bytes. It ends by itself when all keys are written,
+    /// and the replicas have them.
     package init(fileOf byteCount: Int, isPartial: Bool) {
-        credentials = nil
         self.isPartial = isPartial
         merges = false
+        feedKind = nil
         progress.phase = .copying
         sources = [Source(0, nil, SourceStream(file: byteCount), at: .zero)]
     }
@@ -137,10 +181,12 @@ package final class ImportSession {
     /// and the replicas have them.
     ///
     /// - Parameter mayEvict: Whether a primary is a cache.
-    package init(of upload: ImportUpload, merges: Bool, mayEvict: Bool = false) {
-        credentials = nil
-        isPartial = false
+    package init(
+        of upload: ImportUpload, merges: Bool, isPartial: Bool = false, mayEvict: Bool = false
+    ) {
+        self.isPartial = isPartial
         self.merges = merges
+        feedKind = nil
         self.upload = UploadState(request: upload, mayEvict: mayEvict)
         progress.phase = .copying
         progress.totalKeyCount = upload.keyCount
@@ -149,8 +195,8 @@ package final class ImportSession {
 
     // MARK: Inputs
 
-    /// No key is sent to the cluster after the deadline, until a later one is set. Another node may
-    /// run the import by then.
+    /// No key is sent to the target after the deadline, until a later one is set. The job may have
+    /// ended by then.
     package func write(until deadline: Instant) { writeDeadline = deadline }
 
     /// To be called several times a second.
@@ -160,13 +206,16 @@ package final class ImportSession {
             openTargetLinks()
             retryReturned()
             for name in largeKeys.takeDue(at: readTime) { reread(name) }
-            try watchUpload()
-            guard lastAcknowledgement.duration(to: now.instant) >= Self.acknowledgementInterval
-            else { return }
-            lastAcknowledgement = now.instant
-            acknowledge()
+            for number in sources.indices { sendHeartbeat(to: number) }
+            try watchFiles()
+            noteProgress()
+            advanceDrain()
+            askForConfirmations()
+            guard lastRetry.duration(to: now.instant) >= Self.retryInterval else { return }
+            lastRetry = now.instant
             retryPostponed()
             checkSilence()
+            sendLibraries()
         }
     }
 
@@ -178,11 +227,11 @@ package final class ImportSession {
             case .stream(let number):
                 sources[number].streamLink.opened()
                 guard sources[number].address != nil else { return }
-                let namesVersion = topology?.hasNewValkey == true
-                send(link, sources[number].stream.greeting(credentials, namesVersion: namesVersion))
+                sources[number].stream?.namesVersion = topology?.hasNewValkey == true
+                send(link, sources[number].feed.greeting(credentials, at: now.instant))
             case .values(let number):
                 sources[number].valuesLink.opened()
-                send(link, sources[number].values.greeting(credentials))
+                send(link, sources[number].values.greeting(credentials, isOfExport: export != nil))
             case .target(let number):
                 targets[number].link.opened()
                 send(link, targets[number].writer.greeting(targetCredentials))
@@ -194,12 +243,13 @@ package final class ImportSession {
     package func received(
         _ bytes: [UInt8], on link: ImportLink, at now: ImportTime
     ) -> [ImportAction] {
-        step(at: now) { () throws(ImportError) in
+        if hasEnded { countLateReplies(bytes, on: link) }
+        return step(at: now) { () throws(ImportError) in
             guard isCurrent(link) else { return }
             switch link.purpose {
             case .stream(let number):
                 sources[number].heardAt = now.instant
-                sources[number].stream.receive(bytes)
+                sources[number].feed.receive(bytes)
             case .values(let number): sources[number].values.receive(bytes)
             case .target(let number):
                 targets[number].writer.receive(bytes)
@@ -208,17 +258,15 @@ package final class ImportSession {
         }
     }
 
-    /// Counts the writes that a target acknowledges after the copy was halted. Unlike
-    /// ``received(_:on:at:)``, it starts no further work.
-    package func receivedAfterHalt(_ bytes: [UInt8], on link: ImportLink) {
+    /// Counts the writes that a target acknowledges after the end, and starts no further work.
+    private func countLateReplies(_ bytes: [UInt8], on link: ImportLink) {
         guard isCurrent(link), case .target(let number) = link.purpose else { return }
         targets[number].writer.receive(bytes)
         while let answer = try? targets[number].writer.next() {
             switch answer {
             case .taken, .forwarded(_, isConfirmed: true): progress.keyCount += 1
             case .returned: take(answer, of: number)
-            case .advanced, .forwarded, .listed, .scanned, .unselected, .confirmed, .unconfirmed:
-                break
+            default: break
             }
         }
         noteProgress()
@@ -228,26 +276,54 @@ package final class ImportSession {
     package func closed(
         _ link: ImportLink, _ reason: String, at now: ImportTime
     ) -> [ImportAction] {
-        step(at: now) { () throws(ImportError) in
+        if hasEnded, isCurrent(link), case .target(let number) = link.purpose {
+            targets[number].link.closed(at: now.instant)
+        }
+        return step(at: now) { () throws(ImportError) in
             guard isCurrent(link) else { return }
             switch link.purpose {
             case .stream(let number):
                 guard sources[number].address != nil else {
-                    if !sources[number].stream.hasCopied { end(.failed(.interrupted(reason))) }
+                    if !sources[number].feed.hasCopied { end(.failed(.interrupted(reason))) }
                     return
                 }
                 sources[number].streamLink.closed(at: now.instant)
                 interrupt(number, reason)
             // Servers close connections that are idle.
-            case .values(let number): sources[number].valuesLink.closed(at: now.instant)
+            case .values(let number):
+                sources[number].valuesLink.closed(at: now.instant)
+                // The next connection could reach a process that has restarted without its keys.
+                // The feed finds that out first.
+                if export != nil { interrupt(number, reason) }
             case .target(let number):
                 // The shard may get another primary. The import fails only if no key is taken for a
                 // long time.
                 targets[number].link.closed(at: now.instant)
-                progress.trouble = "node \(targets[number].node.short): \(reason)"
+                progress.trouble = "\(targets[number].node.name): \(reason)"
                 for answer in targets[number].writer.reset(reason) { take(answer, of: number) }
             }
         }
+    }
+
+    /// Reads and writes no more keys. Some may still be on their way; see ``isWriting``.
+    package func halt() -> [ImportAction] {
+        hasEnded = true
+        let links = sources.indices.flatMap { number in
+            [
+                sources[number].streamLink.abandon(at: time.instant),
+                sources[number].valuesLink.abandon(at: time.instant),
+            ]
+        }
+        return links.compactMap { $0.map(ImportAction.close) }
+    }
+
+    /// Whether a target may still execute what it was sent.
+    package var isWriting: Bool { targets.contains { $0.link.isOpen && $0.writer.awaitsReplies } }
+
+    /// Closes all connections.
+    package func close() -> [ImportAction] {
+        let links = targets.indices.compactMap { targets[$0].link.abandon(at: time.instant) }
+        return halt() + links.map(ImportAction.close)
     }
 
     // MARK: Steps
@@ -294,38 +370,42 @@ package final class ImportSession {
         if !bytes.isEmpty { actions.append(.send(link, bytes)) }
     }
 
+    /// Whether the keys come from files, which cannot be asked for a key again.
+    var isOfFiles: Bool { topology == nil }
+
+    /// A primary that takes no key for so long does not recover by itself. The target of an export
+    /// may have no replica, and must then restart.
+    var stallTimeout: Duration { .seconds(export == nil ? 60 : 600) }
+
+    /// Whether the copy is so far behind that a cutover would keep the writers waiting.
+    package var isBehind: Bool {
+        progress.waitingKeyCount > Self.followingBacklog || isListing
+            || sources.contains { !$0.isRetired && ($0.syncedAt == nil || !$0.feed.hasCopied) }
+    }
+
     private func checkEnd() {
-        let isWritten = progress.waitingKeyCount == 0
         if let silence {
             progress.trouble = silence
             lastTaken = time.instant
-        } else if isWritten {
-            progress.trouble = upload?.blocker
+        } else if progress.waitingKeyCount == 0 {
+            progress.trouble = confirmationTrouble ?? targetSilence
         } else if progress.phase == .copying, awaitsTargets,
-            lastTaken.duration(to: time.instant) > Self.stallTimeout
+            lastTaken.duration(to: time.instant) > stallTimeout
         {
             return end(.failed(.notTaken(progress.trouble ?? "no response")))
         }
-        let isRead = sources.allSatisfy { source in
-            if source.isRetired { return true }
-            guard source.address != nil else { return source.stream.hasCopied }
-            guard let end = source.end, source.stream.isLive else { return false }
-            return end <= source.stream.position?.offset ?? 0
-        }
-        if isWritten, isRead, upload?.isConfirmed != false { end(.finished) }
+        advanceDrain()
+        if isOfFiles, isDrained { end(.finished) }
     }
 
     private func noteProgress() {
-        progress.byteCount = sources.reduce(0) { $0 + $1.stream.byteCount }
+        progress.byteCount = sources.reduce(0) { $0 + $1.feed.byteCount }
         progress.waitingKeyCount =
             sources.reduce(returned.count + postponed.count + largeKeys.backlog) {
                 $0 + $1.values.backlog
-            }
-            + targets.reduce(unlisted.count + refusedListings.count) { $0 + $1.writer.backlog }
-        progress.waitingKeyCount += databases.targetScans.backlog
-        if progress.phase == .copying, progress.waitingKeyCount <= Self.followingBacklog,
-            topology != nil, sources.allSatisfy({ $0.isRetired || $0.stream.hasCopied })
-        {
+            } + targets.reduce(rechecks.backlog) { $0 + $1.writer.backlog }
+        progress.waitingKeyCount += export?.targetsWithoutLibraries.count ?? 0
+        if progress.phase == .copying, !isOfFiles, !sources.isEmpty, !isBehind {
             progress.phase = .following
         }
     }

@@ -98,9 +98,6 @@ struct LargeKeys {
     mutating func takeDue(at now: Instant) -> [KeyName] {
         let due = deferred.filter { entries[$0]?.readableAt ?? .zero <= now }
         deferred.subtract(due)
-        return due.sorted {
-            $0.database == $1.database
-                ? $0.bytes.lexicographicallyPrecedes($1.bytes) : $0.slot < $1.slot
-        }
+        return due.sorted()
     }
 }

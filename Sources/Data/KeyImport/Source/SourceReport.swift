@@ -1,7 +1,7 @@
 package import EmberCluster
 import RDBFormat
 
-/// What one node of a source says in `INFO` and `CLUSTER NODES`.
+/// What one node of a foreign source or target says in `INFO` and `CLUSTER NODES`.
 package struct SourceReport: Sendable {
     /// A line of `CLUSTER NODES`.
     struct Node: Sendable {
@@ -10,6 +10,8 @@ package struct SourceReport: Sendable {
         let address: ImportAddress?
         let isSelf: Bool
         let isPrimary: Bool
+        /// Whether the cluster has agreed that the node is down.
+        let hasFailed: Bool
         let epoch: UInt64
         var slots = SlotSet()
         /// Open slots whose keys arrive at this node. Only the node itself reports them.
@@ -27,7 +29,18 @@ package struct SourceReport: Sendable {
     var hasAtomicMoves: Bool { version >= (8, 4) || valkeyVersion >= 9 }
     /// Major number of a Valkey; 0 for Redis.
     let valkeyVersion: Int
+    /// The id of an ember-node; nil for other servers.
+    let emberNode: NodeID?
+    /// Changes when the server restarts.
     let runID: String
+    let evictedKeyCount: Int
+    /// `used_memory` and `maxmemory`, which is 0 without a limit.
+    let usedByteCount: Int
+    let byteLimit: Int
+    /// Whether some hash has a field with an expiry time.
+    let hasExpiringFields: Bool
+    /// The calls of `SWAPDB`. Only `INFO all` has them.
+    let swapCount: Int
     /// In seconds.
     let uptime: Int64
     /// The replication ID, and the one before the last promotion.
@@ -59,32 +72,17 @@ package struct SourceReport: Sendable {
     static let nodeLimit = 1_000
 
     /// - Throws: ``ImportError/busy(_:)`` while the node loads its keys, and
-    ///   ``ImportError/refused(_:)`` for a server that cannot be followed, or that cannot hold
-    ///   writers back.
+    ///   ``ImportError/refused(_:)`` for a sentinel.
     package init(of address: ImportAddress, info: String) throws(ImportError) {
         let fields = Self.fields(in: info)
         let numbers = fields["redis_version"]?.split(separator: ".").compactMap { Int($0) } ?? []
         guard numbers.count >= 2 else { throw .protocolBroken }
         version = (numbers[0], numbers[1])
-        guard version >= (6, 2) else {
-            throw .refused(
-                """
-                version \(numbers[0]).\(numbers[1]) is older than 6.2; import an RDB file from \
-                that server instead
-                """)
-        }
-        guard fields["ember_version"] == nil else {
-            throw .refused(
-                """
-                \(address) is an ember-node, which does not replicate to other clusters; move its \
-                keys with 'emberctl backup create' and 'emberctl restore'
-                """)
-        }
         guard (fields["redis_mode"] ?? fields["server_mode"]) != "sentinel" else {
             throw .refused(
                 """
-                \(address) is a sentinel; use the address of the primary, or specify this address \
-                as a sentinel together with the primary's name
+                \(address) is a sentinel; use the address of the primary, or for an import specify \
+                this address as a sentinel together with the primary's name
                 """)
         }
         guard fields["loading"] != "1" else { throw .busy("\(address) is loading its dataset") }
@@ -93,7 +91,16 @@ package struct SourceReport: Sendable {
         isCluster = fields["cluster_enabled"] == "1"
         isPrimary = fields["role"] == "master"
         uptime = fields["uptime_in_seconds"].flatMap { Int64($0) } ?? 0
-        runID = String(fields["run_id"] ?? "")
+        // The `run_id` of an ember-node is its id, which survives a restart.
+        emberNode = fields["ember_version"].flatMap { _ in NodeID(String(fields["run_id"] ?? "")) }
+        runID = String(fields["run_id"] ?? "") + (fields["boot_epoch"] ?? "")
+        evictedKeyCount = fields["evicted_keys"].flatMap { Int($0) } ?? 0
+        usedByteCount = fields["used_memory"].flatMap { Int($0) } ?? 0
+        byteLimit = fields["maxmemory"].flatMap { Int($0) } ?? 0
+        hasExpiringFields = fields.contains { name, value in
+            name.hasPrefix("db") && Self.parts(of: value)["subexpiry"] ?? "0" != "0"
+        }
+        swapCount = Self.parts(of: fields["cmdstat_swapdb"])["calls"].flatMap { Int($0) } ?? 0
         history = String(fields["master_replid"]?.prefix(64) ?? "")
         formerHistory = String(fields["master_replid2"] ?? "")
         offset = fields["master_repl_offset"].flatMap { Int64($0) } ?? .max
@@ -103,6 +110,20 @@ package struct SourceReport: Sendable {
             let parts = Self.parts(of: fields["slave\(number)"])
             return ImportAddress(parts["ip"], parts["port"])
         }
+    }
+
+    /// Why the server cannot be the source of an import; nil if it can.
+    package var refusalAsSource: ImportError? {
+        if emberNode != nil {
+            return .refused(
+                "\(address) is an ember-node; start an export to this cluster on that one instead")
+        }
+        guard version < (6, 2) else { return nil }
+        return .refused(
+            """
+            version \(version.0).\(version.1) is older than 6.2; import an RDB file from that \
+            server instead
+            """)
     }
 
     /// The fields of a reply to `INFO`.
@@ -161,7 +182,8 @@ package struct SourceReport: Sendable {
         let host = colon == authority.startIndex ? address.host[...] : authority[..<colon]
         var node = Node(
             id: words[0], address: ImportAddress(host, authority[colon...].dropFirst()),
-            isSelf: flags.contains("myself"), isPrimary: flags.contains("master"), epoch: epoch)
+            isSelf: flags.contains("myself"), isPrimary: flags.contains("master"),
+            hasFailed: flags.contains("fail"), epoch: epoch)
         for word in words[8...] {
             if let range = SlotRange(word) {
                 node.slots.insert(range)

@@ -1,6 +1,7 @@
-import EmberCluster
+package import EmberCluster
 
-/// The primaries of a source and their slots, as its nodes report them in rounds.
+/// The primaries of a source and their slots, as its nodes report them in rounds. An export follows
+/// its target in the same way.
 ///
 /// A stand-alone source has one primary with all slots. It is followed to the replica that takes
 /// its place, or to the server that its sentinels name.
@@ -20,33 +21,47 @@ package struct SourceTopology: Sendable {
     /// Members of a cluster. Another server may get the address of one.
     private var ids: Set<Substring> = []
     /// The last replication ID of a stand-alone primary.
-    package private(set) var history: String?
+    private var history: String?
     /// Whether any node so far could drop the keys of a slot without naming them.
     private(set) var hasAtomicMoves = false
     /// Whether any node so far was Valkey 9 or later.
     private(set) var hasNewValkey = false
     /// Slots of a primary that has no address. Nobody can read their keys.
     private var unreachableSlots = SlotSet()
+    /// The replicas of a cluster that it does not take for dead.
+    private var clusterReplicas: [ImportAddress] = []
     /// Stand-alone servers that were the primary before.
     private var formerPrimaries: [ImportAddress] = []
     /// Nil unless sentinels name the primary.
     private var watch: SentinelWatch?
 
-    /// - Parameters:
-    ///   - seeds: Nodes of the source, at least one. For a stand-alone source the first one counts.
-    ///   - history: As a former process has last seen it.
-    package init(seeds: [ImportAddress], history: String? = nil) {
+    /// - Parameter seeds: Nodes of the source, at least one. For a stand-alone source the first one
+    ///   counts.
+    package init(seeds: [ImportAddress]) {
         precondition(!seeds.isEmpty, "a source without an address")
         addresses = seeds.withoutRepeats
-        self.history = history
     }
 
     /// A source that has no primary until one of so many sentinels has reported.
-    ///
-    /// - Parameter nodes: As a former process has last seen them.
-    package init(sentinelCount: Int, nodes: [ImportAddress] = []) {
-        addresses = nodes.withoutRepeats
+    package init(sentinelCount: Int) {
+        addresses = []
         watch = SentinelWatch(sentinelCount: sentinelCount)
+    }
+
+    /// Where an import or an export first looks for the other side. Nil for files.
+    package init?(of kind: Job.Kind) {
+        switch kind {
+        case .keyExport(let request):
+            self.init(seeds: [ImportAddress(host: request.host, port: request.port)])
+        case .keyImport(let request):
+            switch request.source {
+            case .server(let host, let port):
+                self.init(seeds: [ImportAddress(host: host, port: port)])
+            case .sentinels(let sentinels): self.init(sentinelCount: sentinels.addresses.count)
+            case .file, .upload: return nil
+            }
+        default: return nil
+        }
     }
 
     /// Begins a round with the reports of the sentinels that have answered.
@@ -77,36 +92,25 @@ package struct SourceTopology: Sendable {
     }
 
     /// Why the primaries may not have all keys of the source; nil if they have.
-    package var blocker: String? {
+    package var blocker: String? { slotWithoutAddress ?? watch?.blocker }
+
+    var slotWithoutAddress: String? {
         unreachableSlots.ranges.first.map {
-            """
-            the owner of slot \($0.start) in the source cluster has no address; repair the source \
-            first
-            """
-        } ?? watch?.blocker
+            "the owner of slot \($0.start) in the Redis Cluster has no address; repair that first"
+        }
     }
 
-    /// The replicas that sentinels could promote: all that have answered in the latest round, and
-    /// all that the sentinels or the primary list, unless their priority is 0.
+    /// The replicas that could be promoted: all that have answered in the latest round, and all
+    /// that the primary, its cluster or its sentinels list, unless their priority is 0.
     ///
     /// A primary that holds its writers back holds its sentinels too, so they take it for dead.
-    /// These replicas must then hold writers back as well.
+    /// These replicas must then hold writers back as well, even if the import knows no sentinels.
     package var candidates: [ImportAddress] {
-        guard let watch else { return [] }
         let linked = reports.filter { isPrimary($0.address) }.flatMap(\.replicas)
         let answered = reports.filter { !$0.isPrimary }.map(\.address)
-        let listed = (linked + watch.replicas).filter { !watch.neverPromoted.contains($0) }
+        let listed = ((isCluster ? clusterReplicas : linked) + (watch?.replicas ?? []))
+            .filter { watch?.neverPromoted.contains($0) != true }
         return (listed + answered).filter { !isPrimary($0) }.withoutRepeats
-    }
-
-    /// The servers to which clients may send writes.
-    ///
-    /// - Parameter former: The primaries of an earlier time. After a Sentinel failover, some
-    ///   clients stay connected to those.
-    func possiblePrimaries(formerly former: [ImportAddress]) -> [ImportAddress] {
-        let present = primaries.map(\.address)
-        guard let watch else { return present }
-        return (former + [watch.primary].compactMap { $0 } + writableAddresses).withoutRepeats
     }
 
     /// Why sentinels may have promoted a server unnoticed. A failover that is only being attempted
@@ -127,10 +131,11 @@ package struct SourceTopology: Sendable {
     /// Nodes that take writes, with or without slots.
     var writableAddresses: [ImportAddress] { reports.filter(\.isPrimary).map(\.address) }
 
-    /// A former stand-alone primary that takes writes again, beside the present one.
+    /// A stand-alone server that takes writes beside the present primary: a former primary, or a
+    /// replica that was promoted without the sentinels.
     var secondPrimary: ImportAddress? {
         let present = primaries.first.flatMap { report(of: $0.address) }
-        return formerPrimaries.first { address in
+        return (formerPrimaries + (watch?.replicas ?? [])).first { address in
             report(of: address).map { $0.isPrimary && $0.runID != present?.runID } ?? false
         }
     }
@@ -171,6 +176,7 @@ package struct SourceTopology: Sendable {
         guard !views.isEmpty else { return }
         let nodes = Self.merge(views)
         ids = Set(nodes.map(\.id))
+        clusterReplicas = nodes.filter { !$0.isPrimary && !$0.hasFailed }.compactMap(\.address)
         // As in the cluster itself, the claim with the highest epoch wins.
         var taken = SlotSet()
         primaries = []

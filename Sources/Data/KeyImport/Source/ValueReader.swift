@@ -2,6 +2,9 @@ import DequeModule
 import EmberCluster
 import RDBFormat
 
+/// A primary of this cluster treats the reads of a connection with this name as those of an export.
+package let exportConnectionName = "ember-export-reader"
+
 /// Reads the present values of keys that have changed at the source, each as `DUMP` and the time at
 /// which it expires. It also lists the keys of slots and of databases.
 ///
@@ -12,6 +15,8 @@ struct ValueReader: Sendable {
         let name: KeyName
         /// The owner of the slot has answered `ASK`, and this node imports the slot.
         var isAsking = false
+        /// Only asks whether the key exists.
+        var isProbe = false
     }
 
     enum Answer: Hashable, Sendable {
@@ -21,6 +26,8 @@ struct ValueReader: Sendable {
         case ask(KeyName)
         /// The slot has another owner, or the source is busy.
         case later(KeyName, reason: String)
+        /// A probe has not found the key, or has got no clear answer.
+        case missing(KeyName)
         /// The keys of a slot.
         case names([[UInt8]])
         /// Some keys of a database.
@@ -30,11 +37,13 @@ struct ValueReader: Sendable {
     private enum Request: Sendable {
         case read(Read, sentAt: Instant, withOffsets: Bool)
         case listing(HashSlot)
-        case scan(Database)
-        case selection
+        case scan(Database?)
+        /// `SELECT` or `CLIENT SETNAME`.
+        case setup
 
         var replyCount: Int {
             guard case .read(let read, _, let withOffsets) = self else { return 1 }
+            if read.isProbe { return 1 }
             return read.isAsking || withOffsets ? 4 : 2
         }
     }
@@ -49,7 +58,7 @@ struct ValueReader: Sendable {
     private var asked = Deque<Request>()
     private var unconfirmed = Deque<(name: KeyName, answeredAt: Instant)>()
     /// A scan may have missed a key because of a command that the stream has not brought yet.
-    private var unconfirmedScans: [(database: Database, answeredAt: Instant)] = []
+    private var unconfirmedScans: [(database: Database?, answeredAt: Instant)] = []
     /// Requests that ask for offsets.
     private var offsetRequestCount = 0
     private var replies = ReplyReader(stringByteLimit: valueByteLimit)
@@ -66,24 +75,35 @@ struct ValueReader: Sendable {
     private static let requestLimit = 1_024
     private static let requestedByteLimit = 8 << 20
     /// No server holds a larger value.
-    private static let valueByteLimit = 1 << 40
+    static let valueByteLimit = 1 << 40
     /// A server does nothing else while it lists a slot.
     private static let listingLimit = 8
 
     /// Keys whose present value was not read yet, and slots or databases that were not listed.
     var backlog: Int { waiting.count + asked.count + unlisted.count + scans.backlog }
 
+    /// Whether slots or databases have yet to be listed.
+    var isListing: Bool { !unlisted.isEmpty || listingCount > 0 || scans.backlog > 0 }
+
     /// Whether a large key is being read.
     var awaitsOffsets: Bool { offsetRequestCount > 0 }
 
     mutating func add(_ name: KeyName, isAsking: Bool = false) {
-        let read = Read(name: name, isAsking: isAsking)
+        add(Read(name: name, isAsking: isAsking))
+    }
+
+    /// Asks whether the key exists, which costs less than its value.
+    mutating func probe(_ name: KeyName) { add(Read(name: name, isProbe: true)) }
+
+    private mutating func add(_ read: Read) {
         if waiting.insert(read).inserted { reads.append(read) }
     }
 
     mutating func list(_ slot: HashSlot) { unlisted.insert(slot) }
 
-    mutating func list(_ database: Database) { scans.add(database) }
+    mutating func scan(_ database: Database?, slots: SlotSet = .all) {
+        scans.add(database, slots: slots)
+    }
 
     /// The stream has passed everything that was read before this time.
     mutating func confirm(before time: Instant) {
@@ -96,7 +116,7 @@ struct ValueReader: Sendable {
     /// - Returns: The keys that are not read, or not confirmed. The reader forgets them.
     mutating func takeUnconfirmed() -> [KeyName] {
         repeatRequests()
-        for scan in exchange(&unconfirmedScans, with: []) { list(scan.database) }
+        for (database, _) in exchange(&unconfirmedScans, with: []) { scan(database) }
         var names: [KeyName] = []
         while let read = unconfirmed.popFirst() { names.append(read.name) }
         while let read = reads.popFirst() { names.append(read.name) }
@@ -105,18 +125,20 @@ struct ValueReader: Sendable {
     }
 
     /// Returns the first bytes for a new connection. Requests without an answer are repeated.
-    mutating func greeting(_ credentials: SourceCredentials?) -> [UInt8] {
+    mutating func greeting(_ credentials: SourceCredentials?, isOfExport: Bool = false) -> [UInt8] {
         repeatRequests()
         loginReplies = credentials == nil ? 0 : 1
-        return credentials?.request ?? []
+        guard isOfExport else { return credentials?.request ?? [] }
+        asked.append(.setup)
+        return (credentials?.request ?? []) + request("CLIENT", "SETNAME", exportConnectionName)
     }
 
     private mutating func repeatRequests() {
         while let request = asked.popFirst() {
             switch request {
-            case .read(let read, _, _): add(read.name, isAsking: read.isAsking)
+            case .read(let read, _, _): add(read)
             case .listing(let slot): list(slot)
-            case .scan, .selection: break
+            case .scan, .setup: break
             }
         }
         scans.restart()
@@ -132,39 +154,47 @@ struct ValueReader: Sendable {
         at now: Instant, isLarge: (KeyName) -> Bool = { _ in false }
     ) -> [UInt8] {
         var bytes: [UInt8] = []
-        while listingCount < Self.listingLimit, let slot = unlisted.removeFirst() {
+        let hasRoom = reads.count < KeyScans.backlogLimit
+        while hasRoom, listingCount < Self.listingLimit, let slot = unlisted.removeFirst() {
             listingCount += 1
             asked.append(.listing(slot))
             bytes += listingRequest(for: slot)
         }
-        if reads.count < KeyScans.backlogLimit, let step = scans.nextStep() {
-            select(step.database, in: &bytes)
+        if hasRoom, let step = scans.nextStep() {
+            select(step.database ?? .zero, in: &bytes)
             asked.append(.scan(step.database))
             bytes += step.request
         }
         let limit = min(Self.requestLimit, max(1, Self.requestedByteLimit / usualByteCount))
-        while asked.count < limit, let read = reads.popFirst() {
+        while let read = reads.first, asked.count < (read.isProbe ? Self.requestLimit : limit) {
+            reads.removeFirst()
             waiting.remove(read)
             select(read.name.database ?? .zero, in: &bytes)
-            let withOffsets = !read.isAsking && isLarge(read.name)
-            let info = withOffsets ? request("INFO", "replication") : []
+            let withOffsets = !read.isAsking && !read.isProbe && isLarge(read.name)
             if withOffsets { offsetRequestCount += 1 }
             asked.append(.read(read, sentAt: now, withOffsets: withOffsets))
-            bytes += info
-            for command in ["DUMP", knowsExpiryTime ? "PEXPIRETIME" : "PTTL"] {
-                if read.isAsking { bytes += request("ASKING") }
-                appendRequest([Array(command.utf8), read.name.bytes], to: &bytes)
-            }
-            bytes += info
+            if withOffsets { bytes += request("INFO", "replication") }
+            if !read.isProbe { append("*2\r\n$4\r\nDUMP\r\n", for: read, to: &bytes) }
+            let expiry: StaticString =
+                knowsExpiryTime ? "*2\r\n$11\r\nPEXPIRETIME\r\n" : "*2\r\n$4\r\nPTTL\r\n"
+            append(expiry, for: read, to: &bytes)
+            if withOffsets { bytes += request("INFO", "replication") }
         }
         return bytes
+    }
+
+    /// - Parameter head: A request of two words, without the second.
+    private func append(_ head: StaticString, for read: Read, to bytes: inout [UInt8]) {
+        if read.isAsking { bytes += request("ASKING") }
+        head.withUTF8Buffer { bytes += $0 }
+        appendWord(read.name.bytes, to: &bytes)
     }
 
     /// If the source refuses this, the connection ends before a later reply is used.
     private mutating func select(_ database: Database, in bytes: inout [UInt8]) {
         guard database != selected else { return }
         selected = database
-        asked.append(.selection)
+        asked.append(.setup)
         bytes += request("SELECT", "\(database)")
     }
 
@@ -195,6 +225,10 @@ struct ValueReader: Sendable {
         to request: Request, at now: ImportTime
     ) throws(ImportError) -> Answer? {
         switch request {
+        case .read(let read, _, _) where read.isProbe:
+            guard case .integer(let time) = parts[0], time != -2 else { return .missing(read.name) }
+            unconfirmed.append((read.name, now.instant))
+            return nil
         case .read(let read, let sentAt, let withOffsets):
             return try answer(to: read, sentAt: sentAt, withOffsets: withOffsets, at: now)
         case .listing:
@@ -206,7 +240,7 @@ struct ValueReader: Sendable {
             unconfirmedScans.removeAll { $0.database == database }
             unconfirmedScans.append((database, now.instant))
             return .scanned(names)
-        case .selection:
+        case .setup:
             if let error = parts[0].error { throw error }
             return nil
         }
@@ -250,7 +284,7 @@ struct ValueReader: Sendable {
         if reason.hasPrefix("ASK "), !read.isAsking { return .ask(read.name) }
         if reason.hasPrefix("ERR unknown command"), reason.contains("PEXPIRETIME") {
             knowsExpiryTime = false
-            add(read.name, isAsking: read.isAsking)
+            add(read)
             return nil
         }
         let error = ImportError(reason)

@@ -27,7 +27,24 @@ extension ClusterState {
                 it may be lost
                 """
         }
-        return reassignedSlot(since: former).map {
+        return reassignment(since: former)
+    }
+
+    /// Why slots have lost all their keys without a client's command; nil if none has.
+    func lossOfSlots(since former: ClusterState) -> String? {
+        if let restart = emptyRestarts.first(where: { former.emptyRestarts[$0.id] == nil }) {
+            return "shard \(restart.shard.short) has restarted empty"
+        }
+        if slots != former.slots,
+            let slot = slots.unassigned.subtracting(former.slots.unassigned).ranges.first?.start
+        {
+            return "slot \(slot) has lost its shard"
+        }
+        return reassignment(since: former)
+    }
+
+    private func reassignment(since former: ClusterState) -> String? {
+        reassignedSlot(since: former).map {
             "slot \($0) was reassigned to another shard without its keys"
         }
     }

@@ -3,7 +3,7 @@ import EmberCluster
 import RDBFormat
 import RESPCodec
 
-/// Writes keys to one primary of this cluster, many at a time, in the order of the calls.
+/// Writes keys to one primary of the target, many at a time, in the order of the calls.
 ///
 /// A write sets the key to a value or removes it, whatever it was before, so it may be repeated. A
 /// large value is written in pieces, and the key changes only with the last step.
@@ -29,6 +29,10 @@ struct KeyWriter {
         /// The primary serves so many keys, and its replicas have all that it was sent.
         case confirmed(keyCount: Int)
         case unconfirmed(reason: String)
+        /// What the primary has under the name of a key that was to be compared.
+        case found(ImportedKey, expected: ImportedKey)
+        /// The primary has taken the function libraries, unless there is a reason.
+        case libraries(refusal: String?)
     }
 
     private enum Request: Sendable {
@@ -46,10 +50,16 @@ struct KeyWriter {
         case scan(KeyScans.Step)
         case selection(Database)
         case confirmation(replicaCount: Int, hasDatabases: Bool)
+        /// Asks for the type of the key that a write would replace.
+        case type(ImportedKey)
+        case comparison(ImportedKey)
+        /// Replaces all function libraries with those of this code.
+        case libraries([[UInt8]])
 
         var replyCount: Int {
             switch self {
-            case .write, .lookup, .piece, .discard, .scan, .selection: 1
+            case .write, .lookup, .piece, .discard, .scan, .selection, .type, .libraries: 1
+            case .comparison: 2
             case .end(_, let count, _): count
             case .forward(let command): command.replyCount
             case .listing: 3
@@ -60,18 +70,23 @@ struct KeyWriter {
         /// The database that must be selected; nil if any will do.
         var database: Database? {
             switch self {
-            case .write(let key): key.database
+            case .write(let key), .comparison(let key): key.database
             case .forward(let command): command.keys[0].name.database
             case .discard(let name): name.database
             case .scan(let step): step.database
-            case .lookup, .piece, .end, .listing, .selection, .confirmation: nil
+            case .lookup, .piece, .end, .listing, .selection, .confirmation, .type, .libraries: nil
             }
         }
     }
 
-    let node: NodeID
     private let keepsExisting: Bool
+    /// Nil for a primary of this cluster.
+    private let foreign: ExportTarget?
     private var unsent = Deque<Request>()
+    /// Writes that replace no key of a type which this cluster lacks. They precede ``unsent``.
+    private var cleared = Deque<ImportedKey>()
+    /// Requests for types that have no reply yet.
+    private var typeRequestCount = 0
     private var asked = Deque<Request>()
     private var large = LargeWrites()
     /// The staging key of a value whose connection has ended. The next one removes it.
@@ -82,9 +97,13 @@ struct KeyWriter {
     private var isWaiting = false
     /// The key of the last lookup, if the primary did not have it.
     private var absent: KeyName?
-    private var replies = ReplyReader()
+    private var replies = ReplyReader(stringByteLimit: ValueReader.valueByteLimit)
     /// Replies to ``TargetFence`` that are missing.
     private var fenceReplyCount = TargetFence.requests.count
+    /// Whether the last of these replies lists the clients of a foreign target.
+    private var awaitsClients = false
+    /// The requests that follow from that list.
+    private var fenceRequests: [UInt8] = []
     /// The replies to the first request so far.
     private var parts: [Reply] = []
     /// Slots whose keys are being listed.
@@ -98,14 +117,24 @@ struct KeyWriter {
     /// The error of `RESTORE` for a value that cannot be decoded.
     private static let formatError = "ERR Bad data format"
 
-    init(to node: NodeID, keepsExisting: Bool = false) {
-        self.node = node
+    init(keepsExisting: Bool = false, foreign: ExportTarget? = nil) {
         self.keepsExisting = keepsExisting
+        self.foreign = foreign
     }
 
-    var isIdle: Bool { asked.isEmpty && unsent.isEmpty }
+    var isIdle: Bool { asked.isEmpty && unsent.isEmpty && cleared.isEmpty }
+    /// Whether the primary may still execute requests that it was sent.
+    var awaitsReplies: Bool { !asked.isEmpty }
     /// Keys that are not answered.
-    var backlog: Int { unsent.count + asked.count - large.pendingCommandCount }
+    var backlog: Int { unsent.count + cleared.count + asked.count - large.pendingCommandCount }
+
+    /// Reads the primary's value of the key, and changes nothing.
+    mutating func compare(_ key: ImportedKey) {
+        pendingByteCount += key.byteCount
+        unsent.append(.comparison(key))
+    }
+
+    mutating func replaceLibraries(with codes: [[UInt8]]) { unsent.append(.libraries(codes)) }
 
     mutating func write(_ key: ImportedKey) {
         pendingByteCount += key.byteCount
@@ -142,28 +171,50 @@ struct KeyWriter {
 
     /// The first bytes for a new connection.
     mutating func greeting(_ credentials: SourceCredentials?) -> [UInt8] {
-        let requests = TargetFence.requests(after: credentials)
+        var requests = TargetFence.requests(after: credentials)
+        awaitsClients = foreign != nil
+        if awaitsClients {
+            requests = (credentials.map { [$0.request] } ?? []) + [request("CLIENT", "LIST")]
+        }
         if let name = abandoned.take() { unsent.prepend(.discard(name)) }
         fenceReplyCount = requests.count
         return Array(requests.joined())
     }
 
-    /// - Throws: ``ImportError/malformedValue``.
+    /// The request to send now. Only further writes may overtake one that waits for a type, so that
+    /// a listing still shows all earlier writes.
+    private var nextRequest: Request? {
+        if let key = cleared.first { return .write(key) }
+        guard foreign?.mayHaveOtherTypes == true else { return unsent.first }
+        if case .write(let key)? = unsent.first, key.database == nil || key.database == selected {
+            return .type(key)
+        }
+        return typeRequestCount == 0 ? unsent.first : nil
+    }
+
+    private func takesInPieces(_ key: ImportedKey) -> Bool {
+        foreign?.takesInPieces(key, isLarge: large.takes(key)) ?? large.takes(key)
+    }
+
+    /// - Throws: ``ImportError/malformedValue``, and ``ImportError/cannotHold(_:)``.
     mutating func takeRequests() throws(ImportError) -> [UInt8] {
-        var bytes: [UInt8] = []
-        while fenceReplyCount == 0, !isWaiting, var next = unsent.first {
+        var bytes = exchange(&fenceRequests, with: [])
+        while fenceReplyCount == 0, !isWaiting, var next = nextRequest {
+            if let foreign, case .write(let key) = next, let blocker = foreign.blocker(for: key) {
+                throw .cannotHold(blocker)
+            }
             if let database = next.database, database != selected {
                 isWaiting = true
                 asked.append(.selection(database))
                 return bytes + request("SELECT", "\(database)")
             }
             switch next {
-            case .write(let key) where large.takes(key) && keepsExisting && absent != key.fullName:
+            case .write(let key) where keepsExisting && large.takes(key) && absent != key.fullName:
                 // The primary may have no room for a second copy, as when a restore is repeated.
                 appendRequest([Array("EXISTS".utf8), key.name], to: &bytes)
                 isWaiting = true
                 next = .lookup(key)
-            case .write(let key) where large.takes(key):
+            case .write(let key) where takesInPieces(key):
                 guard let end = try writePieces(of: key, to: &bytes) else { return bytes }
                 next = end
             case .write(let key): writeWhole(key, to: &bytes)
@@ -181,11 +232,23 @@ struct KeyWriter {
                 // Only a primary with a lease answers both requests without an error.
                 bytes += request("WAIT", "\(replicaCount)", "500") + request("DBSIZE")
                 if hasDatabases { bytes += request("INFO", "keyspace") }
+            case .type(let key):
+                typeRequestCount += 1
+                bytes += "*2\r\n$4\r\nTYPE\r\n".utf8
+                appendWord(key.name, to: &bytes)
+            case .comparison(let key):
+                for command in ["DUMP", "PEXPIRETIME"] {
+                    appendRequest([Array(command.utf8), key.name], to: &bytes)
+                }
+            case .libraries(let codes):
+                let words = ["FUNCTION", "RESTORE"].map { Array($0.utf8) }
+                appendRequest(
+                    words + [FunctionPayload.dump(codes), Array("FLUSH".utf8)], to: &bytes)
             case .lookup, .piece, .end, .selection:
                 preconditionFailure("such a request is never queued")
             }
             asked.append(next)
-            _ = unsent.popFirst()
+            if cleared.popFirst() == nil { _ = unsent.popFirst() }
         }
         return bytes
     }
@@ -228,7 +291,7 @@ struct KeyWriter {
         while let reply = try replies.next() {
             // A node that takes no more clients says so once, and closes the connection.
             if fenceReplyCount > 0 {
-                fenceReplyCount -= 1
+                takeFenceReply(reply)
                 continue
             }
             guard let request = asked.first else { throw .protocolBroken }
@@ -263,9 +326,51 @@ struct KeyWriter {
                 if let reason = reply.errorText { return .unselected(reason: reason) }
                 enter(database)
             case .confirmation(let count, _): return Self.answer(parts, replicaCount: count)
+            case .type(let key): if let answer = try clear(key, type: reply) { return answer }
+            case .comparison(let key): return try answer(forComparing: key)
+            case .libraries(let codes):
+                // A server that refuses functions has none to remove.
+                guard let reason = reply.errorText, !codes.isEmpty || ImportError(reason).mayPass
+                else { return .libraries(refusal: nil) }
+                try Self.requireTemporary(reason)
+                return .libraries(refusal: reason)
             }
         }
         return nil
+    }
+
+    private mutating func takeFenceReply(_ reply: Reply) {
+        fenceReplyCount -= 1
+        guard fenceReplyCount == 0, exchange(&awaitsClients, with: false) else { return }
+        let requests = ExportTarget.fence(reply)
+        fenceRequests = Array(requests.joined())
+        fenceReplyCount = requests.count
+    }
+
+    /// - Returns: Nil if the write goes ahead.
+    private mutating func clear(_ key: ImportedKey, type: Reply) throws(ImportError) -> Answer? {
+        typeRequestCount -= 1
+        guard let name = type.text else {
+            return try answer(for: key, refusal: type.errorText ?? "expected the type of a key")
+        }
+        guard name != "none", RDBType.Kind(rawValue: name)?.isStored != true else {
+            cleared.append(key)
+            return nil
+        }
+        guard key.payload == nil else { throw .cannotHold(.nameInUse(type: "\(name.prefix(64))")) }
+        return try answer(for: key, refusal: nil)
+    }
+
+    private mutating func answer(forComparing key: ImportedKey) throws(ImportError) -> Answer {
+        guard case .bulk(let payload) = parts[0], case .integer(let time) = parts[1] else {
+            let refusal = parts.lazy.compactMap(\.errorText).first
+            return try answer(for: key, refusal: refusal ?? "expected the value of a key")
+        }
+        pendingByteCount -= key.byteCount
+        let found = ImportedKey(
+            key.name, in: key.database, payload: time == -2 ? nil : payload, expiry: max(0, time))
+        // An export leaves keys alone that this cluster cannot store.
+        return .found(found.leftOut == nil ? found : key.fullName.removed, expected: key)
     }
 
     private mutating func enter(_ database: Database) {
@@ -327,9 +432,11 @@ struct KeyWriter {
     mutating func reset(_ reason: String) -> [Answer] {
         var answers: [Answer] = []
         var staging = large.staging.map { KeyName($0, in: selected) } ?? abandoned
-        while let request = asked.popFirst() ?? unsent.popFirst() {
+        for request in Array(asked) + cleared.map(Request.write) + unsent {
             switch request {
-            case .write(let key), .lookup(let key): answers.append(.returned(key, reason: reason))
+            case .libraries: answers.append(.libraries(refusal: reason))
+            case .write(let key), .lookup(let key), .type(let key), .comparison(let key):
+                answers.append(.returned(key, reason: reason))
             case .end(let key, _, _):
                 answers.append(.returned(key, reason: reason))
                 staging = staging ?? LargeWrites.stagingKey(of: key)
@@ -340,7 +447,7 @@ struct KeyWriter {
             case .confirmation: answers.append(.unconfirmed(reason: reason))
             }
         }
-        self = KeyWriter(to: node, keepsExisting: keepsExisting)
+        self = KeyWriter(keepsExisting: keepsExisting, foreign: foreign)
         abandoned = staging
         return answers
     }

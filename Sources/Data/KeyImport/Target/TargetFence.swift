@@ -5,7 +5,8 @@
 /// It sends nothing else until it has both replies. An older node answers the second request with
 /// an error, and closes nothing.
 package enum TargetFence {
-    private static let name = "ember-import"
+    /// A primary lets a connection of this name write to the slots that an import has closed.
+    package static let name = "ember-import"
 
     package static let requests = [
         request("CLIENT", "SETNAME", name), request("CLIENT", "KILL", "NAME", name),

@@ -220,7 +220,7 @@ extension StorePartition {
             let hasRoom = copiedByteCount < Self.copiedByteLimit
             var mayRun = hasRoom && (!request.command.isWrite || waiter.isConnected())
             if Mutant.popForGoneClient.isPlanted { mayRun = true }
-            guard mayRun, waiter.isAuthorized() else {
+            guard mayRun, waiter.isAuthorized(slot) else {
                 waiter.suspendAndWake()
                 continue
             }

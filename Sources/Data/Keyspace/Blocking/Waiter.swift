@@ -48,7 +48,7 @@ public final class Waiter: @unchecked Sendable {
     package var byteLimit = Int.max
     var state = State.idle
     let isConnected: @Sendable () -> Bool
-    let isAuthorized: @Sendable () -> Bool
+    let isAuthorized: @Sendable (HashSlot) -> Bool
     let wake: @Sendable () -> Void
 
     /// The functions are called on any thread, under the lock of a partition.
@@ -56,12 +56,13 @@ public final class Waiter: @unchecked Sendable {
     /// - Parameters:
     ///   - isConnected: Asked just before a write is executed for the client.
     ///   - isAuthorized: False if the rights of the client may have changed since it has sent the
-    ///     command. The waiter is then suspended, and not served.
+    ///     command, or if the slot is closed to clients. The waiter is then suspended, and not
+    ///     served.
     ///   - wake: The waiter is served or suspended. The client calls
     ///     ``EmbeddedKeyspace/suspend(_:)`` soon, but not from within this function.
     package init(
         isConnected: @escaping @Sendable () -> Bool,
-        isAuthorized: @escaping @Sendable () -> Bool = { true },
+        isAuthorized: @escaping @Sendable (HashSlot) -> Bool = { _ in true },
         wake: @escaping @Sendable () -> Void
     ) {
         self.isConnected = isConnected

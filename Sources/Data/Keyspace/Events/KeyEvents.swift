@@ -13,6 +13,9 @@ public struct Tracker: Hashable, Sendable {
     public var cachesReads: Bool
     /// False after `CLIENT NO-TOUCH ON`: only `TOUCH` counts as an access to a key.
     public var touchesKeys: Bool
+    /// Whether the sender is an export of this cluster. Its `DUMP` and `PEXPIRETIME` count neither
+    /// for eviction nor as hits or misses, and it makes no key hot.
+    public var isExport: Bool
 
     /// The defaults describe a sender without tracking.
     @inlinable @inline(__always)
@@ -20,6 +23,7 @@ public struct Tracker: Hashable, Sendable {
         self.client = client
         self.cachesReads = cachesReads
         self.touchesKeys = touchesKeys
+        isExport = false
     }
 }
 

@@ -24,8 +24,7 @@ extension EmbeddedKeyspace {
         while !budget.isSpent, position.rank < HashSlot.count {
             let index = position.rank / layout.slotsPerPartition
             written += partitions.withPartition(index) { partition in
-                partition.scan(
-                    from: &position, budget: &budget, &options, now: call.time, into: &reply)
+                partition.scan(from: &position, budget: &budget, &options, call, into: &reply)
             }
         }
         options.finishReply(since: mark, cursor: position.cursor, count: written, into: &reply)
@@ -151,15 +150,21 @@ struct ScanOptions {
 extension StorePartition {
     /// Goes on from a position in this partition until the budget is spent or the partition ends;
     /// writes the keys that the options allow and returns their number.
+    ///
+    /// An export also sees the slots that are not served. It may learn before this node does that
+    /// a migration has given the node a slot, and it scans for that slot only once.
     mutating func scan(
         from position: inout ScanPosition, budget: inout ScanBudget, _ options: inout ScanOptions,
-        now: Int64, into reply: inout ReplyWriter
+        _ call: KeyspaceCall, into reply: inout ReplyWriter
     ) -> Int {
+        let now = call.time
         let firstRank = index * layout.slotsPerPartition
         var written = 0
         while !budget.isSpent {
             let start = position.rank - firstRank
-            guard let tableIndex = nextServed(from: start) else {
+            let found =
+                call.tracker.isExport ? contents.nextOccupied(from: start) : nextServed(from: start)
+            guard let tableIndex = found else {
                 position = ScanPosition(rank: firstRank + layout.slotsPerPartition, tableCursor: 0)
                 break
             }

@@ -114,6 +114,7 @@ extension StorePartition {
     mutating func dispatchSampled(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let start = reply.count
         dispatch(call, into: &reply)
+        guard !call.tracker.isExport else { return }
         let size = UInt64(clamping: call.receivedByteCount + reply.count - start)
         for index in samplers.indices { samplers[index].count(call, size: size) }
     }

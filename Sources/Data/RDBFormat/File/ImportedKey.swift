@@ -64,8 +64,10 @@ extension ImportedKey {
     /// Nil for a key that is not there, or that is of a type which this cluster stores.
     package var leftOut: LeftOut? {
         guard let payload, let code = payload.first else { return nil }
-        guard let type = RDBType(code, version: ValuePayload.version(of: payload) ?? 0) else {
-            return LeftOut(.otherType("number \(code)"), example: name)
+        let version = ValuePayload.version(of: payload) ?? 0
+        guard let type = RDBType(code, version: version) else {
+            let known = UnreadableType(code, version: version)
+            return LeftOut(.otherType(known?.name ?? "number \(code)"), example: name)
         }
         if let module = payload.withUnsafeBytes(ValuePayload.moduleTypeName) {
             return LeftOut(.otherType(module), example: name)

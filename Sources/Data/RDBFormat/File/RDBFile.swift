@@ -118,6 +118,18 @@ extension RDBFile {
         return withUnsafeBytes(of: checksum.value.littleEndian) { end + $0 }
     }
 
+    /// More bytes behind the end of a file are never padding.
+    package static let paddingByteLimit = 42
+
+    /// Whether the bytes behind the end of a file are only line ends, or the mark of 40 digits that
+    /// ends a snapshot on the wire. `redis-cli --rdb -` leaves that mark in place.
+    package static func isPadding(_ bytes: some Collection<UInt8>) -> Bool {
+        guard bytes.count <= paddingByteLimit else { return false }
+        let rest = bytes.filter { $0 > UInt8(ascii: " ") }
+        return rest.isEmpty
+            || rest.count == 40 && rest.allSatisfy { Character(Unicode.Scalar($0)).isHexDigit }
+    }
+
     /// Appends what stands before a key.
     package static func appendHead(_ type: RDBType, expiry: Int64?, to bytes: inout [UInt8]) {
         if let expiry {

@@ -21,6 +21,8 @@ package enum RDBError: Error, Hashable, Sendable, CustomStringConvertible {
     case damaged(offset: Int)
     /// The file has a kind of record that this release cannot read or skip.
     case unknownRecord(UInt8, offset: Int)
+    /// The file has a value of this type, whose end cannot be found.
+    case unreadableType(UnreadableType)
     /// The string at this offset is longer than this cluster stores.
     case tooLarge(offset: Int)
     case wrongChecksum
@@ -31,13 +33,18 @@ package enum RDBError: Error, Hashable, Sendable, CustomStringConvertible {
         case .unknownVersion(let version):
             """
             the source uses RDB version \(version), but this release supports only versions 1 to \
-            14 and 80
+            15, 80 and 81
             """
         case .damaged(let offset): "the RDB file is damaged at byte \(offset)"
         case .unknownRecord(let code, let offset):
             """
             the RDB file contains a record of unknown type \(code) at byte \(offset); load the \
             file into the server that wrote it, remove the module data, and import from that server
+            """
+        case .unreadableType(let type):
+            """
+            the RDB file contains keys of type \(type.name), which this release can neither read \
+            nor skip; \(type.advice)
             """
         case .tooLarge(let offset):
             "the RDB file contains a string larger than 512 MiB at byte \(offset)"
@@ -219,7 +226,8 @@ package struct RDBStream: Sendable {
     ) throws(ValuePayloadError) -> Result {
         guard let type = RDBType(code, version: version), type != .module else {
             // Only the writer knows where such a record ends.
-            return .refused(.unknownRecord(code, offset: offset))
+            let known = UnreadableType(code, version: version).map(RDBError.unreadableType)
+            return .refused(known ?? .unknownRecord(code, offset: offset))
         }
         var nameReader = RDBReader(try reader.rawString())
         let name = try nameReader.string()

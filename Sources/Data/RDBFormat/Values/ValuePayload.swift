@@ -14,6 +14,8 @@ package enum ValuePayloadError: Error, Hashable, Sendable {
     case unsupportedType(RDBType.Kind)
     /// The value belongs to a module, which gives its type this name. Vector sets are such values.
     case moduleType(String)
+    /// This release knows only the name of the type.
+    case unreadableType(UnreadableType)
 }
 
 /// Writes and reads the payloads of `DUMP` and `RESTORE`.
@@ -24,9 +26,9 @@ package enum ValuePayload {
     package static let fieldExpiryVersion: UInt16 = 12
     static let trailerByteCount = 10
 
-    /// Whether the version is one of Redis up to 8.8, or that of Valkey 9.
+    /// Whether the version is one of Redis up to 8.10, or of Valkey 9.0 to 9.2.
     package static func isReadable(version: UInt16) -> Bool {
-        1...14 ~= version || version == RDBType.firstValkeyVersion
+        1...15 ~= version || RDBType.firstValkeyVersion...81 ~= version
     }
 
     /// The payload of a string.
@@ -91,8 +93,11 @@ package enum ValuePayload {
         of payload: UnsafeRawBufferPointer
     ) throws(ValuePayloadError) -> RDBType {
         let version = try validatedVersion(of: payload)
-        guard payload.count > trailerByteCount, let type = RDBType(payload[0], version: version)
-        else { throw .badFormat }
+        guard payload.count > trailerByteCount else { throw .badFormat }
+        guard let type = RDBType(payload[0], version: version) else {
+            guard let known = UnreadableType(payload[0], version: version) else { throw .badFormat }
+            throw .unreadableType(known)
+        }
         guard !type.kind.isStored else { return type }
         if let name = moduleTypeName(in: payload) { throw .moduleType(name) }
         throw .unsupportedType(type.kind)

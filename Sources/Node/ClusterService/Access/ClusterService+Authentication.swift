@@ -97,7 +97,7 @@ extension ClusterCommand {
     /// The role of a client that may ask for this entry.
     var requiredRole: AccessRole {
         switch action {
-        case .changeAccess, .changeFunctions, .changeArchive: return .admin
+        case .changeAccess, .changeFunctions, .changeClosure, .changeArchive: return .admin
         case .createJob(let job): return job.kind.request.requiredRole
         case .updateJob(_, let update): return update.content.requiredRole
         case .configure(let change): return change.requiredRole

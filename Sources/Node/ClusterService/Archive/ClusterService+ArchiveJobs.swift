@@ -7,8 +7,12 @@ package import KeyArchive
 /// A restore as a client asks for it. Its moment is not resolved yet.
 package struct KeyRestoreRequest: Sendable {
     package let moment: RestoreMoment
-    package let cluster: ClusterID?
+    package var cluster: ClusterID?
     package var policy = RestorePolicy()
+    /// Whether a lost cluster is recovered. A nil ``cluster`` then means the only other one.
+    package var isClusterRecovery = false
+    /// Writes Unix milliseconds for a message, in a form that the client can send back.
+    package var timeText: @Sendable (Int64) -> String = { "\($0)" }
 
     /// - Parameter cluster: The one that wrote the archive; nil for this one.
     package init(of moment: RestoreMoment, in cluster: ClusterID? = nil) {
@@ -20,9 +24,11 @@ package struct KeyRestoreRequest: Sendable {
         var request = RestoreRequest(reading)
         request.pattern = policy.pattern
         request.slots = policy.slots
-        request.isPerShard = moment == .latestPerShard
+        request.isPerShard = moment == .latestPerShard || moment == .newest && !reading.cuts.isEmpty
+        request.isClusterRecovery = isClusterRecovery
         request.onConflict = policy.onConflict
         request.allowsEviction = policy.allowsEviction
+        request.closesSlots = policy.closesSlots
         return request
     }
 }
@@ -49,7 +55,7 @@ extension ClusterService {
         let state = try await archiveView().state
         if let earlier = state.archiveRequest(withKey: key)?.restore {
             var restore = request.resolved(to: earlier.reading)
-            restore.database = try await mapping(of: request, restore.reading, in: state).database
+            restore.database = try await mapping(of: request, in: state).database
             restore.keptToken = earlier.keptToken
             restore.isOfPartialBackup = earlier.isOfPartialBackup
             // The first request may have taken parts by default, when the cluster was empty.
@@ -57,15 +63,18 @@ extension ClusterService {
             restore.parts = policy.added + earlier.parts.filter { !policy.skipped.contains($0) }
             return ArchiveRequest(.restore(restore))
         }
-        var restore = request.resolved(
-            to: try await reading(of: request.moment, in: request.cluster))
-        let mapping = try await mapping(of: request, restore.reading, in: state)
-        let isForeign = restore.reading.cluster != state.id
+        let mapping = try await mapping(of: request, in: state)
+        let isForeign = request.cluster ?? state.id != state.id
         let isEmpty = isForeign ? try await keyCount(in: .all, state) == 0 : false
+        let parts = request.policy.parts(by: mapping, isForeign: isForeign, isEmpty: isEmpty)
+        var restore = request.resolved(
+            to: try await reading(
+                of: request.moment, in: request.cluster, slots: request.policy.slots,
+                needsState: !parts.isEmpty))
         restore.database = mapping.database
         let base = try await catalog(of: request.cluster)?.backup(restore.reading.backup)
         restore.isOfPartialBackup = base?.isPartial == true
-        restore.parts = request.policy.parts(by: mapping, isForeign: isForeign, isEmpty: isEmpty)
+        restore.parts = parts
         if restore.takesUsers {
             let saved = try await savedState(of: restore.reading).state
             restore.keptToken = tokenOfCaller(replacedBy: saved, in: state)
@@ -88,12 +97,12 @@ extension ClusterService {
     }
 
     private func mapping(
-        of request: KeyRestoreRequest, _ reading: ArchiveReading, in state: ClusterState
+        of request: KeyRestoreRequest, in state: ClusterState
     ) async throws(ClusterError) -> KeyMapping {
         let target = state.settings.keyspace
         var source = target
-        if reading.cluster != state.id {
-            source = try await catalog(of: reading.cluster)?.keyspace ?? target
+        if let cluster = request.cluster, cluster != state.id {
+            source = try await catalog(of: cluster)?.keyspace ?? target
         }
         return try request.policy.mapping(from: source, to: target)
     }
@@ -109,7 +118,7 @@ extension ClusterService {
         {
             return earlier
         }
-        let reading = try await reading(of: moment, in: cluster)
+        let reading = try await reading(of: moment, in: cluster, needsState: true)
         // The primaries replay only the keys.
         _ = try await savedState(of: reading)
         return ArchiveRequest(.verify(reading))
@@ -135,20 +144,23 @@ extension ClusterService {
     }
 
     /// The blockers of the plan also refuse the real request.
+    ///
+    /// - Parameter risks: Those that follow from the way in which the client has chosen the moment.
     func startArchiveJob(
-        _ request: ArchiveRequest, createdBy author: String, idempotencyKey key: String?
+        _ request: ArchiveRequest, createdBy author: String, idempotencyKey key: String?,
+        risks: [Risk] = []
     ) async throws(ClusterError) -> PlannedChange<Job> {
         let view = try await archiveView()
         // The first request has passed the checks, and its job may have written keys since.
         let isRepeat = view.state.archiveRequest(withKey: key) != nil
         return PlannedChange { _ throws(ClusterError) in
             let plan = try Self.plan(.archive(request), key, in: view)
-            return isRepeat ? plan : try await check(request, in: view, adding: plan)
+            return isRepeat ? plan : try await check(request, in: view, adding: plan, risks)
         } commit: { () throws(ClusterError) in
             if !isRepeat {
                 let first = try Self.plan(.archive(request), key, in: view)
                 if let refusal = first.blockers.first { throw refusal }
-                let plan = try await check(request, in: view, adding: first)
+                let plan = try await check(request, in: view, adding: first, risks)
                 if let refusal = plan.overriding(context?.overrides ?? []).blockers.first {
                     throw refusal
                 }
@@ -158,7 +170,7 @@ extension ClusterService {
     }
 
     private func check(
-        _ request: ArchiveRequest, in view: ClusterView, adding first: ChangePlan
+        _ request: ArchiveRequest, in view: ClusterView, adding first: ChangePlan, _ risks: [Risk]
     ) async throws(ClusterError) -> ChangePlan {
         var plan = first
         let state = view.state
@@ -175,6 +187,7 @@ extension ClusterService {
             plan.steps = [.change(ChangeSummary("verify_backup", of: "backup:\(reading.backup)"))]
         case .restore(let restore): try await check(restore, in: view, into: &plan)
         }
+        for risk in risks { plan.add(risk) }
         return plan
     }
 
@@ -234,6 +247,12 @@ extension ArchiveRequest: ServedJob {
         let leader = view.leader?.address.resp ?? ""
         if let slot = running.remaining.intersection(state.slots.unassigned).ranges.first?.start {
             found.append(JobBlocker(address: leader, reason: .slotUnassigned(slot)))
+        }
+        if backup != nil {
+            found += state.closures(of: running.remaining.intersection(state.slotsInRecovery)).map {
+                let message = "\(state.name(of: $0.slots)) of a lost shard must be recovered first"
+                return JobBlocker(address: leader, reason: .slotsClosed(by: $0.id, message))
+            }
         }
         found += job.blockers.map {
             JobBlocker(address: $0.address, reason: .archiveUnavailable($0.reason.clause))

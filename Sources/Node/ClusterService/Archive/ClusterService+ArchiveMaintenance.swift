@@ -27,6 +27,7 @@ extension ClusterService {
     /// object of this cluster. Should the message get lost, the scrubber finds out in its own time.
     func notifyScrubber(of error: ArchiveError) async {
         let view = view
+        if let name = error.damagedObject { suspect(foreignObject: name) }
         guard let leader = view.leader?.id else { return }
         if case .unavailable = error {
             _ = await survey(.archive(.outage), of: [leader], in: view)

@@ -285,7 +285,8 @@ extension ClusterService {
         let (receipts, receiptSink) = AsyncStream.makeStream(of: Void.self)
         let isRetrying = reader.mapping != .slots
         let rules = WriteRules(
-            replaces: request.onConflict == .replace, evicts: request.mayEvict(by: reader.mapping))
+            replaces: request.onConflict == .replace, evicts: request.mayEvict(by: reader.mapping),
+            job: job.id)
         @Sendable func writeAll() async -> ArchiveError? {
             defer { receiptSink.finish() }
             do throws(ArchiveError) {
@@ -396,8 +397,10 @@ private struct ArchiveShare: Hashable {
 extension ClusterView {
     /// Nil if the job has no work for this node now.
     fileprivate func share(of job: ArchiveJob?) -> ArchiveShare? {
-        guard let job, let shard = ledShard else { return nil }
+        guard let job, let shard = ledShard, !state.isClosingSlots(job.id) else { return nil }
         var slots = job.remaining.intersection(state.slots.slots(of: shard))
+        // A backup must not save the half of a lost shard that has been restored so far.
+        if job.request.backup != nil { slots = slots.subtracting(state.slotsInRecovery) }
         // A restore writes to an open slot when it has closed.
         if job.request.backup != nil || job.record.isWriting {
             for open in state.openSlots { slots.remove(open.slot) }

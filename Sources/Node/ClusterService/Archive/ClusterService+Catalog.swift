@@ -15,12 +15,20 @@ package enum RestoreMoment: Hashable, Sendable {
     case latest
     /// Each shard as far as its own data goes, which can be beyond the window.
     case latestPerShard
+    /// Like ``latestPerShard``, unless a complete backup is newer than the window.
+    case newest
     case point(String)
 }
 
 extension ClusterService {
     /// A request for the present moment waits so many idle intervals for the archive to pass it.
     private static let catalogWait = 3
+    private static let outsideWindow = ClusterError.invalidArgument(
+        pointer: "/at",
+        message: """
+            the requested time is not in the restorable window; GET /v1/archive shows which times \
+            can be restored
+            """)
 
     /// Runs work on the location.
     ///
@@ -70,6 +78,9 @@ extension ClusterService {
         {
             catalog = checked
         }
+        if let cluster, let check = archive?.state.withLock({ $0.foreignChecks.reports[cluster] }) {
+            catalog?.apply(check.report)
+        }
         catalog?.noteDamage(foundBy: state)
         return catalog?.applyingRemovals(of: state)
     }
@@ -88,17 +99,23 @@ extension ClusterService {
 
     /// Finds the backup and the marks of a moment.
     ///
-    /// - Parameter cluster: The one that wrote the archive; nil for this one.
+    /// - Parameters:
+    ///   - cluster: The one that wrote the archive; nil for this one.
+    ///   - slots: Those whose keys are needed.
+    ///   - needsState: Whether the users, functions and settings of the moment are needed too.
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)``, which says what there is.
     package func reading(
-        of moment: RestoreMoment, in cluster: ClusterID?
+        of moment: RestoreMoment, in cluster: ClusterID?, slots: SlotSet = .all,
+        needsState: Bool = false
     ) async throws(ClusterError) -> ArchiveReading {
-        guard var catalog = try await catalog(of: cluster) else {
+        guard var catalog = try await checkedCatalog(of: cluster, isFresh: true) else {
             throw .invalidArgument(
                 pointer: "/cluster_id",
                 message: "no cluster with this ID was found in the archive location"
             )
         }
+        let isForeign = catalog.cluster != view.state.id
+        if isForeign, !needsState { catalog.ignoreDamagedStates() }
         switch moment {
         case .backup(let id):
             guard let backup = catalog.backup(id) else {
@@ -113,10 +130,16 @@ extension ClusterService {
             else { throw .invalidArgument(pointer: "/point", message: "restore point not found") }
             return reading
         case .latest: return try await reading(at: catalog.endOfWindow(), in: catalog)
-        case .latestPerShard:
-            let common = try await reading(at: catalog.endOfWindow(), in: catalog)
-            return catalog.latestPerShard(after: common)
+        case .latestPerShard: return try await latestPerShard(in: catalog, needsState: needsState)
+        case .newest:
+            guard let backup = catalog.backups.last(where: { !$0.isDamaged && !$0.isPartial }),
+                backup.startedAt > catalog.window.last?.end ?? .min
+            else { return try await latestPerShard(in: catalog, needsState: needsState) }
+            return ArchiveReading(backup.id, of: catalog.cluster, at: backup.startedAt)
         case .time(let time):
+            if isForeign, slots == .all, !catalog.damage.isEmpty, !catalog.isRestorable(time) {
+                throw Self.outsideWindow
+            }
             catalog = try await self.catalog(catalog, reaching: time)
             guard !catalog.flushes(following: time).isEmpty else {
                 return try await reading(at: time, in: catalog)
@@ -126,6 +149,16 @@ extension ClusterService {
             return try await reading(
                 at: time, in: catalog, except: catalog.flushes(following: time))
         }
+    }
+
+    private func latestPerShard(
+        in catalog: Catalog, needsState: Bool
+    ) async throws(ClusterError) -> ArchiveReading {
+        let common = try await reading(at: catalog.endOfWindow(), in: catalog)
+        let latest = try await withArchive { archive throws(ArchiveError) in
+            try await archive.location.latestPerShard(after: common, in: catalog)
+        }
+        return needsState && catalog.state(at: latest.time)?.damage != nil ? common : latest
     }
 
     /// A later manifest, if this cluster's window is about to pass the time.
@@ -144,14 +177,7 @@ extension ClusterService {
         let found = try await withArchive { archive throws(ArchiveError) in
             try await archive.location.reading(at: time, in: catalog, except: later)
         }
-        guard let found else {
-            throw .invalidArgument(
-                pointer: "/at",
-                message: """
-                    the requested time is not in the restorable window; GET /v1/archive shows \
-                    which times can be restored
-                    """)
-        }
+        guard let found else { throw Self.outsideWindow }
         return found
     }
 

@@ -428,9 +428,10 @@ extension ClusterState {
             .map(String.init)
     }
 
-    /// Whether a restore or a verification may be reading what retention would drop.
+    /// Whether a restore or a verification may be reading what retention would drop, or the
+    /// recovery of a lost shard may still need it.
     fileprivate var hasArchiveReader: Bool {
-        archiveJobs.contains { $0.request.reading?.cluster == id }
+        archiveJobs.contains { $0.request.reading?.cluster == id } || !slotsInRecovery.isEmpty
     }
 
     /// Whether a client waits for the leader's next step.

@@ -17,12 +17,16 @@ extension ClusterService {
         let shards = state.owners(of: request.slots)
         var memory = await self.memory(of: shards.map(\.primary), in: view)
         let settings = try await planTakeover(for: request, in: view, memory: memory, into: &plan)
+        if request.closesSlots {
+            plan.steps.append(.closeToClients(request.targetSlots(in: state).ranges, state.id))
+        }
         for shard in shards {
             let slots = state.slots.slots(of: shard.id).intersection(request.slots)
             plan.addReceiver(shard, of: slots, under: settings)
             memory[shard.primary]?.follow(settings.parameters, after: state.settings.parameters)
         }
-        let catalog = try await catalog(of: request.reading.cluster)
+        var catalog = try await catalog(of: request.reading.cluster)
+        if catalog?.cluster != state.id, request.parts.isEmpty { catalog?.ignoreDamagedStates() }
         plan.warnings += catalog?.doubts(about: request, in: state).map { .risk($0) } ?? []
         let mapping = KeyMapping(
             from: catalog?.keyspace ?? .slots, to: state.settings.keyspace,
@@ -40,7 +44,11 @@ extension ClusterService {
         let found: [ShardCounts]
         do { found = try await preview(request, in: view) } catch {
             guard case .blocked = error else { throw error }
-            if !request.reading.cuts.isEmpty, error.damagedObject != nil {
+            if request.reading.cluster != state.id, let name = error.damagedObject {
+                suspect(foreignObject: name)
+                let advice = "repeat the request to learn the latest time that can be restored"
+                if !request.reading.cuts.isEmpty { plan.warnings.append(.risk(advice)) }
+            } else if !request.reading.cuts.isEmpty, error.damagedObject != nil {
                 let advice =
                     catalog?.isDamageOfBackup(error) == true
                     ? "verify backup \(request.reading.backup); if the verification fails, "
@@ -81,10 +89,6 @@ extension ClusterService {
         }
         if whole.isComplete, let warning = RestorePolicy.noWritesWarning(for: whole.counts) {
             plan.warnings.append(.risk(warning))
-        } else if whole.counts.createdCount + whole.counts.replacedCount == 0 {
-            plan.warnings.append(
-                .risk(
-                    "this restore may write no keys: none were found before the preview timed out"))
         }
         plan.restore = whole
     }
@@ -198,11 +202,19 @@ extension ClusterService {
     }
 }
 
-/// The keys of a restore are estimated not to fit below the `maxmemory` of a primary.
-private struct Shortage {
+extension ArchiveCounts {
     /// A payload has a type, a length, a version and a checksum, which a store does not keep.
     private static let framingByteCount = 12
 
+    /// The memory that so many of these keys take in a store, in bytes.
+    func memoryByteCount(of count: Int) -> Int {
+        let size = byteCount / max(1, keyCount) + ImportedKey.storeOverhead - Self.framingByteCount
+        return Int(min(Double(count) * Double(size), 1e18))
+    }
+}
+
+/// The keys of a restore are estimated not to fit below the `maxmemory` of a primary.
+private struct Shortage {
     let shard: ShardID
     let memory: NodeMemory
     private let neededByteCount: Int
@@ -211,9 +223,8 @@ private struct Shortage {
     ///
     /// - Parameter scale: All keys of the shard, divided by those that were counted.
     init?(of counts: ArchiveCounts, times scale: Double, at shard: ShardID, _ memory: NodeMemory) {
-        let overhead = ImportedKey.storeOverhead - Self.framingByteCount
-        let size = Double(counts.byteCount / max(1, counts.keyCount) + overhead)
-        neededByteCount = Int(min(Double(counts.createdCount) * size * scale, 1e18))
+        let size = Double(counts.memoryByteCount(of: counts.createdCount))
+        neededByteCount = Int(min(size * scale, 1e18))
         self.shard = shard
         self.memory = memory
         guard memory.limit.byteCount > 0, neededByteCount > max(room, 0) else { return nil }
@@ -315,7 +326,7 @@ extension Catalog {
                 """)
         }
         if let end = window.last?.end, let recorded = recordedWindow.last?.end, end < recorded,
-            !reading.cuts.isEmpty, request.isPerShard || reading.time == end
+            cluster == state.id, !reading.cuts.isEmpty, request.isPerShard || reading.time == end
         {
             doubts.append(
                 """

@@ -56,8 +56,11 @@ package struct WriteRules: Hashable, Sendable {
     package var replaces: Bool
     /// Whether a cache evicts keys to make room, as it does for the writes of clients.
     package var evicts: Bool
+    /// The restore, whose writes pass the slots that it has closed.
+    package var job: JobID?
 
-    package init(replaces: Bool, evicts: Bool = false) {
+    package init(replaces: Bool, evicts: Bool = false, job: JobID? = nil) {
+        self.job = job
         self.replaces = replaces
         self.evicts = evicts
     }
@@ -107,6 +110,7 @@ package final class NodeArchive: Sendable {
         /// One dry run at a time has a scratch store.
         var isPreviewing = false
         var maintenance = ArchiveMaintenance()
+        var foreignChecks = ForeignChecks()
 
         /// A sweep of a folder includes those below it.
         mutating func requestSweep(of folder: String) {

@@ -5,10 +5,6 @@ import EmberCluster
 import KeyArchive
 
 extension Job {
-    fileprivate var restoreRequest: RestoreRequest? {
-        if case .archive(let request) = kind { request.restore } else { nil }
-    }
-
     /// Nil unless the job is a restore.
     fileprivate var restoredSlots: SlotSet? {
         restoreRequest?.slots ?? importRequest?.upload?.slots
@@ -96,7 +92,7 @@ extension ClusterState {
 
 extension RestoreRequest {
     /// The base of a moment does not count: a repeat takes an earlier one if it was damaged.
-    fileprivate func hasSameKeys(as other: RestoreRequest) -> Bool {
+    func hasSameKeys(as other: RestoreRequest) -> Bool {
         reading.cluster == other.reading.cluster && reading.cuts == other.reading.cuts
             && (!reading.cuts.isEmpty || reading.backup == other.reading.backup)
             && pattern == other.pattern && slots == other.slots && database == other.database

@@ -28,6 +28,10 @@ package struct Finding: Hashable, Sendable {
         case slotsUnassigned = "slots_unassigned"
         /// A shard does not serve its slots. Only a warning while that is a suspicion.
         case slotsUnserved = "slots_unserved"
+        /// An operation has closed slots to clients. It ends when a restore of these slots has
+        /// succeeded, or when an admin opens them. Only `info` while an import runs, and during and
+        /// after the cutover of an export. Only a warning after an import that has not succeeded.
+        case slotsClosed = "slots_closed"
         /// A shard serves reads only, because its disk or its memory is full, or no replica is in
         /// sync.
         case writesRefused = "writes_refused"
@@ -180,7 +184,7 @@ package struct Finding: Hashable, Sendable {
             switch self {
             case .noLeader, .secondLeader, .slotsUnassigned, .slotsUnserved, .writesRefused,
                 .failoverBlocked, .notFormed, .certificateRejected, .clientsRejected,
-                .archiveDiverged, .nodeSlow:
+                .archiveDiverged, .slotsClosed, .nodeSlow:
                 .critical
             case .nodeDown, .restoreUnfinished, .lowFailureTolerance, .noPromotableReplica,
                 .replicaBehind, .replicasMissing, .mixedTLS, .nodeImpaired, .specBlocked,

@@ -11,8 +11,7 @@ extension FindingRules {
         let nodes = state.nodes(with: .lockedOut)
         guard !nodes.isEmpty else { return nil }
         return """
-            new clients cannot connect to \(names(nodes)); the findings name the certificate or \
-            the limit that keeps them out
+            new clients cannot connect to \(names(nodes)); the findings say what keeps them out
             """
     }
 

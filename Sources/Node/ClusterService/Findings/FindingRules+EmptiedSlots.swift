@@ -42,17 +42,20 @@ extension FindingRules {
         var reported: [Job] = []
         // Of several attempts at the same restore, the newest stands for all.
         for job in state.unfinishedRestores where !reported.contains(where: { $0.covers(job) }) {
+            // The slots of a lost shard stay closed, and have a finding of their own.
+            if job.isStepOfRecovery { continue }
             reported.append(job)
         }
         return reported.compactMap { job in
             guard let end = job.endedAt, wallTime - end < Self.lossMemory else { return nil }
+            let command =
+                job.restoreRequest?.isClusterRecovery == true ? "recover cluster" : "restore"
+            let noun = job.adviceToUploadAgain == nil ? "restore" : "import"
+            let advice = job.adviceToUploadAgain ?? "run the same emberctl \(command) command again"
             return Finding(
                 .restoreUnfinished, of: "operation:\(job.id)", since: end,
-                "the restore \(job.id) has not finished, so keys may be missing",
-                remedy: """
-                    run the same emberctl restore command again, or dismiss this finding to \
-                    accept the loss
-                    """,
+                "the \(noun) \(job.id) has not finished, so keys may be missing",
+                remedy: "\(advice), or dismiss this finding to accept the loss",
                 recovery: .request(method: "GET", path: "/v1/operations/\(job.id)"))
         }
     }

@@ -108,7 +108,7 @@ extension FindingRules {
         let zone = record.zone.isEmpty ? "" : " in zone \(record.zone)"
         return Finding(
             .nodeMissing, of: "node:\(record.id)", since: max(0, min(record.beganAt, wallTime)),
-            "the autopilot has removed the lost node \(record.id.short), so \(loss)",
+            "the cluster has removed the lost node \(record.id.short), so \(loss)",
             remedy: """
                 restart the node, or add a new node\(zone); to accept the smaller cluster, \
                 remove the lost node permanently

@@ -28,8 +28,6 @@ package struct FindingRules: Sendable {
     /// Since when this node has seen an archive without a window; nil if it has one.
     package var windowMissingSince: Int64?
 
-    /// A move of one slot by hand takes less time, in milliseconds.
-    private static let openSlotGrace: Int64 = 600_000
     /// An operator may have given up lost keys, so their finding ends after so many milliseconds.
     static let lossMemory: Int64 = 86_400_000
 
@@ -73,6 +71,7 @@ package struct FindingRules: Sendable {
         case .notFormed: notFormed
         case .slotsUnassigned: slotsUnassigned
         case .slotsUnserved: servingShards.compactMap(slotsUnserved)
+        case .slotsClosed: state.closures.map { unfinishedRecovery(closing: $0) ?? slotsClosed($0) }
         case .writesRefused: summary.readOnlyShards.compactMap(writesRefused)
         case .failoverBlocked: state.shards.compactMap(failoverBlocked)
         case .nodeDown: state.nodes.compactMap(nodeDown)
@@ -183,18 +182,28 @@ package struct FindingRules: Sendable {
         guard view.raft.leader == nil else { return [] }
         let missing = -view.raft.voterStatus.failureTolerance
         var evidence = "no leader is known"
+        let down = state.nodes.filter { !view.health(of: $0.id).isPresent && $0.id != view.selfID }
+        // A dry run names the silent nodes.
+        let lost = view.isStale || down.count > 8 ? ["--dry-run"] : down.map(\.id.short)
+        let recovery = """
+            if they are permanently lost, run 'emberctl recover quorum \
+            \(lost.joined(separator: " "))'
+            """
         var remedy = "check that the voters can reach each other"
+        if !down.isEmpty { remedy += ", and start the nodes that are down; \(recovery)" }
         if view.isStale {
             evidence = """
                 this node has restarted and is waiting for a leader; it is showing the last \
                 cluster state saved on its disk
                 """
-            remedy = "start the other voters"
+            remedy = """
+                start the other voters; if they are running at new addresses, list those in \
+                --founders, or send this node a CLUSTER MEET for each of them; \(recovery)
+                """
         } else if missing > 0 {
             evidence = "no leader is known, because too few voters are alive to form a quorum"
             remedy = """
-                start \(missing) of the voters that are down, or see --force-new-configuration \
-                if they are permanently lost
+                start \(missing) of the voters that are down; \(recovery)
                 """
         }
         let raft = Finding.Command.request(method: "GET", path: "/v1/raft")
@@ -304,6 +313,7 @@ package struct FindingRules: Sendable {
     private var slotsUnassigned: [Finding] {
         let free = state.slots.unassigned
         guard !free.isEmpty else { return [] }
+        if let fenced = fencedSlots(free) { return [fenced] }
         let evidence = "\(free.count) slots have no owner"
         if !foundersAwaited.isEmpty {
             let listing = Finding.Command.request(
@@ -386,6 +396,14 @@ package struct FindingRules: Sendable {
                 .part(of: view.health(of: shard.primary) == .alive ? [(.noLeader, cluster)] : [])
         }
         let isAlive = view.health(of: shard.primary).isPresent
+        let lost = view.isLost(shard.id) && acceptsChanges ? recovery(ofLost: shard.id) : nil
+        let needsUnsafe =
+            !isAlive && !hasSuccessor && acceptsChanges
+            && shard.replicas.contains { view.health(of: $0).isPresent }
+        let unsafeRemedy = """
+            if the primary is permanently lost, accept the loss of the writes that the replicas \
+            lack with 'emberctl failover \(shard.id.short) --mode unsafe'
+            """
         let failover = Finding.Command.request(
             method: "POST", path: "/v1/failovers?wait=60s",
             body: #"{"shard_id": "\#(shard.id)", "mode": "forced"}"#)
@@ -397,9 +415,9 @@ package struct FindingRules: Sendable {
                 : "\(slots) are not served: \(primary) is down",
             remedy: (isAlive ? "check /readyz?verbose on that node" : "start that node")
                 + (hasSuccessor ? ", or fail over to a replica" : "; no replica can take over")
-                + (isAlive || hasSuccessor || !state.archive.isOn
-                    ? "" : "; if its disk is lost, see 'A shard is lost' in the manual"),
-            .only(canFailOver ? failover : members))
+                + (needsUnsafe ? "; \(unsafeRemedy)" : "")
+                + (lost.map { "; \($0.remedy)" } ?? ""),
+            lost?.commands ?? .only(canFailOver ? failover : members))
     }
 
     private func writesRefused(_ id: ShardID) -> Finding? {
@@ -455,31 +473,5 @@ package struct FindingRules: Sendable {
 
     static func drain(_ node: NodeID) -> Finding.Command {
         .request(method: "POST", path: "/v1/drains?wait=60s", body: #"{"node_id": "\#(node)"}"#)
-    }
-
-    private func openSlot(_ open: OpenSlot) -> Finding {
-        let since = state.jobs[open.job]?.createdAt
-        let slot = open.slot.rawValue
-        let source = open.source.short
-        let target = open.target.short
-        let move = Finding.Command.request(
-            method: "POST", path: "/v1/migrations?wait=60s",
-            body: #"{"slots": ["\#(slot)"], "target_shard_id": "\#(open.target)"}"#)
-        return Finding(
-            .openSlot, of: "slot:\(slot)", since: since,
-            open.isReturning
-                ? "the keys of slot \(slot) are being moved back from shard \(target) to shard "
-                    + "\(source)"
-                : "slot \(slot) is open for a manual migration from shard \(source) to shard "
-                    + "\(target)",
-            remedy: open.isReturning
-                ? "wait for the keys to move back to the source shard; the source and target "
-                    + "primaries must both be up"
-                : "migrate the slot's remaining keys, or cancel operation \(open.job) to move "
-                    + "the migrated keys back",
-            .only(
-                open.isReturning
-                    ? .request(method: "GET", path: "/v1/operations/\(open.job)") : move)
-        ).lowered(to: .info, if: since ?? 0 > wallTime - Self.openSlotGrace)
     }
 }

@@ -26,6 +26,7 @@ extension NodeAnswer: WireCodable {
         case .streamEnd(let position): writer.kind(5, position)
         case .importStatus(let status): writer.kind(6, status)
         case .archive(let answer): writer.kind(7, answer)
+        case .recovery(let report): writer.kind(30, report)
         case .usageHistory(let samples):
             writer.uint8(8)
             writer.list(samples)
@@ -49,6 +50,7 @@ extension NodeAnswer: WireCodable {
         case 6: self = .importStatus(try reader.value())
         case 7: self = .archive(try reader.value())
         case 8: self = .usageHistory(try reader.list("samples", limit: UsageSample.countLimit))
+        case 30: self = .recovery(try reader.value())
         case 21: self = .clients(try reader.value())
         case 22: self = .closeClients(try reader.value())
         case let kind: throw reader.error("answer", .unknownKind(UInt64(kind)))

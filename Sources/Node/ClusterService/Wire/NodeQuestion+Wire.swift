@@ -12,8 +12,10 @@
 //  21 clients        ClientQuery
 //  22 close clients  ClientFilter
 //  23 slow commands  SlowCommandQuery
+//  30 recovery       RecoveryStep
 
 import ArchiveReplay
+import ClusterEngine
 import EmberCluster
 import Keyspace
 package import WireCodec
@@ -40,6 +42,7 @@ extension NodeQuestion: WireCodable {
         case .importStatus(let job): writer.kind(6, job)
         case .archive(let question): writer.kind(7, question)
         case .usageHistory: writer.uint8(8)
+        case .recovery(let step): writer.kind(30, step)
         }
     }
 
@@ -49,6 +52,7 @@ extension NodeQuestion: WireCodable {
         case 20: self = .latency
         case 1: self = .memory
         case 2: self = .boot
+        case 30: self = .recovery(try reader.value())
         case 3:
             let window = Duration.milliseconds(try reader.number("window", limit: Int(Int32.max)))
             guard KeyRates.windowRange.contains(window) else {

@@ -62,7 +62,7 @@ extension ScriptRun {
         case .anywhere:
             if gate.lacksDatabases, id.staysInDatabase { return refuse(.notPrimary, into: &reply) }
             if database != nil, id.isExecutedByKeyspace, !widen() { return false }
-            guard !id.touchesAllKeys || admitAllKeys(isWrite: id.isWrite, into: &reply) else {
+            guard !id.touchesAllKeys || admitAllKeys(for: id, into: &reply) else {
                 return false
             }
         case .slot(let slot):
@@ -78,6 +78,10 @@ extension ScriptRun {
     private func admit(
         _ id: CommandID, _ frame: CommandFrame, in slot: HashSlot, into reply: inout ReplyWriter
     ) -> Bool {
+        // The script may have entered a slot that is closed to writes with a read.
+        if id.isWrite, let refusal = gate.refusal(ofClosed: .init(.slot(slot), isWrite: true)) {
+            return refuse(refusal, into: &reply)
+        }
         switch current?.verdict {
         case .serve: return true
         case .openSlot(let route, _) where !id.isWrite || route.role != .replica:
@@ -122,7 +126,8 @@ extension ScriptRun {
     }
 
     /// `KEYS`, `SCAN`, `RANDOMKEY` and `FLUSHALL`. With one slot held they see only that slot.
-    private func admitAllKeys(isWrite: Bool, into reply: inout ReplyWriter) -> Bool {
+    private func admitAllKeys(for id: CommandID, into reply: inout ReplyWriter) -> Bool {
+        let isWrite = id.isWrite
         if case .slot = unit.scope {
             if isWrite { reply.error(Self.crossSlotError) }
             return !isWrite
@@ -131,6 +136,7 @@ extension ScriptRun {
         let mayWriteAll = traits.flags == nil && traits.mayWrite && !isInTransaction
         var request = ServingGate.Request(.anywhere, isWrite: isWrite)
         request.touchesAllKeys = true
+        if id.staysInDatabase { request.database = database }
         request.writesAllKeys = isWrite || mayWriteAll
         switch gate.admit(request) {
         case .serve:
@@ -166,6 +172,7 @@ extension ScriptRun {
         }
         var verdict = verdict(at: .slot(slot), isWrite: isWrite)
         if Mutant.keylessScriptNotRouted.isPlanted { verdict = .serve }
+        if case .refuse(.closed) = verdict { return enter(slot, by: verdict, into: &reply) }
         // The owner of this slot would send the client back for the first one.
         if case .refuse = verdict, !isFirst, database == nil {
             reply.error(Self.foreignKeyError)

@@ -32,6 +32,7 @@ package final class ServingState: Sendable {
     private let waitEnd = Atomic<Int64>(0)
     private let lastLeaseEnd = Atomic<Int64>(0)
     private let heldBack = Atomic<Bool>(false)
+    private let hasClosures = Atomic<Bool>(false)
     private let readsWhenDown = Atomic<Bool>(false)
     /// In nanoseconds.
     private let lockWait = Atomic<Int64>(0)
@@ -51,6 +52,7 @@ package final class ServingState: Sendable {
         readers = TopologyReaders(view.topologyVersion, generation: 1)
         routingState = Mutex(RoutingSnapshot(view, number: 1))
         functionState = Mutex(FunctionIndex(view))
+        hasClosures.store(!view.state.closures.isEmpty, ordering: .relaxed)
     }
 
     // MARK: Routing
@@ -60,6 +62,11 @@ package final class ServingState: Sendable {
 
     /// Increases whenever ``routing`` changes; never 0.
     package var routingGeneration: UInt64 { generation.load(ordering: .acquiring) }
+
+    /// Whether an operation has closed the slot. It takes a lock only while some slots are closed.
+    package func isClosed(_ slot: HashSlot) -> Bool {
+        hasClosures.load(ordering: .acquiring) && routing.isClosed(slot)
+    }
 
     /// Publishes the functions and the routing of `view` if they differ from those of `previous`.
     package func follow(_ view: ClusterView, after previous: ClusterView) {
@@ -104,6 +111,7 @@ package final class ServingState: Sendable {
     @discardableResult
     private func publish(_ routing: RoutingSnapshot) -> UInt64 {
         routingState.withLock { $0 = routing }
+        hasClosures.store(!routing.closures.isEmpty, ordering: .releasing)
         return generation.wrappingAdd(1, ordering: .releasing).newValue
     }
 

@@ -4,8 +4,8 @@ import Keyspace
 
 /// Takes a ``KeyJobCursor`` through a set of slots, as far as the gate and the rate limit allow.
 ///
-/// It works only in slots that this node serves alone. So it passes over an open or paused slot,
-/// and comes back to it later.
+/// It works only in slots that this node serves alone. So it passes over an open, paused or closed
+/// slot, and comes back to it later.
 struct SlotWalk {
     /// The slots that are left.
     var slots: SlotSet
@@ -56,7 +56,8 @@ struct SlotWalk {
         guard due <= now else { return }
         due = now.advanced(by: Self.retryDelay)
         guard isAdmitted(by: gate) else { return }
-        if let slot = cursor.slot, !slots.contains(slot) || !gate.serves(slot) {
+        let isWrite = request.changesKeys
+        if let slot = cursor.slot, !slots.contains(slot) || !gate.serves(slot, isWrite: isWrite) {
             // A pause is short, and the slot may stay here.
             if slots.contains(slot), case .wait = gate.admit(.init(.slot(slot))) { return }
             abandonSlot()
@@ -65,7 +66,8 @@ struct SlotWalk {
         let keyLimit = rateLimit == 0 ? Self.turnLimit : max(1, Int(rateLimit / 100))
         var keyCount = 0
         var stepCount = 0
-        var candidates = slots.slots.lazy.filter(gate.serves).makeIterator()
+        var candidates = slots.slots.lazy.filter { gate.serves($0, isWrite: isWrite) }
+            .makeIterator()
         let matcherEnd = cursor.matcherSteps + KeyJobCursor.matcherStepLimit
         while keyCount < keyLimit, keyCount + stepCount < Self.turnLimit,
             cursor.matcherSteps < matcherEnd,

@@ -21,6 +21,8 @@ struct RestoreWriter {
         /// The number of keys that are done.
         var position = 0
         var written = WrittenKeys()
+
+        var author: RequestAuthor { rules.job.map { .job($0) } ?? .client }
     }
 
     /// A turn ends at either limit, which takes about a millisecond. The links of the data thread
@@ -113,6 +115,7 @@ struct RestoreWriter {
             let size = restorer.neededByteCount(for: key)
             var request = ServingGate.Request(.slot(slot), isWrite: true)
             request.write = WriteSize(byteCount: size, .grows)
+            request.author = call.author
             switch gate.admit(request) {
             case .serve:
                 let step = restorer.step(
@@ -132,6 +135,8 @@ struct RestoreWriter {
                 return .blocked(
                     "writes are waiting for a paused slot or for a rewrite of the append-only log")
             case .refuse(.diskFull): return .blocked("its disk is full")
+            case .refuse(.closed(let job, _, _)):
+                return .blocked("operation \(job) has closed their slot")
             case .openSlot, .readCopy, .serveWithoutLease, .refuse:
                 restorer.abandon(in: keyspace, removing: false, now: wallTime)
                 call.written.unserved.insert(slot)
@@ -150,6 +155,7 @@ struct RestoreWriter {
         if let slot = restorer.stagingSlot {
             var request = ServingGate.Request(.slot(slot), isWrite: true)
             request.write = WriteSize(byteCount: 0, .deletes)
+            request.author = calls[0].author
             if case .serve? = ports.refreshedGate()?.admit(request) { mayRemove = true }
         }
         restorer.abandon(in: keyspace, removing: mayRemove, now: ports.wallMilliseconds)

@@ -23,19 +23,21 @@ extension NodeStore {
     package static func forceNewConfiguration(
         on files: Files
     ) throws(LogError) -> ForcedMembership {
-        let stored = try storedIdentity(on: files)
-        guard let identity = stored?.identity else { return .noNode }
+        guard var stored = try storedIdentity(on: files) else { return .noNode }
+        let identity = stored.identity
         var (log, recovered) = try openLog(on: files, generation: identity.generation)
         let state = recovered.state(of: identity)
         guard !recovered.isLost, state.configuration.contains(identity.raftID) else {
             return .notAMember(identity)
         }
         var last = try recovered.lastState(of: identity.cluster)
-        // Lost entries may have moved slots. So the archive begins anew, after a gap.
-        last.archive.writers = []
-        guard
-            let forced = state.forcingConfiguration(of: identity.raftID, withState: last.wireBytes)
-        else { return .onlyVoterAlready(identity) }
+        let forced = state.forcingConfiguration(of: identity.raftID) { index in
+            last.assumeLostEntries(before: index.rawValue)
+            return last.wireBytes
+        }
+        guard let forced else { return .onlyVoterAlready(identity) }
+        // This is the last resort, so it also replaces the promise of an unfinished recovery.
+        if stored.promise.take() != nil { try write(stored, on: files) }
         try Mark.forced.set(identity.generation, on: files)
         log.append(forced.write)
         try log.flush()

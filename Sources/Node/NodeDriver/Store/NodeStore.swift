@@ -76,10 +76,8 @@ package struct NodeStore<Files: NodeFiles> {
     }
 
     /// The file has version 2 if it names a level.
-    private static func write(
-        _ stored: StoredIdentity, on files: Files
-    ) throws(LogError) {
-        let version: UInt32 = stored.level == nil ? 1 : 2
+    static func write(_ stored: StoredIdentity, on files: Files) throws(LogError) {
+        let version: UInt32 = stored.level == nil && stored.promise == nil ? 1 : 2
         try AtomicFile("identity", on: files.root, version: version).write(stored)
     }
 

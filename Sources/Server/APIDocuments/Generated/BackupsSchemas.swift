@@ -313,8 +313,9 @@ public struct RestorePointRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
-/// A request to restore keys from the archive. Set exactly one of `backup_id`, `at` and `point`. In
-/// the resulting operation, a restore point or `latest` is replaced by its timestamp.
+/// A request to restore keys from the archive. Set exactly one of `backup_id`, `at` and `point`, or
+/// at most one with `recover_cluster`. In the resulting operation, a restore point or `latest` is
+/// replaced by its timestamp.
 public struct RestoreRequestDocument: Codable, Hashable, Sendable {
     /// The backup to restore.
     public var backup_id: String?
@@ -326,15 +327,21 @@ public struct RestoreRequestDocument: Codable, Hashable, Sendable {
     public var point: String?
     /// The cluster whose archive to read. Defaults to this cluster.
     public var cluster_id: String?
+    /// Recovers a lost cluster into this new cluster. `cluster_id` then defaults to the only other
+    /// cluster in the archive location, and the time to the newest data of each shard. Users,
+    /// functions and settings are restored unless you skip them, and the slots stay closed to
+    /// clients until the restore succeeds. Repeating the request returns the same operation if that
+    /// is running or has succeeded, and otherwise resumes the recovery.
+    public var recover_cluster: Bool?
     /// Restores only keys that match this glob pattern, as in `SCAN MATCH`, up to 1,024 bytes.
     /// Defaults to all keys. When reading the operation, users other than admins see `(redacted)`.
     public var pattern: String?
     /// The encoding of `pattern`. Use `base64` for a binary pattern.
     public var pattern_encoding: String?
     /// The database to restore. If both the archive and this cluster use the keyspace `databases`,
-    /// the default is all databases. If only the archive does, this is the database to read, and if
-    /// only this cluster does, it is the database to write; both default to 0. Between two sharded
-    /// clusters, it must be 0.
+    /// the default is all databases. If only the archive does, this is the database to read, and it
+    /// is required. If only this cluster does, it is the database to write, and defaults to 0.
+    /// Between two sharded clusters, it must be 0.
     public var database: Int?
     /// How to handle keys that already exist. `keep` leaves them unchanged, and `replace`
     /// overwrites them. `refuse` (the default) requires the cluster to be empty at the start, and
@@ -345,6 +352,10 @@ public struct RestoreRequestDocument: Codable, Hashable, Sendable {
     /// of memory blocks the restore. Ignored if you set `slots`, or an `on_conflict` other than
     /// `refuse`.
     public var allow_eviction: Bool?
+    /// Beta. Closes the restored slots, or the restored database, to clients until the restore has
+    /// succeeded. If it fails or is cancelled, they stay closed. Required to restore slots that an
+    /// earlier operation has left closed. Defaults to false.
+    public var close_slots: Bool?
     /// Restores only keys in these slots, and only these slots must be empty. Both the archive and
     /// this cluster must use the keyspace `slots`. Defaults to all slots.
     public var slots: [SlotRangeInput]?
@@ -362,11 +373,13 @@ public struct RestoreRequestDocument: Codable, Hashable, Sendable {
         at: String? = nil,
         point: String? = nil,
         cluster_id: String? = nil,
+        recover_cluster: Bool? = nil,
         pattern: String? = nil,
         pattern_encoding: String? = nil,
         database: Int? = nil,
         on_conflict: String? = nil,
         allow_eviction: Bool? = nil,
+        close_slots: Bool? = nil,
         slots: [SlotRangeInput]? = nil,
         with: [String]? = nil,
         skip: [String]? = nil
@@ -375,14 +388,46 @@ public struct RestoreRequestDocument: Codable, Hashable, Sendable {
         self.at = at
         self.point = point
         self.cluster_id = cluster_id
+        self.recover_cluster = recover_cluster
         self.pattern = pattern
         self.pattern_encoding = pattern_encoding
         self.database = database
         self.on_conflict = on_conflict
         self.allow_eviction = allow_eviction
+        self.close_slots = close_slots
         self.slots = slots
         self.with = with
         self.skip = skip
+    }
+}
+
+/// A request to recover shards whose nodes are all gone.
+public struct ShardRecoveryRequestDocument: Codable, Hashable, Sendable {
+    /// The lost shards.
+    public var shard_ids: [String]
+    /// Where the keys come from. The default is `archive`. With `upload`, the slots stay closed
+    /// until you have restored them with `close_slots`, as `emberctl recover shard --from-backup`
+    /// does. With `empty`, the slots open at once without their keys.
+    public var source: String?
+    /// The point in time to restore from the archive. By default, each shard is restored to its own
+    /// last restorable time.
+    public var at: String?
+    /// The shards or spare nodes that get the slots. If there are as many targets as lost shards,
+    /// each lost shard goes to the target at the same position. Otherwise the slots are spread over
+    /// all targets. By default the cluster chooses a spare node, or else shards with free memory.
+    public var target_shard_ids: [String]?
+
+    /// Creates the document. The server validates the values.
+    public init(
+        shard_ids: [String],
+        source: String? = nil,
+        at: String? = nil,
+        target_shard_ids: [String]? = nil
+    ) {
+        self.shard_ids = shard_ids
+        self.source = source
+        self.at = at
+        self.target_shard_ids = target_shard_ids
     }
 }
 

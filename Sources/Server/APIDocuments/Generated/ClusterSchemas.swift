@@ -5,7 +5,8 @@ public struct ActiveOperationDocument: Codable, Hashable, Sendable {
     /// A UUID, for `GET /v1/operations/{id}`.
     public var id: String
     /// One of `bootstrap`, `join`, `failover`, `migration`, `rebalance`, `drain`, `import`,
-    /// `key_operation`, `membership`, `plan`, `maintenance`, `backup`, `verification`, `restore`.
+    /// `export`, `key_operation`, `membership`, `plan`, `maintenance`, `backup`, `quorum_recovery`,
+    /// `verification`, `shard_recovery`, `restore`.
     public var kind: String
     /// Beta. The current step.
     public var phase: String
@@ -19,6 +20,8 @@ public struct ActiveOperationDocument: Codable, Hashable, Sendable {
 
 /// The progress of a backup, verification or restore. A backup has the phase `copying`, and a
 /// verification has the phase `verifying`. A restore goes through `verifying` and then `writing`.
+/// If a restore fails or is cancelled while it writes, the counts of keys and bytes are omitted,
+/// because it may have written keys that it has not counted.
 public struct ArchiveOperationDocument: Codable, Hashable, Sendable {
     /// The backup that is written or read.
     public var backup_id: String
@@ -43,19 +46,19 @@ public struct ArchiveOperationDocument: Codable, Hashable, Sendable {
     public var slot_count: Int?
     /// The number of keys backed up or verified. For a restore, it is the number of keys that match
     /// the pattern, and keys may be counted twice after a failover or migration.
-    public var key_count: Int
+    public var key_count: Int?
     /// For a backup, the storage used in the archive. Otherwise, the total size of the keys' names
     /// and values, as `DUMP` encodes them.
-    public var byte_count: Int
-    /// The number of keys that the restore created. A failed or cancelled restore may have written
-    /// more keys than it counted.
-    public var keys_created: Int
+    public var byte_count: Int?
+    /// The number of keys that the restore created. If a primary had to repeat a part of its work,
+    /// the keys of its first attempt count as kept or replaced instead.
+    public var keys_created: Int?
     /// The number of existing keys that the restore overwrote.
-    public var keys_replaced: Int
+    public var keys_replaced: Int?
     /// The number of existing keys that were kept instead of restored.
-    public var keys_kept: Int
+    public var keys_kept: Int?
     /// The number of keys skipped because they had expired.
-    public var keys_expired: Int
+    public var keys_expired: Int?
 
     package init(
         backup_id: String,
@@ -66,12 +69,12 @@ public struct ArchiveOperationDocument: Codable, Hashable, Sendable {
         on_conflict: String? = nil,
         slots_left: Int,
         slot_count: Int? = nil,
-        key_count: Int = 0,
-        byte_count: Int = 0,
-        keys_created: Int = 0,
-        keys_replaced: Int = 0,
-        keys_kept: Int = 0,
-        keys_expired: Int = 0
+        key_count: Int? = nil,
+        byte_count: Int? = nil,
+        keys_created: Int? = nil,
+        keys_replaced: Int? = nil,
+        keys_kept: Int? = nil,
+        keys_expired: Int? = nil
     ) {
         self.backup_id = backup_id
         self.source_cluster_id = source_cluster_id
@@ -264,11 +267,12 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
     public var id: String
     /// The overall health. It is `failing` if the responding node sees no leader or two leaders
     /// (`single_leader`), or if some slots are unassigned (`slots_assigned`), unavailable
-    /// (`slots_dead`) or refusing writes (`writes_accepted`). Otherwise it is `degraded` if any of
-    /// these checks fails: `slots_served`, `nodes_alive`, `nodes_unimpaired`, `latency_normal`,
-    /// `clients_admitted`, `links_intact`, `replicas_in_sync`, `replicas_complete`,
-    /// `copies_separated`, `not_joining` or `formed`. Otherwise it is `healthy`. The checks
-    /// `tolerates_failure` and `automation_enabled` do not affect it.
+    /// (`slots_dead`), closed to all commands by an operation, or on a shard that refuses writes
+    /// (`writes_accepted`). Otherwise it is `degraded` if any of these checks fails:
+    /// `slots_served`, `nodes_alive`, `nodes_unimpaired`, `latency_normal`, `clients_admitted`,
+    /// `links_intact`, `replicas_in_sync`, `replicas_complete`, `copies_separated`, `not_joining`
+    /// or `formed`. Otherwise it is `healthy`. The checks `tolerates_failure` and
+    /// `automation_enabled` do not affect it.
     public var health: String
     /// Beta. All health checks, including those that pass.
     public var checks: [ClusterCheckDocument]
@@ -302,7 +306,8 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
     public var slots_assigned: Int
     /// The number of slots without an owner. Commands for their keys fail.
     public var slots_unassigned: Int
-    /// The number of slots served by a live primary.
+    /// The number of slots served by a live primary. Slots that an operation has closed to all
+    /// commands do not count.
     public var slots_served: Int
     /// The number of slots whose primary is suspected to be down.
     public var slots_suspect: Int
@@ -408,8 +413,14 @@ public struct DryRunDocument: Codable, Hashable, Sendable {
     public var based_on_revision: UInt64
     /// Beta. For a key operation: the keys that match now.
     public var matches: KeyOperationResultDocument?
+    /// Beta. For a shard recovery: the times that would be restored, and where the slots would go.
+    public var shard_recovery: ShardRecoveryDocument?
     /// Beta. For a restore: the keys that would be written.
     public var restore: RestorePreviewDocument?
+    /// Beta. For an import from a server that has answered: the method that the import would use.
+    public var `import`: ImportPreviewDocument?
+    /// Beta. For an export whose target has answered: what would happen to the target's keys.
+    public var export: ExportPreviewDocument?
     /// Beta. For closing clients: the connections that match now, with the 20 largest groups.
     public var clients: ClientsDocument?
     /// For a change to the spec: the fields whose values would change.
@@ -421,7 +432,10 @@ public struct DryRunDocument: Codable, Hashable, Sendable {
         warnings: [String],
         based_on_revision: UInt64,
         matches: KeyOperationResultDocument? = nil,
+        shard_recovery: ShardRecoveryDocument? = nil,
         restore: RestorePreviewDocument? = nil,
+        `import`: ImportPreviewDocument? = nil,
+        export: ExportPreviewDocument? = nil,
         clients: ClientsDocument? = nil,
         changed_fields: [FieldChangeDocument]? = nil
     ) {
@@ -430,9 +444,119 @@ public struct DryRunDocument: Codable, Hashable, Sendable {
         self.warnings = warnings
         self.based_on_revision = based_on_revision
         self.matches = matches
+        self.shard_recovery = shard_recovery
         self.restore = restore
+        self.`import` = `import`
+        self.export = export
         self.clients = clients
         self.changed_fields = changed_fields
+    }
+}
+
+/// The progress of an export. `GET /v1/operations/{id}` on any node fetches live figures from the
+/// exporting node. Those figures are null in lists, and when the exporting node does not respond.
+public struct ExportDocument: Codable, Hashable, Sendable {
+    /// The node that runs the export.
+    public var node_id: String
+    /// The API URL of the node that runs the export.
+    @Nullable public var node_url: String?
+    /// The number of keys copied. A key is counted each time it is written, and the count can lag.
+    public var keys_copied: Int
+    /// The total number of keys to copy. This and the following fields are null unless the
+    /// exporting node has reported them.
+    @Nullable public var keys_total: Int?
+    /// The percentage of the first copy that is complete.
+    @Nullable public var percent: Double?
+    /// The average rate during the first copy.
+    @Nullable public var keys_per_second: Int?
+    /// The estimated time until all keys are copied.
+    @Nullable public var eta_ms: Int64?
+    /// The number of keys that were read or changed in this cluster but are not yet written to the
+    /// target.
+    @Nullable public var keys_behind: Int?
+    /// True while this export keeps slots closed to clients' writes, also after it has ended.
+    /// Omitted otherwise.
+    public var is_closed_to_writes: Bool?
+    /// Omitted unless the latest cutover has compared all values.
+    public var comparison: ValueComparisonDocument?
+
+    package init(
+        node_id: String,
+        node_url: String? = nil,
+        keys_copied: Int,
+        keys_total: Int? = nil,
+        percent: Double? = nil,
+        keys_per_second: Int? = nil,
+        eta_ms: Int64? = nil,
+        keys_behind: Int? = nil,
+        is_closed_to_writes: Bool? = nil,
+        comparison: ValueComparisonDocument? = nil
+    ) {
+        self.node_id = node_id
+        self.node_url = node_url
+        self.keys_copied = keys_copied
+        self.keys_total = keys_total
+        self.percent = percent
+        self.keys_per_second = keys_per_second
+        self.eta_ms = eta_ms
+        self.keys_behind = keys_behind
+        self.is_closed_to_writes = is_closed_to_writes
+        self.comparison = comparison
+    }
+}
+
+/// What an export would do to the keys that its target has.
+public struct ExportPreviewDocument: Codable, Hashable, Sendable {
+    /// The number of keys that would be deleted, because this cluster lacks them.
+    public var keys_deleted: Int
+    /// The number of keys that would get this cluster's value.
+    public var keys_replaced: Int
+    /// The number of keys that would stay, because this cluster cannot store their type.
+    public var keys_kept: Int
+    /// The number of function libraries on the target. This cluster's libraries replace them all.
+    public var libraries_replaced: Int
+    /// Whether the numbers of keys are estimates, because the target has too many keys to visit.
+    public var is_estimate: Bool
+
+    package init(
+        keys_deleted: Int,
+        keys_replaced: Int,
+        keys_kept: Int,
+        libraries_replaced: Int,
+        is_estimate: Bool
+    ) {
+        self.keys_deleted = keys_deleted
+        self.keys_replaced = keys_replaced
+        self.keys_kept = keys_kept
+        self.libraries_replaced = libraries_replaced
+        self.is_estimate = is_estimate
+    }
+}
+
+/// A request to copy the cluster to another server.
+public struct ExportRequestDocument: Codable, Hashable, Sendable {
+    /// `host:port` of a primary, or of any node of a cluster.
+    public var target: String
+    /// The ACL user on the target. Requires `password`.
+    public var username: String?
+    /// The password for the target. Only the node that receives the request keeps it, in memory,
+    /// until the export ends.
+    public var password: String?
+    /// Whether to connect to the target with TLS. Each target node's certificate must be valid for
+    /// the host in `target`, or for the node's own host.
+    public var tls: Bool?
+
+    /// Creates the document. The server validates the values.
+    public init(
+        target: String,
+        username: String? = nil,
+        password: String? = nil,
+        tls: Bool? = nil
+    ) {
+        self.target = target
+        self.username = username
+        self.password = password
+        self.tls = tls
     }
 }
 
@@ -731,6 +855,22 @@ public struct ImportDocument: Codable, Hashable, Sendable {
     /// For a running upload: the offset of the next byte to send. It returns to 0 if the cluster
     /// may have lost keys.
     public var next_offset: Int?
+    /// How the import learns which keys change: from the `replication` stream (`PSYNC`), or by
+    /// `CLIENT TRACKING`. With `none`, the keys are copied once, and the cutover requires
+    /// `writers_stopped` and compares all values. Omitted for files, and until the source has
+    /// answered.
+    public var feed: String?
+    /// Whether the source allows `CLIENT PAUSE`. If it does not, the cutover requires
+    /// `writers_stopped`.
+    public var is_pausable: Bool?
+    /// True if the latest cutover was requested with `writers_stopped`, and therefore does not
+    /// pause the source. Omitted otherwise.
+    public var writers_stopped: Bool?
+    /// True while this import keeps slots closed to clients' writes, also after it has ended.
+    /// Omitted otherwise.
+    public var is_closed_to_writes: Bool?
+    /// Omitted unless the latest cutover has compared all values.
+    public var comparison: ValueComparisonDocument?
 
     package init(
         node_id: String,
@@ -744,7 +884,12 @@ public struct ImportDocument: Codable, Hashable, Sendable {
         keys_behind: Int? = nil,
         left_out: [String]? = nil,
         keys_expired: Int? = nil,
-        next_offset: Int? = nil
+        next_offset: Int? = nil,
+        feed: String? = nil,
+        is_pausable: Bool? = nil,
+        writers_stopped: Bool? = nil,
+        is_closed_to_writes: Bool? = nil,
+        comparison: ValueComparisonDocument? = nil
     ) {
         self.node_id = node_id
         self.node_url = node_url
@@ -758,6 +903,27 @@ public struct ImportDocument: Codable, Hashable, Sendable {
         self.left_out = left_out
         self.keys_expired = keys_expired
         self.next_offset = next_offset
+        self.feed = feed
+        self.is_pausable = is_pausable
+        self.writers_stopped = writers_stopped
+        self.is_closed_to_writes = is_closed_to_writes
+        self.comparison = comparison
+    }
+}
+
+/// What the source of an import allows.
+public struct ImportPreviewDocument: Codable, Hashable, Sendable {
+    /// How the import learns which keys change: from the `replication` stream (`PSYNC`), or by
+    /// `CLIENT TRACKING`. With `none`, the keys are copied once, and the cutover requires
+    /// `writers_stopped` and compares all values.
+    public var feed: String
+    /// Whether the source allows `CLIENT PAUSE`. If it does not, the cutover requires
+    /// `writers_stopped`.
+    public var is_pausable: Bool
+
+    package init(feed: String, is_pausable: Bool) {
+        self.feed = feed
+        self.is_pausable = is_pausable
     }
 }
 
@@ -774,9 +940,8 @@ public struct ImportRequestDocument: Codable, Hashable, Sendable {
     public var upload: UploadDocument?
     /// The ACL user on the source. Requires `password`.
     public var username: String?
-    /// The password for the source. It is kept only in memory, until the import ends. The node that
-    /// receives the request shares it with up to four other nodes, so that they can take over the
-    /// import. It is sent over the cluster bus, which is not encrypted without a cluster secret.
+    /// The password for the source. Only the node that receives the request keeps it, in memory,
+    /// until the import ends.
     public var password: String?
     /// Allows importing into a cluster that already has keys. Unless it is an upload, such an
     /// import fails if it would have to start over. Defaults to false.
@@ -1075,7 +1240,8 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     /// A UUID. IDs sort by the time of creation.
     public var id: String
     /// One of `bootstrap`, `join`, `failover`, `migration`, `rebalance`, `drain`, `import`,
-    /// `key_operation`, `membership`, `plan`, `maintenance`, `backup`, `verification`, `restore`.
+    /// `export`, `key_operation`, `membership`, `plan`, `maintenance`, `backup`, `quorum_recovery`,
+    /// `verification`, `shard_recovery`, `restore`.
     public var kind: String
     /// The state of an operation. Every state except `running` is final.
     public var state: String
@@ -1091,7 +1257,8 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     /// `USER@` before the address unless the user is `default`. `cluster` means an automatic
     /// failover, and `autopilot` a step toward the spec. A planned failover can also come from
     /// `maintenance:WINDOW_ID`, `shutdown:NODE_ID` or `disk-full:NODE_ID`. An automatic backup
-    /// comes from `schedule:NAME` or `archive`.
+    /// comes from `schedule:NAME` or `archive`. The steps of a shard recovery come from
+    /// `shard-recovery:OPERATION_ID`.
     public var created_by: String
     /// A goal of the autopilot. The values are listed by priority, and work on a goal never undoes
     /// a more important goal.
@@ -1108,6 +1275,7 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     /// Why the operation failed, or null if it has not failed.
     @Nullable public var error: OperationErrorDocument?
     /// The reasons why a running operation is waiting, or why a failed operation could not proceed.
+    /// A failed or cancelled import has a blocker if it has left its source paused.
     public var blockers: [BlockerDocument]
     /// Whether you can cancel the operation. True until it finishes.
     public var is_cancellable: Bool
@@ -1115,10 +1283,14 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     public var migration: MigrationDocument?
     /// Beta. The import's progress. Omitted for other kinds of operation.
     public var `import`: ImportDocument?
+    /// Beta. The export's progress. Omitted for other kinds of operation.
+    public var export: ExportDocument?
     /// Beta. The key operation's progress. Omitted for other kinds of operation.
     public var key_operation: KeyOperationDocument?
     /// The maintenance window. Omitted for other kinds of operation.
     public var maintenance: MaintenanceWindowDocument?
+    /// Beta. The progress of a shard recovery. Omitted for other kinds of operation.
+    public var shard_recovery: ShardRecoveryDocument?
     /// Beta. The progress of a backup, verification or restore. Omitted for other kinds of
     /// operation.
     public var archive: ArchiveOperationDocument?
@@ -1144,8 +1316,10 @@ public struct OperationDocument: Codable, Hashable, Sendable {
         is_cancellable: Bool,
         migration: MigrationDocument? = nil,
         `import`: ImportDocument? = nil,
+        export: ExportDocument? = nil,
         key_operation: KeyOperationDocument? = nil,
         maintenance: MaintenanceWindowDocument? = nil,
+        shard_recovery: ShardRecoveryDocument? = nil,
         archive: ArchiveOperationDocument? = nil,
         failover: FailoverDocument? = nil
     ) {
@@ -1166,8 +1340,10 @@ public struct OperationDocument: Codable, Hashable, Sendable {
         self.is_cancellable = is_cancellable
         self.migration = migration
         self.`import` = `import`
+        self.export = export
         self.key_operation = key_operation
         self.maintenance = maintenance
+        self.shard_recovery = shard_recovery
         self.archive = archive
         self.failover = failover
     }
@@ -1232,12 +1408,18 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
     public var migration: MigrationRequestDocument?
     /// Beta. The body of `POST /v1/imports`, without credentials.
     public var `import`: ImportRequestDocument?
+    /// Beta. The body of `POST /v1/exports`, without credentials.
+    public var export: ExportRequestDocument?
     /// Beta. The body of `POST /v1/rebalances`.
     public var rebalance: RebalanceRequestDocument?
     /// The body of `POST /v1/drains`.
     public var drain: DrainRequestDocument?
+    /// Beta. The body of `POST /v1/quorum_recoveries`.
+    public var quorum_recovery: QuorumRecoveryRequestDocument?
     /// Beta. The body of `POST /v1/key_operations`.
     public var key_operation: KeyOperationRequestDocument?
+    /// Beta. The body of `POST /v1/shard_recoveries`.
+    public var shard_recovery: ShardRecoveryRequestDocument?
     /// Beta. The membership change that the autopilot requested.
     public var membership: MembershipDocument?
     /// Beta. The revision of the spec that `POST /v1/cluster/plan` applies.
@@ -1256,9 +1438,12 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
         failover: FailoverRequestDocument? = nil,
         migration: MigrationRequestDocument? = nil,
         `import`: ImportRequestDocument? = nil,
+        export: ExportRequestDocument? = nil,
         rebalance: RebalanceRequestDocument? = nil,
         drain: DrainRequestDocument? = nil,
+        quorum_recovery: QuorumRecoveryRequestDocument? = nil,
         key_operation: KeyOperationRequestDocument? = nil,
+        shard_recovery: ShardRecoveryRequestDocument? = nil,
         membership: MembershipDocument? = nil,
         plan: PlanRequestDocument? = nil,
         maintenance: MaintenanceWindowRequestDocument? = nil,
@@ -1270,9 +1455,12 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
         self.failover = failover
         self.migration = migration
         self.`import` = `import`
+        self.export = export
         self.rebalance = rebalance
         self.drain = drain
+        self.quorum_recovery = quorum_recovery
         self.key_operation = key_operation
+        self.shard_recovery = shard_recovery
         self.membership = membership
         self.plan = plan
         self.maintenance = maintenance
@@ -1409,6 +1597,57 @@ public struct ProblemDocument: Codable, Hashable, Sendable {
     }
 }
 
+/// One lost shard of a shard recovery.
+public struct RecoveredShardDocument: Codable, Hashable, Sendable {
+    /// The ID of the lost shard.
+    public var shard_id: String
+    /// The lost nodes, which are removed from the cluster at the end.
+    public var node_ids: [String]
+    /// The slots that are recovered.
+    public var slots: [SlotRangeDocument]
+    /// The shards that get slots. Slots that an earlier attempt has already assigned are not
+    /// listed.
+    public var targets: [RecoveryTargetDocument]
+    /// The time that is restored. Later writes to the shard are lost. Omitted until the archive has
+    /// been read, and for other sources.
+    public var at: String?
+    /// The number of keys that the shard had at that time. Only in a dry run, and only if all keys
+    /// could be counted within three seconds.
+    public var key_count: Int?
+
+    package init(
+        shard_id: String,
+        node_ids: [String],
+        slots: [SlotRangeDocument],
+        targets: [RecoveryTargetDocument],
+        at: String? = nil,
+        key_count: Int? = nil
+    ) {
+        self.shard_id = shard_id
+        self.node_ids = node_ids
+        self.slots = slots
+        self.targets = targets
+        self.at = at
+        self.key_count = key_count
+    }
+}
+
+/// A shard that gets slots of a lost shard.
+public struct RecoveryTargetDocument: Codable, Hashable, Sendable {
+    /// The ID of the shard.
+    public var shard_id: String
+    /// The slots that the shard gets.
+    public var slots: [SlotRangeDocument]
+    /// The spare nodes that become replicas of the shard.
+    public var replica_ids: [String]
+
+    package init(shard_id: String, slots: [SlotRangeDocument], replica_ids: [String]) {
+        self.shard_id = shard_id
+        self.slots = slots
+        self.replica_ids = replica_ids
+    }
+}
+
 /// An API request that applies part of a remedy or helps to diagnose the cause. Replace `HOST:PORT`
 /// with the address of a new node.
 public struct RemedyRequestDocument: Codable, Hashable, Sendable {
@@ -1436,22 +1675,24 @@ public struct RestorePreviewDocument: Codable, Hashable, Sendable {
     public var at: String
     /// The backup that is read.
     public var backup_id: String
-    /// Whether all slots were counted. If not, the real counts are higher.
+    /// The cluster whose archive is read.
+    public var source_cluster_id: String?
+    /// Whether all slots were counted. If not, the counts of keys and bytes are omitted.
     public var is_complete: Bool
     /// The number of slots that were counted completely.
     public var slots_counted: Int
     /// The number of archived keys that match the pattern.
-    public var key_count: Int
+    public var key_count: Int?
     /// The number of keys that would be created.
-    public var keys_created: Int
+    public var keys_created: Int?
     /// The number of existing keys that would be overwritten.
-    public var keys_replaced: Int
+    public var keys_replaced: Int?
     /// The number of existing keys that would be kept instead of restored.
-    public var keys_kept: Int
+    public var keys_kept: Int?
     /// The number of archived keys that have since expired.
-    public var keys_expired: Int
+    public var keys_expired: Int?
     /// The total size of the matching keys' names and values.
-    public var byte_count: Int
+    public var byte_count: Int?
     /// The parts of the configuration that would also be restored. Omitted if there are none.
     public var with: [String]?
     /// For `latest-per-shard`: each shard's restore time, oldest first. `at` is then the newest of
@@ -1461,19 +1702,21 @@ public struct RestorePreviewDocument: Codable, Hashable, Sendable {
     package init(
         at: String,
         backup_id: String,
+        source_cluster_id: String? = nil,
         is_complete: Bool,
         slots_counted: Int,
-        key_count: Int = 0,
-        keys_created: Int = 0,
-        keys_replaced: Int = 0,
-        keys_kept: Int = 0,
-        keys_expired: Int = 0,
-        byte_count: Int = 0,
+        key_count: Int? = nil,
+        keys_created: Int? = nil,
+        keys_replaced: Int? = nil,
+        keys_kept: Int? = nil,
+        keys_expired: Int? = nil,
+        byte_count: Int? = nil,
         with: [String]? = nil,
         shards: [RestoredShardDocument]? = nil
     ) {
         self.at = at
         self.backup_id = backup_id
+        self.source_cluster_id = source_cluster_id
         self.is_complete = is_complete
         self.slots_counted = slots_counted
         self.key_count = key_count
@@ -1500,6 +1743,26 @@ public struct RestoredShardDocument: Codable, Hashable, Sendable {
         self.shard_id = shard_id
         self.slots = slots
         self.at = at
+    }
+}
+
+/// The plan or the progress of a shard recovery.
+public struct ShardRecoveryDocument: Codable, Hashable, Sendable {
+    /// Where the keys come from.
+    public var source: String
+    /// The lost shards.
+    public var shards: [RecoveredShardDocument]
+    /// The slots that are still closed to clients. Omitted in a dry run.
+    public var closed_slots: [SlotRangeDocument]?
+
+    package init(
+        source: String,
+        shards: [RecoveredShardDocument],
+        closed_slots: [SlotRangeDocument]? = nil
+    ) {
+        self.source = source
+        self.shards = shards
+        self.closed_slots = closed_slots
     }
 }
 
@@ -1796,6 +2059,9 @@ public struct TopologyDocument: Codable, Hashable, Sendable {
     public var slots_assigned: Int
     /// The slot ranges without an owner, in ascending order.
     public var unassigned_slots: [SlotRangeDocument]
+    /// Beta. The slot ranges that an operation has closed to all commands, because their keys may
+    /// be incomplete. Nodes refuse to send them as an RDB file. Omitted if there are none.
+    public var closed_slots: [SlotRangeDocument]?
     /// Beta. The slots that are being migrated key by key with `CLUSTER SETSLOT`. Omitted if there
     /// are none.
     public var open_slots: [OpenSlotDocument]?
@@ -1808,6 +2074,7 @@ public struct TopologyDocument: Codable, Hashable, Sendable {
         shards: [ShardDocument],
         slots_assigned: Int,
         unassigned_slots: [SlotRangeDocument],
+        closed_slots: [SlotRangeDocument]? = nil,
         open_slots: [OpenSlotDocument]? = nil
     ) {
         self.cluster_id = cluster_id
@@ -1817,6 +2084,7 @@ public struct TopologyDocument: Codable, Hashable, Sendable {
         self.shards = shards
         self.slots_assigned = slots_assigned
         self.unassigned_slots = unassigned_slots
+        self.closed_slots = closed_slots
         self.open_slots = open_slots
     }
 }
@@ -1908,6 +2176,10 @@ public struct UploadDocument: Codable, Hashable, Sendable {
     public var origin: UploadOriginDocument?
     /// Keeps existing keys and counts them as copied. By default, existing keys are overwritten.
     public var keep_existing: Bool?
+    /// Beta. Closes the `slots` to clients until the import has succeeded. If it fails or is
+    /// cancelled, they stay closed. Required to import into slots that an earlier operation has
+    /// left closed. Defaults to false.
+    public var close_slots: Bool?
 
     /// Creates the document. The server validates the values.
     public init(
@@ -1918,7 +2190,8 @@ public struct UploadDocument: Codable, Hashable, Sendable {
         slot_byte_counts: [UInt64]? = nil,
         slot_persistent_byte_counts: [UInt64]? = nil,
         origin: UploadOriginDocument? = nil,
-        keep_existing: Bool? = nil
+        keep_existing: Bool? = nil,
+        close_slots: Bool? = nil
     ) {
         self.name = name
         self.byte_count = byte_count
@@ -1928,6 +2201,7 @@ public struct UploadDocument: Codable, Hashable, Sendable {
         self.slot_persistent_byte_counts = slot_persistent_byte_counts
         self.origin = origin
         self.keep_existing = keep_existing
+        self.close_slots = close_slots
     }
 }
 
@@ -1947,5 +2221,18 @@ public struct UploadOriginDocument: Codable, Hashable, Sendable {
         self.cluster_id = cluster_id
         self.ended_at = ended_at
         self.complete_slots = complete_slots
+    }
+}
+
+/// The result of comparing the values of both sides during a cutover.
+public struct ValueComparisonDocument: Codable, Hashable, Sendable {
+    /// The number of keys that were compared. A key can be counted more than once.
+    public var keys: Int
+    /// The number of keys that differed, or that only one side had.
+    public var differences: Int
+
+    package init(keys: Int, differences: Int) {
+        self.keys = keys
+        self.differences = differences
     }
 }

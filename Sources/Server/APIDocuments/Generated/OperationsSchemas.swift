@@ -1,5 +1,23 @@
 // Generated from openapi/openapi.json by openapi/generate-documents. Do not edit.
 
+/// Options for the cutover of an import or an export. Send `{}` for the defaults, and for a
+/// migration.
+public struct CutoverRequestDocument: Codable, Hashable, Sendable {
+    /// For an import: states that you have stopped all clients that write to the source, so the
+    /// source is not paused. The result rests on this statement. The cutover is abandoned if a key
+    /// changes within two seconds, other than by expiring. Defaults to false.
+    public var writers_stopped: Bool?
+    /// Compares all values of both sides while the writers wait. The cutover is abandoned if any
+    /// differ. Defaults to false.
+    public var verify: Bool?
+
+    /// Creates the document. The server validates the values.
+    public init(writers_stopped: Bool? = nil, verify: Bool? = nil) {
+        self.writers_stopped = writers_stopped
+        self.verify = verify
+    }
+}
+
 /// The slots of a migration, ascending.
 public struct MigrationSlotListDocument: Codable, Hashable, Sendable {
     /// The slot ranges, which do not overlap.

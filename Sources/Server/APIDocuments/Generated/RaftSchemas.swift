@@ -27,6 +27,18 @@ public struct LeaderTransferRequestDocument: Codable, Hashable, Sendable {
     }
 }
 
+/// A request to go on without the nodes that are lost.
+public struct QuorumRecoveryRequestDocument: Codable, Hashable, Sendable {
+    /// Every node that does not respond, by its ID, a unique ID prefix or its address. These nodes
+    /// must be stopped. They stay members until you remove them.
+    public var lost_node_ids: [String]
+
+    /// Creates the document. The server validates the values.
+    public init(lost_node_ids: [String]) {
+        self.lost_node_ids = lost_node_ids
+    }
+}
+
 /// The Raft group as the responding node sees it.
 public struct RaftDocument: Codable, Hashable, Sendable {
     /// The ID of the responding node.

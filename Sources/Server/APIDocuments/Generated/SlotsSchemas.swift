@@ -50,13 +50,15 @@ public struct AssignedSlotsDocument: Codable, Hashable, Sendable {
 public struct DryRunStepDocument: Codable, Hashable, Sendable {
     /// One of `add_node`, `remove_node`, `assign_slots`, `unassign_slots`, `set_voting`,
     /// `set_feature_level`, `replicate`, `fail_over`, `configure`, `update_node`, `automate`,
-    /// `move_slots`, `import_keys`, `visit_keys`, `update_operation`, `cancel_operation`,
-    /// `cut_over`, `close_slot`, `acknowledge_failover`, `dismiss_finding`, `transfer_leadership`,
+    /// `move_slots`, `import_keys`, `export_keys`, `visit_keys`, `update_operation`,
+    /// `cancel_operation`, `cut_over`, `close_slot`, `close_to_clients`, `close_to_writes`,
+    /// `reopen_slots`, `acknowledge_failover`, `dismiss_finding`, `transfer_leadership`,
     /// `cancel_join`, `delete_set_aside`, `set_library`, `delete_library`, `set_spec`,
     /// `delete_spec`, `add_replica`, `release_replica`, `hand_over`, `end_maintenance_window`,
     /// `set_user`, `delete_user`, `create_token`, `delete_token`, `restore_users`, `back_up`,
     /// `verify_backup`, `delete_backup`, `set_backup_schedule`, `delete_backup_schedule`,
-    /// `create_restore_point`, `delete_restore_point`, `reset_archive`, `close_clients`.
+    /// `create_restore_point`, `delete_restore_point`, `recover_shard`, `reset_archive`,
+    /// `recover_quorum`, `close_clients`.
     public var action: String
     /// The object that the step changes, as `KIND:ID`, for example `node:` followed by a node ID.
     public var subject: String

@@ -21,7 +21,13 @@ extension ControlHandlers {
         if let cluster, cluster != state.id {
             document = ArchiveDocument(
                 cluster_id: "\(cluster)", state: ArchiveStateName.ok.rawValue, is_continuous: false)
-            document.add(try await catalog(of: cluster), in: state)
+            _ = try await result(of: await service.checkedCatalog(of: cluster, isFresh: false))
+            let catalog = try await catalog(of: cluster)
+            document.add(catalog, in: state)
+            if let damage = catalog.damage.last {
+                document.state = ArchiveStateName.degraded.rawValue
+                document.message = damage.message
+            }
             document.is_continuous = !document.windows.isEmpty
             document.cluster_ids = try await result(of: await service.archivedClusters()).map {
                 "\($0)"

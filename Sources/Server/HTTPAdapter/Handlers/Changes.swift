@@ -66,6 +66,7 @@ extension ControlHandlers {
         of request: HTTPRequest, about subject: RouteRow.Subject, by caller: Caller
     ) throws(Problem) -> ChangeTerms {
         var terms = ChangeTerms(of: try resolve(subject, in: request))
+        if case .lastKnownTopology = subject { terms.needsLeader = false }
         terms.isDryRun = try QueryParameters(request.queryItems).flag("dry_run")
         terms.overrides = try overrides(of: request)
         terms.revisions = try IfMatch(request)?.revisions(in: service.view.state.id)
@@ -90,7 +91,7 @@ extension ControlHandlers {
         _ subject: RouteRow.Subject, in request: HTTPRequest
     ) throws(Problem) -> Precondition.Subject {
         switch subject {
-        case .topology: .topology
+        case .topology, .lastKnownTopology: .topology
         case .spec: .spec
         case .node: .node(try nodeID(in: request))
         case .shard: .shard(try shardID(in: request))

@@ -71,7 +71,7 @@ struct ClusterCheck {
         case .singleLeader:
             return ([.secondLeader], "no second Raft leader (split brain) was detected")
         case .slotsAssigned: return ([.slotsUnassigned], "every slot has an owner")
-        case .slotsServed: return ([.slotsUnserved], "every slot is served")
+        case .slotsServed: return ([.slotsUnserved, .slotsClosed], "every slot is served")
         case .writesAccepted: return ([.writesRefused], "no shard refuses writes")
         case .nodesAlive: return ([.nodeDown], "all \(view.state.nodes.count) nodes are alive")
         case .nodesUnimpaired: return ([.nodeImpaired], "no node is impaired")

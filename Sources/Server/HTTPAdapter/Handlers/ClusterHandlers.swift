@@ -91,7 +91,8 @@ extension ClusterDocument {
             serving_shard_count: summary.servingShards,
             slots_assigned: summary.slotsAssigned,
             slots_unassigned: HashSlot.count - summary.slotsAssigned,
-            slots_served: summary.slotsServed, slots_suspect: summary.slotsSuspect,
+            slots_served: summary.slotsServed - summary.slotsClosed,
+            slots_suspect: summary.slotsSuspect,
             slots_dead: summary.slotsDead, failure_tolerance: summary.failureTolerance,
             active_operations: view.state.jobs.filter { !$0.status.isEnded }.map { job in
                 ActiveOperationDocument(

@@ -48,6 +48,7 @@ extension ImportRequestDocument {
                 slots: uploaded.slots == .all
                     ? nil : uploaded.slots.ranges.map { SlotRangeInput($0) })
             upload?.keep_existing = uploaded.keepsExisting ? true : nil
+            upload?.close_slots = request.closesSlots ? true : nil
             upload?.origin = uploaded.origin.map(UploadOriginDocument.init)
         }
     }
@@ -56,8 +57,9 @@ extension ImportRequestDocument {
         get throws(Problem) {
             let origin = try origin()
             let credentials = ImportCredentials(
-                source: try login(username, password, at: ""),
-                sentinels: try login(sentinel?.username, sentinel?.password, at: "/sentinel"))
+                source: try SourceCredentials(username, password, at: ""),
+                sentinels: try SourceCredentials(
+                    sentinel?.username, sentinel?.password, at: "/sentinel"))
             var request = ImportSubmission(
                 from: origin, credentials, merges: merge ?? false,
                 isPartial: partial ?? false, usesTLS: tls ?? false)
@@ -66,6 +68,7 @@ extension ImportRequestDocument {
             request.slotPersistentByteCounts = try SlotWeights(
                 upload?.slot_persistent_byte_counts, at: "/upload/slot_persistent_byte_counts")
             request.allowsEviction = allow_eviction ?? false
+            request.closesSlots = upload?.close_slots ?? false
             request.settings = try settings?.change
             return request
         }
@@ -91,8 +94,8 @@ extension ImportRequestDocument {
             }
             return .file(file)
         case (nil, nil, nil, let upload?):
-            for (flag, location) in [(tls, "/tls"), (partial, "/partial")] where flag == true {
-                throw Problem(fault: "cannot be combined with upload", at: location)
+            guard tls != true else {
+                throw Problem(fault: "cannot be combined with upload", at: "/tls")
             }
             return .upload(try upload.checked)
         default:
@@ -104,11 +107,13 @@ extension ImportRequestDocument {
                 at: "")
         }
     }
+}
 
+extension SourceCredentials {
+    /// Nil without a password.
+    ///
     /// - Parameter location: Of the object that has both fields.
-    private func login(
-        _ username: String?, _ password: String?, at location: String
-    ) throws(Problem) -> SourceCredentials? {
+    init?(_ username: String?, _ password: String?, at location: String) throws(Problem) {
         guard let password else {
             guard username == nil else {
                 throw Problem(fault: "requires a password", at: location + "/username")
@@ -119,12 +124,12 @@ extension ImportRequestDocument {
         where text.unicodeScalars.count > 1_024 {
             throw Problem(fault: "must be at most 1024 characters long", at: location + field)
         }
-        return SourceCredentials(username: username, password: password)
+        self.init(username: username, password: password)
     }
 }
 
 extension ImportSentinels.Address {
-    fileprivate init(_ text: String, at location: String) throws(Problem) {
+    init(_ text: String, at location: String) throws(Problem) {
         guard let (host, port) = text.hostAndPort else {
             throw Problem(
                 fault: "must be host:port, as in 127.0.0.1:6379 or [::1]:6379", at: location)
@@ -239,7 +244,13 @@ extension BlockerDocument {
             override = "partial"
         case .rdb, .protocolBroken, .noFile, .refused, .interrupted, .busy, .emptied, .historyLost,
             .notTaken, .wrongKeyCount, .malformedValue:
-            code = .sourceUnreadable
+            code = blocker.isOfExport ? .targetUnusable : .sourceUnreadable
+        case .cannotHold: code = .unsupportedData
+        case .targetPaused: code = .targetUnusable
+        case .keysLost: code = .notReady
+        case .targetNotEmpty:
+            code = .losesKeys
+            override = code.rawValue
         }
         self.init(
             code: code.rawValue, subject: subject, message: "\(blocker.reason)", override: override)
@@ -257,36 +268,6 @@ extension ImportRequest.Source {
     }
 }
 
-extension OperationDocument {
-    fileprivate mutating func add(
-        _ status: ImportStatus, of importRequest: ImportRequest, in view: ClusterView
-    ) {
-        self.`import` = ImportDocument(status, of: importRequest, in: view)
-        blockers += status.blockers(of: importRequest)
-    }
-}
-
-extension ImportStatus {
-    func blockers(of request: ImportRequest) -> [BlockerDocument] {
-        guard let trouble else { return [] }
-        let code = BlockerCode.importStalled.rawValue
-        return [BlockerDocument(code: code, subject: request.source.subject, message: trouble)]
-    }
-}
-
-extension ImportDocument {
-    init(_ status: ImportStatus, of request: ImportRequest, in view: ClusterView) {
-        self.init(
-            node_id: request.node.description, node_url: view.state.nodes[request.node]?.baseURL,
-            keys_copied: status.keysCopied, keys_total: status.keysTotal, percent: status.percent,
-            bytes_copied: status.bytesCopied, keys_per_second: status.keysPerSecond,
-            eta_ms: status.millisecondsLeft, keys_behind: status.keysBehind,
-            left_out: status.leftOut)
-        keys_expired = status.keysExpired
-        next_offset = status.nextOffset
-    }
-}
-
 extension Job {
     /// The node that runs the import, or has run it last; nil for other jobs.
     ///
@@ -294,24 +275,47 @@ extension Job {
     @inline(never) var importer: NodeID? { importRequest?.node }
 }
 
-extension ImportRequest: DocumentedJob {
+extension ImportPreviewDocument {
+    init(_ abilities: SourceAbilities) {
+        self.init(feed: abilities.feed.name, is_pausable: abilities.allowsPause)
+    }
+}
+
+extension ChangeFeedKind {
+    fileprivate var name: String {
+        switch self {
+        case .replication: "replication"
+        case .tracking: "tracking"
+        case .none: "none"
+        }
+    }
+}
+
+extension ImportRequest: DocumentedCopy {
+    var stallCode: BlockerCode { .importStalled }
+    var subject: String { source.subject }
+
     func kindName(of job: Job) -> OperationKind { .keyImport }
 
-    func describe(_ job: Job, in document: inout OperationDocument, for reader: OperationReader) {
-        document.subject = source.subject
+    func show(
+        _ status: ImportStatus, of id: JobID, in document: inout OperationDocument,
+        _ state: ClusterState
+    ) {
+        let record = state.copyRecord(of: id)
+        var details = ImportDocument(
+            node_id: node.description, node_url: state.nodes[node]?.baseURL,
+            keys_copied: status.keysCopied,
+            keys_total: status.keysTotal, percent: status.percent, bytes_copied: status.bytesCopied,
+            keys_per_second: status.keysPerSecond, eta_ms: status.millisecondsLeft,
+            keys_behind: status.keysBehind, left_out: status.leftOut)
+        details.keys_expired = status.keysExpired
+        details.next_offset = status.nextOffset
+        details.feed = record.abilities?.feed.name
+        details.is_pausable = record.abilities?.allowsPause
+        details.writers_stopped = record.cutover.areWritersStopped ? true : nil
+        details.is_closed_to_writes = state.closures[id]?.mode == .writes ? true : nil
+        details.comparison = record.comparison.map(ValueComparisonDocument.init)
+        document.import = details
         document.request?.import = ImportRequestDocument(self)
-        let progress = reader.isListed ? nil : reader.service.imports.progress(of: job.id)
-        let status = ImportStatus(of: job, self, progress, in: reader.view.state)
-        document.add(status, of: self, in: reader.view)
-    }
-
-    func hasRemoteProgress(_ job: Job, in view: ClusterView) -> Bool { node != view.selfID }
-
-    func addRemoteProgress(
-        of job: Job, to document: inout OperationDocument, for reader: OperationReader
-    ) async {
-        guard let status = await reader.service.status(ofImport: job, self, in: reader.view.state)
-        else { return }
-        document.add(status, of: self, in: reader.view)
     }
 }

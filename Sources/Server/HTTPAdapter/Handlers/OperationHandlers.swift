@@ -107,7 +107,10 @@ extension ControlHandlers {
     func cutOverOperation(_ request: HTTPRequest) async throws -> Change {
         let wait = try wait(try request.query("wait"))
         let id = try jobID(in: request).description
-        return try await service.cutOver(id, waiting: wait).replying(accepted)
+        let body = request.body.isEmpty ? nil : try request.json(CutoverRequestDocument.self)
+        let options = CutoverOptions(
+            areWritersStopped: body?.writers_stopped ?? false, verifies: body?.verify ?? false)
+        return try await service.cutOver(id, options, waiting: wait).replying(accepted)
     }
 
     /// The reply to a request that made a job, or found the one it had made before.

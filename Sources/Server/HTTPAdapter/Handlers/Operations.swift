@@ -37,11 +37,14 @@ extension Job.Kind {
         case .failover(let request): request
         case .migration(let request): request
         case .keyImport(let request): request
+        case .keyExport(let request): request
         case .keyJob(let request): request
         case .membership(let request): request
         case .plan(let request): request
         case .maintenance(let request): request
+        case .shardRecovery(let request): request
         case .archive(let request): request
+        case .quorumRecovery(let request): request
         }
     }
 }
@@ -115,10 +118,13 @@ extension Job {
             case .rebalance: "rebalances"
             case .drain: "drains"
             case .keyImport: "imports"
+            case .keyExport: "exports"
             case .keyOperation: "key_operations"
             case .maintenance: "maintenance_windows"
             case .backup: "backups"
             case .restore: "restores"
+            case .quorumRecovery: "quorum_recoveries"
+            case .shardRecovery: "shard_recoveries"
             case .bootstrap, .join, .membership, .plan, .verification: "operations"
             }
         return "/v1/\(collection)/\(id)"
@@ -165,7 +171,7 @@ extension OperationDocument {
             error: problem.map {
                 OperationErrorDocument($0.code, detail: $0.detail, isRetryable: $0.isRetryable)
             },
-            blockers: problem?.blockers ?? view.blockers(of: job).map(BlockerDocument.init),
+            blockers: (problem?.blockers ?? []) + view.blockers(of: job).map(BlockerDocument.init),
             is_cancellable: !job.status.isEnded)
     }
 }

@@ -17,6 +17,9 @@ extension DryRunDocument {
                 $0.found.result, slotsDone: $0.found.slots.count, of: $0.slotCount, in: $0.database)
         }
         restore = change.restore.map(RestorePreviewDocument.init)
+        `import` = change.sourceAbilities.map(ImportPreviewDocument.init)
+        export = change.export.map(ExportPreviewDocument.init)
+        shard_recovery = change.shardRecovery.map(ShardRecoveryDocument.init)
         clients = change.clients.map(ClientsDocument.init)
         changed_fields = change.changedFields?.map {
             FieldChangeDocument(name: $0.name, old_value: $0.oldValue, new_value: $0.newValue)
@@ -62,7 +65,14 @@ extension DryRunStepDocument {
         case .change(let change):
             item = Self(action: change.name, subject: change.subject, slots: [])
         case .importKeys(let source): item = Self(.importKeys, "address:\(source)")
+        case .exportKeys(let target): item = Self(.exportKeys, "address:\(target)")
+        case .closeToWrites(let cluster):
+            item = Self(.closeToWrites, "cluster:\(cluster)", SlotSet.all.ranges)
         case .receiveKeys(let slots, at: let id): item = Self(.importKeys, "shard:\(id)", slots)
+        case .closeToClients(let slots, let cluster):
+            item = Self(.closeToClients, "cluster:\(cluster)", slots)
+        case .reopenSlots(let slots, of: let id):
+            item = Self(.reopenSlots, "operation:\(id)", slots)
         case .visitKeys(let slots, at: let id): item = Self(.visitKeys, "shard:\(id)", slots)
         case .moveSlots(let slots, to: let id): item = Self(.moveSlots, "shard:\(id)", slots)
         case .unassignSlots(let slots, from: let id):
@@ -181,7 +191,7 @@ extension ChangePlan.Warning {
         case .continuesUpload(let job): "this upload resumes operation \(job)"
         case .repeatsRestore(let job, let count):
             """
-            operation \(job) left the same restore unfinished, so the restore will run again \
+            operation \(job) did not finish loading the same data, so the data will be loaded again \
             although \(count) keys already exist; if memory fills up and an eviction policy is \
             set, existing keys may be evicted
             """

@@ -37,7 +37,7 @@ extension ControlHandlers {
     ) async throws -> Change {
         do { return try await start() } catch let error as ClusterError {
             guard case .invalidArgument("/at", _) = error, case .time(let time) = request.moment,
-                let window = try? await service.catalog(of: request.cluster)?.window
+                let window = try? await service.catalog(of: service.source(of: request))?.window
             else { throw error }
             let before = window.last { $0.end < time }?.end
             let after = window.first { $0.start > time }?.start
@@ -56,6 +56,8 @@ extension RestoreRequestDocument {
     fileprivate func checked() throws(Problem) -> KeyRestoreRequest {
         var request = KeyRestoreRequest(
             of: try moment(), in: try ClusterID(ifGiven: cluster_id, at: "/cluster_id"))
+        request.isClusterRecovery = recover_cluster ?? false
+        request.timeText = { RFC3339.string(milliseconds: $0) }
         request.policy.pattern = try KeyPattern(text: pattern, encoding: pattern_encoding).bytes
         request.policy.database = try database.flatMap { number throws(Problem) in
             Database(try number.limited(to: 0...1_023, at: "/database"))
@@ -63,6 +65,7 @@ extension RestoreRequestDocument {
         request.policy.onConflict =
             try on_conflict?.choice(\RestoreRequest.Conflict.name, at: "/on_conflict") ?? .refuse
         request.policy.allowsEviction = allow_eviction ?? false
+        request.policy.closesSlots = close_slots ?? false
         guard slots?.isEmpty != true else {
             throw Problem(fault: "must contain at least one slot", at: "/slots")
         }
@@ -100,6 +103,7 @@ extension RestoreRequestDocument {
             }
             return .time(time)
         case (nil, nil, let name?): return .point(name)
+        case (nil, nil, nil) where recover_cluster == true: return .newest
         default:
             throw Problem(
                 fault: "must contain exactly one of the fields 'backup_id', 'at' and 'point'",
@@ -123,6 +127,8 @@ extension RestoreRequestDocument {
         pattern_encoding = shown?.encoding
         database = request.database?.index
         if request.allowsEviction { allow_eviction = true }
+        if request.closesSlots { close_slots = true }
+        if request.isClusterRecovery { recover_cluster = true }
         if request.slots != .all { slots = request.slots.ranges.map { SlotRangeInput($0) } }
     }
 }
@@ -145,6 +151,7 @@ extension RestorePreviewDocument {
             at: RFC3339.string(milliseconds: preview.request.reading.time),
             backup_id: "\(preview.request.reading.backup)", is_complete: preview.isComplete,
             slots_counted: preview.slots.count)
+        source_cluster_id = "\(preview.request.reading.cluster)"
         if !preview.request.parts.isEmpty { with = preview.request.parts.map(\.rawValue) }
         if preview.request.isPerShard {
             shards = preview.shards.map {
@@ -153,6 +160,7 @@ extension RestorePreviewDocument {
                     at: RFC3339.string(milliseconds: $0.time))
             }
         }
+        guard preview.isComplete else { return }
         let counts = preview.counts
         key_count = counts.keyCount
         byte_count = counts.byteCount
@@ -168,6 +176,8 @@ extension ArchiveOperationDocument {
     {
         let left = state.archiveJob(job.id)?.remaining ?? record.pending
         self.init(backup_id: "\(backup)", slots_left: job.status == .succeeded ? 0 : left.count)
+        // A primary reports its counts about once a second, and not at all once the job has ended.
+        guard !record.isWriting || !job.status.isEnded || job.status == .succeeded else { return }
         let counts = record.counts
         key_count = counts.keyCount
         byte_count = counts.byteCount

@@ -61,6 +61,11 @@ extension ControlHandlers {
         return try await service.unassignSlots(slots, from: shard).replying { try reply(to: $0) }
     }
 
+    func reopenSlots(_ request: HTTPRequest) async throws -> Change {
+        let slots = try request.query("slots").slots("slots") ?? .all
+        return try await service.reopenSlots(slots).replying { try changeResult() }
+    }
+
     private func reply(to report: SlotReport) throws(Problem) -> HTTPResponse {
         let after = localReading
         return try reply(AssignedSlotsDocument(report, after.view.state), from: after)

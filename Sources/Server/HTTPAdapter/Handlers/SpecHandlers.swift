@@ -162,7 +162,8 @@ extension SpecStepDocument {
             let targets = Set(plan.moves.map(\.target))
             self = document(.moveSlots, nil, targets.count == 1 ? targets.first : nil)
             slot_count = plan.slots.count
-        case .bootstrap, .join, .keyImport, .keyJob, .plan, .maintenance, .archive:
+        case .bootstrap, .join, .keyImport, .keyExport, .keyJob, .quorumRecovery, .plan,
+            .maintenance, .archive, .shardRecovery:
             preconditionFailure("\(step.job) is no step of the planner")
         }
     }

@@ -28,6 +28,8 @@ extension TopologyDocument {
             shards: view.state.shardsWithoutSpares.map { ShardDocument($0, view, ownership) },
             slots_assigned: view.state.slots.assignedCount,
             unassigned_slots: view.state.slots.unassigned.ranges.map(SlotRangeDocument.init))
+        let closed = view.state.slotsAwaitingKeys
+        if !closed.isEmpty { closed_slots = closed.ranges.map(SlotRangeDocument.init) }
         guard !view.state.openSlots.isEmpty else { return }
         open_slots = view.state.openSlots.map {
             OpenSlotDocument($0, revision: view.state.revision(ofOpen: $0.slot))

@@ -45,6 +45,8 @@ struct RouteRow: Sendable {
     /// The object whose revision `If-Match` names.
     enum Subject: Sendable {
         case topology
+        /// The topology as this node has last known it, for a change that needs no leader.
+        case lastKnownTopology
         case spec
         /// The one of this kind that the path names.
         case node, shard, job, user, token, library

@@ -12,7 +12,8 @@ extension ControlHandlers {
     var routes: [RouteRow] {
         let groups = [
             clusterRoutes, specRoutes, nodeRoutes, slotRoutes, operationRoutes, operationKindRoutes,
-            maintenanceRoutes, archiveRoutes, dataRoutes, accessRoutes, probeAndPageRoutes,
+            maintenanceRoutes, quorumRecoveryRoutes, archiveRoutes, dataRoutes, accessRoutes,
+            probeAndPageRoutes,
         ]
         return groups.flatMap(\.self)
     }
@@ -164,6 +165,9 @@ extension ControlHandlers {
             Row(
                 .delete, "/v1/slots/assignments", "unassignSlots", .operator,
                 .change(Self.unassignSlots, of: .topology)),
+            Row(
+                .delete, "/v1/slots/closures", "reopenSlots", .admin,
+                .change(Self.reopenSlots, of: .topology)),
             Row(.get, "/v1/slots/{slot}", "getSlot", .viewer, .waitingRead(getSlot), at: .inQuery),
             Row(
                 .get, "/v1/slots/stats", "listSlotStatistics", .viewer, .later(listSlotStatistics),
@@ -196,7 +200,7 @@ extension ControlHandlers {
                 .change(Self.resumeOperation, of: .job)),
             Row(
                 .post, "/v1/operations/{id}/cutover", "cutOverOperation", .operator,
-                .change(Self.cutOverOperation, of: .job), .waits),
+                .change(Self.cutOverOperation, of: .job, body: .small), .waits),
             Row(
                 .post, "/v1/operations/{id}/cancel", "cancelOperation", .operator,
                 .change(Self.cancelOperation, of: .job), .standalone),
@@ -214,6 +218,11 @@ extension ControlHandlers {
             Row(
                 .put, "/v1/imports/{id}/data", "uploadImportData", .admin,
                 .change(Self.uploadImportData, of: .job, body: .uploadPiece)),
+            Row(
+                .post, "/v1/exports", "startExport", .admin,
+                .change(Self.startExport, of: .topology, body: .json()), .waits),
+            Row(.get, "/v1/exports", "listExports", .viewer, .operations(.keyExport), .polls),
+            Row(.get, "/v1/exports/{id}", "getExport", .viewer, .operation(.keyExport), .waits),
             Row(
                 .post, "/v1/drains", "startDrain", .operator,
                 .change(Self.startDrain, of: .inBody(nodeToDrain), body: .small), .waits),
@@ -253,6 +262,20 @@ extension ControlHandlers {
             Row(
                 .get, "/v1/rebalances/{id}", "getRebalance", .viewer, .operation(.rebalance), .waits
             ),
+        ]
+    }
+
+    private var quorumRecoveryRoutes: [Row] {
+        [
+            Row(
+                .post, "/v1/quorum_recoveries", "startQuorumRecovery", .admin,
+                .change(Self.startQuorumRecovery, of: .lastKnownTopology, body: .json()), .waits),
+            Row(
+                .get, "/v1/quorum_recoveries", "listQuorumRecoveries", .viewer,
+                .operations(.quorumRecovery), .polls),
+            Row(
+                .get, "/v1/quorum_recoveries/{id}", "getQuorumRecovery", .viewer,
+                .operation(.quorumRecovery), .waits),
         ]
     }
 
@@ -326,6 +349,15 @@ extension ControlHandlers {
                 .change(Self.startRestore, of: .topology, body: .slotRanges), .waits),
             Row(.get, "/v1/restores", "listRestores", .viewer, .operations(.restore), .polls),
             Row(.get, "/v1/restores/{id}", "getRestore", .viewer, .operation(.restore), .waits),
+            Row(
+                .post, "/v1/shard_recoveries", "startShardRecovery", .admin,
+                .change(Self.startShardRecovery, of: .topology, body: .json()), .waits),
+            Row(
+                .get, "/v1/shard_recoveries", "listShardRecoveries", .viewer,
+                .operations(.shardRecovery), .polls),
+            Row(
+                .get, "/v1/shard_recoveries/{id}", "getShardRecovery", .viewer,
+                .operation(.shardRecovery), .waits),
         ]
     }
 

@@ -68,6 +68,17 @@ struct Conversation: Sendable {
         return reply
     }
 
+    /// Sends the command once for each key. Errors of the server are replies.
+    func ask(_ command: String, forEach names: [[UInt8]]) async throws(ImportError) -> [Reply] {
+        let words = command.split(separator: " ").map { Array($0.utf8) }
+        return try await replies(
+            to: names.map { name in
+                var bytes: [UInt8] = []
+                appendRequest(words + [name], to: &bytes)
+                return bytes
+            })
+    }
+
     /// Sends the requests at once. Errors of the server are replies.
     func replies(to requests: [[UInt8]]) async throws(ImportError) -> [Reply] {
         guard !requests.isEmpty else { return [] }

@@ -69,9 +69,6 @@ final class ImportConnection: ChannelInboundHandler {
         context.channel.setOption(.autoRead, value: isReading).whenFailure { _ in }
     }
 
-    /// Sends nothing more. The other side closes the connection when it has executed the rest.
-    func finish() { context?.close(mode: .output, promise: nil) }
-
     /// Nothing is reported any more.
     func close() {
         report = nil

@@ -7,17 +7,17 @@ import Synchronization
 package import TransportSecurity
 
 extension DataDirectory {
-    /// The runner of imports. It reads RDB files only from this directory.
+    /// The runner of imports and exports. It reads RDB files only from this directory.
     package func imports(tls: TLSContext, log: Logger) -> any KeyImports {
         ImportRunner(root, tls: tls, log: log)
     }
 }
 
-/// Runs the imports of this node. The log allows one at a time in the whole cluster.
+/// Runs the imports and exports of this node. The log allows one at a time in the whole cluster.
 final class ImportRunner: KeyImports {
     private struct Latest: Sendable {
         let job: JobID
-        let window: ImportLoop.Window
+        let window: CopyRun.Window
         let upload: UploadBuffer?
     }
 
@@ -32,49 +32,39 @@ final class ImportRunner: KeyImports {
         self.log = log
     }
 
-    func begin(
-        _ job: JobID, _ request: ImportRequest, _ credentials: ImportCredentials,
-        reportingTo service: ClusterService
-    ) {
-        start(job, request, credentials, service, isResumed: false)
-    }
-
-    func resume(_ job: JobID, _ request: ImportRequest, reportingTo service: ClusterService) {
-        start(job, request, ImportCredentials(), service, isResumed: true)
-    }
-
-    private func start(
-        _ job: JobID, _ request: ImportRequest, _ credentials: ImportCredentials,
-        _ service: ClusterService, isResumed: Bool
-    ) {
-        let window = ImportLoop.Window()
-        let upload = request.upload.map { _ in UploadBuffer() }
+    func begin(_ job: Job, _ credentials: ImportCredentials, reportingTo service: ClusterService) {
+        let window = CopyRun.Window()
+        let upload = job.importRequest?.upload.map { _ in UploadBuffer() }
         let isNew = current.withLock { latest in
-            guard latest?.job != job else { return false }
-            latest = Latest(job: job, window: window, upload: upload)
+            guard latest?.job != job.id else { return false }
+            latest = Latest(job: job.id, window: window, upload: upload)
             return true
         }
         guard isNew else { return }
         var log = log
-        log[metadataKey: "job"] = "\(job)"
-        // A cancellation replaces the phase, so it may hide a cutover.
-        let inheritsPause =
-            isResumed && service.view.state.jobs[job]?.phase != ImportRequest.resumePhase
-        let run = ImportRun(
-            job: job, request: request, credentials: credentials, service: service, disk: disk,
-            security: ImportSecurity(context: tls, request: request), window: window,
-            upload: upload, log: log, isResumed: isResumed, inheritsPause: inheritsPause)
-        Task {
-            await run.run()
+        log[metadataKey: "job"] = "\(job.id)"
+        let noun = job.exportRequest == nil ? "import" : "export"
+        let security = ImportSecurity(context: tls, for: job.kind)
+        Task { [disk, log] in
+            log.info("\(noun) started")
+            await withImportThread { loop in
+                await CopyLoop.run(
+                    CopyRun(
+                        of: job, credentials, service: service, disk: disk, security: security,
+                        window: window, upload: upload, log: log, on: loop))
+            }
             upload?.finish()
-            // The job has gone to another process, and may come back.
-            if run.hasMoved { current.withLock { if $0?.job == job { $0 = nil } } }
+            switch service.view.state.jobs[job.id]?.status {
+            case .succeeded: log.info("\(noun) succeeded")
+            case .failed(let error): log.warning("\(noun) failed", metadata: ["reason": "\(error)"])
+            default: log.notice("\(noun) cancelled")
+            }
         }
     }
 
     func progress(of job: JobID) -> ImportProgress? {
         guard let latest = latest(of: job) else { return nil }
-        var progress = latest.window.value.progress
+        var progress = latest.window.progress
         progress.nextOffset = latest.upload?.nextOffset
         return progress
     }
@@ -88,21 +78,21 @@ final class ImportRunner: KeyImports {
     func fence(_ routes: ImportRoutes) async {
         let security = ImportSecurity(context: tls)
         await withImportThread { loop in
-            await ImportTargets(loop: loop, security: security) { routes }.fence()
+            await OwnPrimaries(loop: loop, security: security) { routes }.fence()
         }
     }
 
     func survey(
         _ request: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey {
-        let security = ImportSecurity(context: tls, request: request)
+        let security = ImportSecurity(context: tls, for: .keyImport(request))
         return await withImportThread { loop in
             var survey = ImportSurvey(sources: ["\(request.source)"])
             do throws(ImportError) {
                 switch request.source {
                 case .server, .sentinels:
-                    guard let topology = SourceTopology(of: request, nil) else { break }
-                    survey = try await SourceClient(credentials, security, on: loop)
+                    guard let topology = SourceTopology(of: .keyImport(request)) else { break }
+                    survey = try await ForeignClient(credentials, security, on: loop)
                         .survey(topology, databaseCount: routes.databaseCount)
                 case .file(let name):
                     survey = try await SourceFile(name, on: disk)
@@ -113,12 +103,33 @@ final class ImportRunner: KeyImports {
             } catch {
                 survey.blockers.append(error)
             }
-            let targets = ImportTargets(loop: loop, security: security) { routes }
+            let targets = OwnPrimaries(loop: loop, security: security) { routes }
             for result in await targets.survey() {
                 switch result {
                 case .success(let target): survey.targets.append(target)
                 case .failure(let error): survey.blockers.append(error)
                 }
+            }
+            return survey
+        }
+    }
+
+    func survey(
+        _ request: ExportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes,
+        in state: ClusterState, countsKeys: Bool
+    ) async -> ExportSurvey {
+        let security = ImportSecurity(context: tls, for: .keyExport(request))
+        return await withImportThread { loop in
+            let client = ForeignClient(credentials, security, on: loop)
+            let own = OwnPrimaries(loop: loop, security: security) { routes }
+            var survey = ExportSurvey()
+            guard var topology = SourceTopology(of: .keyExport(request)) else { return survey }
+            do throws(ImportError) {
+                let target: ExportTarget
+                (target, survey) = try await client.inspectTarget(&topology, beside: own, state)
+                if countsKeys { try await client.countKeys(of: topology, target, own, in: &survey) }
+            } catch {
+                survey.blockers.append(error)
             }
             return survey
         }

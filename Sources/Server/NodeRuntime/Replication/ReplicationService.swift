@@ -226,6 +226,10 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         }
     }
 
+    package func changedKeys(after position: String) -> ChangedKeys? {
+        backlog.changedKeys(after: position)
+    }
+
     package func wait(for count: Int, until deadline: Instant) async -> Int {
         await wait(otherwise: 0) { loop, id, offset, answer in
             loop.driver.wait(

@@ -66,7 +66,11 @@ enum ClusterScanCommand {
         _ slot: HashSlot, _ stop: ScanStop, _ client: Client, into reply: inout ReplyWriter
     ) {
         switch stop {
-        case .elsewhere: reply.refuse(client.gate.refusal(of: slot))
+        case .elsewhere:
+            guard case .refuse(let refusal) = client.gate.admit(.init(.slot(slot))) else {
+                return reply.refuse(client.gate.refusal(of: slot))
+            }
+            reply.refuse(refusal)
         case .atTarget: client.gate.redirectToTarget(of: slot, into: &reply)
         case .wait where !client.isInExec: client.wait(for: .service)
         case .wait, .stalled:

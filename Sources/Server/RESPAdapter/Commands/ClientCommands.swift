@@ -1,5 +1,6 @@
 import ClusterService
 import HostSystem
+import KeyImport
 import Keyspace
 import RESPCodec
 import Synchronization
@@ -12,8 +13,12 @@ enum ClientCommands {
         name.isEmpty ? reply.null() : reply.bulk(text: name)
     }
 
-    static func setName(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+    static func setName(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
         let name = try request.clientText(at: 2)
+        client.options.isImport = name == TargetFence.name && client.mayImport
+        client.options.tracker.isExport = name == exportConnectionName && client.mayImport
         request.sender.details.withLock { $0.name = name }
         reply.ok()
     }

@@ -43,6 +43,7 @@ enum ConnectionCommands {
         client.options.readsCopies = false
         client.select(.zero)
         client.options.tracker.touchesKeys = true
+        client.options.tracker.isExport = false
         setVersion(.two, request, client, &reply)
         request.sender.details.withLock { $0.name = "" }
         request.sender.pushes.isProtected = false

@@ -1,5 +1,6 @@
 // The keys as a file: on the disk of the node, or sent to `redis-cli --rdb` and `--cluster backup`.
 
+import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
@@ -122,6 +123,11 @@ enum FileCommands {
             timeout: request.server.settings.stallLimit, log: request.server.logger)
         client.answerLater(
             PendingReply { service in
+                let view = service.view
+                let own = view.state.nodes[view.selfID].map { view.state.slots.slots(of: $0.shard) }
+                if let reason = own.flatMap(view.state.refusal(ofCopying:)) {
+                    return .error("ERR \(reason)")
+                }
                 do throws(KeyFilesError) {
                     await reader.send(try await service.keyFiles.copy())
                     return .end

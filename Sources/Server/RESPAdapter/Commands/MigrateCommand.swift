@@ -19,6 +19,7 @@ enum MigrateCommand {
         guard let slot = slots.first, slots.count == 1 else { return reply.refuse(.crossSlot) }
         var removal = ServingGate.Request(.slot(slot), isWrite: true)
         removal.write = WriteSize(byteCount: request.frame.byteCount, .deletes)
+        if client.gate.routing.openRoute(slot) != nil { removal.author = .keyTransfer }
         switch client.gate.admit(removal) {
         case .serve:
             let shipment = KeyShipment(

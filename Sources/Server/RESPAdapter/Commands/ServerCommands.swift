@@ -116,6 +116,9 @@ extension ServerCommand {
         Row(
             "replconf", -1, [.admin, .noScript, .always, .allowBusy],
             .client(FileCommands.configureReplication)),
+        Row(
+            "changedkeys", 2, [.admin, .noScript, .noMulti], tips: .varies,
+            .client(ChangedKeysCommand.changedKeys)),
         Row("asking", 1, .fast, acl: .connection, .client(ConnectionCommands.asking)),
         Row(
             "migrate", -6, .write, keys: MigrateRequest.keySpecs, acl: [.keyspace, .dangerous],
@@ -165,7 +168,7 @@ extension ServerCommand {
             "no-evict", 3, [.admin, .noScript, .always], acl: .connection,
             .now(ClientCommands.protect)),
         Row("setinfo", 4, [.noScript, .always], acl: .connection, .now(ClientCommands.setInfo)),
-        Row("setname", 3, [.noScript, .always], acl: .connection, .now(ClientCommands.setName)),
+        Row("setname", 3, [.noScript, .always], acl: .connection, .client(ClientCommands.setName)),
         Row(
             "getredir", 2, [.noScript, .always], acl: .connection,
             .now(TrackingCommands.getRedirect)),

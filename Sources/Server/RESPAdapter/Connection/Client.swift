@@ -43,6 +43,8 @@ struct ClientOptions {
     var asking: Asking?
     /// Whether the client is a server of Redis that wants to be a replica.
     var isReplica = false
+    /// Whether the client has the name and the rights of an import of this cluster.
+    var isImport = false
     /// Goes with each command on keys.
     var tracker = Tracker()
     /// Set by `CLIENT CACHING`, until the next command or the next transaction has ended.
@@ -97,6 +99,10 @@ struct Client {
 
     var isLoggedIn: Bool { connection.access.login != nil }
     var role: AccessRole? { connection.access.login?.principal.role }
+    /// In a cluster without a secret an import has no user of its own, and everybody is an admin.
+    var mayImport: Bool {
+        connection.access.login?.principal.name == User.importName || role == .admin
+    }
 
     /// See ``RESPConnection/logIn(as:password:)``.
     func logIn(as name: String, password: UnsafeRawBufferPointer) throws(CommandError) -> Bool {
@@ -188,6 +194,7 @@ extension Client: CommandThread {
     var database: Database? { connection.database }
     var asking: Asking? { options.asking }
     var readsCopies: Bool { options.readsCopies }
+    var author: RequestAuthor { options.isImport ? .keyImport : .client }
     var tracker: Tracker { options.tracker }
     var flushReport: Unmanaged<FlushReport>? { .passUnretained(thread.flushReport) }
     var commitActions: CommitActions? { thread.commitActions }

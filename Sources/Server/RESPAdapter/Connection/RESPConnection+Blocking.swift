@@ -8,6 +8,7 @@
 // 3) The client has gone, or the server stops. The connection closes, and executes nothing more.
 
 import ClusterService
+import DataPath
 import HostSystem
 import Keyspace
 import NIOCore
@@ -100,8 +101,10 @@ extension RESPConnection {
         let connection = NIOLoopBound(self, eventLoop: thread.eventLoop)
         let waiter = Waiter(
             isConnected: { peer.isConnected },
-            isAuthorized: { [info, gate = server.access.gate] in
+            isAuthorized: { [info, gate = server.access.gate, serving = server.serving] slot in
+                // A restore may write to a closed slot before this thread has ended the wait.
                 info.blockingGeneration.load(ordering: .relaxed) == gate.generation
+                    && !serving.isClosed(slot)
             },
             wake: { executor.execute { connection.value.resumeWait() } })
         keyWait = KeyWait(waiter: waiter, peer: peer)

@@ -230,7 +230,7 @@ extension RESPConnection {
         }
         thread.timedSlot = slot
         // The usual case of `gate.admit`. A short `RESTORE` can have a large value.
-        guard thread.gate.isClear, thread.gate.routing.isOwnedHere(slot),
+        guard thread.gate.isClear, thread.gate.routing.isServedHere(slot),
             !id.isKeyspaceWrite || frame.byteCount < thread.gate.writeByteLimit && !id.mayTakeLong
         else { return admitAndExecute(id, frame, at: .slot(slot), into: &reply) }
         executeInKeyspace(
@@ -246,8 +246,10 @@ extension RESPConnection {
         _ id: CommandID, _ frame: CommandFrame, at known: KeyRouting?, into reply: inout ReplyWriter
     ) {
         let routing = known ?? thread.commands.routing(of: frame, for: id, in: database)
-        let verdict = thread.gate.admit(
-            ServingGate.Request(id, frame, at: routing, readsCopies: options.readsCopies))
+        var request = ServingGate.Request(
+            id, frame, at: routing, readsCopies: options.readsCopies, in: database)
+        request.author = Client(self).author
+        let verdict = thread.gate.admit(request)
         var call = makeCall(
             id, frame, routing.slot ?? HashSlot(0)!, database, thread.gate.diskByteLimit(for: id))
         call.flushReport = .passUnretained(thread.flushReport)

@@ -92,8 +92,9 @@ extension RESPConnection {
         if id == .unpause || ServerCommand.table[id].flags.contains(.noAuth) { return false }
         let route =
             transaction?.routing ?? ServerCommand.table.routing(of: frame, for: id, in: database)
-        let request = ServingGate.Request(
+        var request = ServingGate.Request(
             route, isWrite: isWrite, readsCopies: options.readsCopies)
+        request.author = Client(self).author
         guard case .slot = route, case .refuse = thread.gate.admit(request) else {
             return true
         }

@@ -188,9 +188,9 @@ struct ArchiveAudit {
         if let removal = run.removalTimes.first, removal <= lastMark + skew { return }
         for (index, name) in SavedKeys.other.names(in: world.plan.keyspace).enumerated()
         where !found[index].contains(where: { $0.key == name }) && !run.refusedKeys.contains(name) {
-            // The manual, about the slots of a lost shard: "They start empty there."
-            if let lost = run.lostShard, lost.slots.contains(watched[index]),
-                lost.assignedAt <= lastMark + skew
+            // The manual, about a cache: "the slots open at once, without their keys".
+            if let lost = run.lostShard, lost.emptiedSlots.contains(watched[index]),
+                lost.emptiedAt <= lastMark + skew
             {
                 continue
             }

@@ -14,6 +14,8 @@ struct ArchivePlan: Sendable {
     var hasMistake = false
     /// Whether one of them is so large that a restore writes it in pieces.
     var hasLargeValue = false
+    /// Whether the restore closes its slots to clients.
+    var closesSlots = false
 
     /// Wall clocks are wrong by up to so many milliseconds.
     static let skewLimit = 1_000
@@ -127,6 +129,25 @@ extension Plan {
         return plan
     }
 
+    /// The restore closes its slots. A node is often cut off just before, so that it does not hear
+    /// of that while it still has its lease.
+    static func closingSlots(_ random: inout SplitMix64) -> Plan {
+        let cluster = random.chance(200) ? failingOverDatabases(&random) : nil
+        var plan = restoring(&random, in: cluster)
+        plan.archive?.closesSlots = true
+        let start = plan.schedule.faults.first {
+            if case .archive(.restore, _) = $0.action { true } else { false }
+        }
+        if let start, random.chance(600) {
+            let alone: UInt64 = 1 << random.below(plan.nodeCount)
+            let everybody: UInt64 = 1 << (plan.nodeCount + plan.spareCount) - 1
+            let cut = Fault.Action.split(alone, everybody & ~alone)
+            let at = max(0, start.at - time(random.below(100)))
+            plan.schedule.add(Fault(at: at, cut, for: time(200 + random.below(2_000))))
+        }
+        return plan
+    }
+
     /// One of three shards is lost. The location often comes back between the operator's steps.
     static func losingShard(_ random: inout SplitMix64) -> Plan {
         var cluster = Plan.keepingKeys(&random)
@@ -148,6 +169,11 @@ extension Plan {
             plan.schedule.add(Fault(at: at - lead, .bucket(.dead), for: length))
         }
         return plan
+    }
+
+    /// Whether a fault destroys a whole shard.
+    var losesShard: Bool {
+        schedule.faults.contains { if case .loseShard = $0.action { true } else { false } }
     }
 
     private static func time(_ milliseconds: Int) -> Int64 { Int64(milliseconds) * 1_000_000 }

@@ -73,6 +73,8 @@ extension World {
             settings: run.plan.settings)
         run.recorder.observe(process, of: node)
         spawn(on: node) { api in await api.service.runArchive() }
+        guard plan.losesShard else { return }
+        spawn(on: node) { api in await api.service.runShardRecoveries() }
     }
 
     // MARK: Before the faults

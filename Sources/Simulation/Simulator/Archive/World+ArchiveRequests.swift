@@ -124,6 +124,7 @@ extension World {
             }
             var wanted = RestoreRequest(reading)
             wanted.onConflict = number.isMultiple(of: 2) ? .keep : .replace
+            wanted.closesSlots = plan.archive?.closesSlots == true
             // Other checkers follow the keys of clients, and know of no restore.
             if plan.clients.data + plan.clients.openSlots > 0 { wanted.pattern = SavedKeys.pattern }
             return .restore(wanted)

@@ -1,5 +1,4 @@
-// A shard is lost for good, and an operator follows "All nodes of a shard are gone" in
-// `disasters.md`.
+// A shard is lost for good, and an operator follows `lost-shard.md`.
 
 import ClusterEngine
 import ClusterService
@@ -8,26 +7,26 @@ import EmberCluster
 /// A shard whose nodes never come back.
 struct LostShard {
     let id: ShardID
-    /// The slots that the log has given to another shard, where they start empty.
-    var slots = SlotSet()
-    /// When it first did that, in Unix milliseconds.
-    var assignedAt = Int64.max
+    /// The slots that have opened empty, or with a backup from before the ``SavedKeys``.
+    var emptiedSlots = SlotSet()
+    /// When they first did that, in Unix milliseconds.
+    var emptiedAt = Int64.max
 
-    mutating func note(_ assignments: [SlotAssignment], at time: Int64) {
-        for assignment in assignments where assignment.shard != id {
-            slots = slots.union(assignment.slots)
-            assignedAt = min(assignedAt, time)
-        }
+    mutating func noteEmptying(of slots: SlotSet, at time: Int64) {
+        guard !slots.isEmpty else { return }
+        emptiedSlots = emptiedSlots.union(slots)
+        emptiedAt = min(emptiedAt, time)
     }
 }
 
 extension World {
     /// Destroys all nodes of the node's shard. A run loses at most one shard, and never its quorum.
     ///
-    /// - Parameter pause: Before each of the operator's steps, in nanoseconds.
+    /// - Parameter pause: Before the operator's first steps, in nanoseconds.
     func loseShard(of node: SimNode, pausing pause: Int64) {
         guard let run = storage.archive, run.lostShard == nil, let state = reference?.state,
-            let id = node.identity?.node, let shard = state.nodes[id]?.shard
+            let id = node.identity?.node, let shard = state.nodes[id]?.shard,
+            !state.slots.slots(of: shard).isEmpty
         else { return }
         let victims = nodes.filter { $0.identity.flatMap { state.nodes[$0.node] }?.shard == shard }
         let survivors = nodes.indices.filter { index in !victims.contains { $0.index == index } }
@@ -35,43 +34,58 @@ extension World {
         run.lostShard = LostShard(id: shard)
         counters.lostShards += 1
         victims.forEach(destroy)
-        spawn { [self] in
-            while !isOver, !hasRemoved(shard) {
-                await sleep(max(pause, 10_000_000))
-                guard let api = drawContact().flatMap(api(of:)) else { continue }
-                try? await takeNextStep(toRemove: shard, through: api.service)
-            }
-        }
+        spawn { [self] in await recover(shard, pausing: pause) }
     }
 
-    /// B6: the recipe comes to an end once the other faults are over.
+    /// B6: the recovery comes to an end once the other faults are over.
     func finishLostShard() {
         guard let shard = storage.archive?.lostShard?.id, violation == nil else { return }
-        let isDone = run(for: 60_000_000_000) { [self] in hasRemoved(shard) }
-        if !isDone { fail("B6", "the lost shard \(shard) cannot be removed: \(differences)") }
+        let isDone = run(for: 60_000_000_000) { [self] in hasRecovered(shard) }
+        guard !isDone else { return }
+        let job = reference?.state.lastRecovery(of: shard).map { "\($0.status), \($0.phase)" }
+        fail("B6", "shard \(shard) is not recovered (\(job ?? "no job")): \(differences)")
     }
 
     /// A node that has just started has applied nothing, so it has no slots either.
-    private func hasRemoved(_ shard: ShardID) -> Bool {
+    private func hasRecovered(_ shard: ShardID) -> Bool {
         guard let state = reference?.state else { return false }
-        return state.slots.isComplete && state.shards[shard] == nil
+        return state.slots.isComplete && state.shards[shard] == nil && state.closures.isEmpty
+            && state.shardRecoveries.isEmpty
     }
 
-    /// Unassigns the slots, assigns them to a living shard, or removes the dead nodes. Some
-    /// operators remove the nodes before they assign the slots.
-    private func takeNextStep(
-        toRemove id: ShardID, through service: ClusterService
-    ) async throws(ClusterError) {
-        let state = try await service.linearizableView().state
-        let owned = state.slots.slots(of: id)
-        if !owned.isEmpty {
-            try await service.unassign(owned)
-        } else if let shard = state.shards[id], state.slots.isComplete || faultRandom.chance(200) {
-            for node in shard.replicas + [shard.primary] { try await service.removeNode(node) }
-        } else if !state.slots.isComplete {
-            let slots = state.slots.unassigned
-            let target = faultRandom.pick(state.shards.map(\.id).filter { $0 != id })
-            try await service.assign([SlotAssignment(shard: target, slots: slots)])
+    /// Repeats the request until the recovery has succeeded. Some operators first unassign the
+    /// slots by hand, some cancel their first attempt, and some run a cache.
+    private func recover(_ shard: ShardID, pausing pause: Int64) async {
+        var submission = ShardRecoverySubmission(of: [shard], timeText: { "\($0)" })
+        if faultRandom.chance(100) { submission.source = .empty }
+        // The operator accepts the loss of writes that a damaged archive no longer has.
+        var terms = ChangeTerms(of: .topology)
+        terms.overrides = [.losesKeys]
+        var cancels = faultRandom.chance(200)
+        await sleep(pause)
+        if faultRandom.chance(300), let api = drawContact().flatMap(api(of:)) {
+            _ = try? await api.service.unassignSlots(.all, from: shard).commit()
+            await sleep(pause)
+        }
+        while !isOver, !hasRecovered(shard) {
+            await sleep(Int64(10 + faultRandom.below(500)) * 1_000_000)
+            guard let service = drawContact().flatMap(api(of:))?.service else { continue }
+            if cancels, let job = service.view.state.shardRecoveries.first {
+                cancels = (try? await service.cancelJob("\(job.id)").commit()) == nil
+                continue
+            }
+            do {
+                _ = try await service.perform(on: terms) { service in
+                    try await service.submit(
+                        .shardRecovery(submission), createdBy: operatorName, waiting: .zero
+                    ).then { Result<Job, any Error>.success($0) }
+                }
+            } catch ClusterError.unsupported(let message) where message.contains("no backup") {
+                // Another operator has deleted the backups.
+                submission.source = .empty
+            } catch {
+                continue
+            }
         }
     }
 }

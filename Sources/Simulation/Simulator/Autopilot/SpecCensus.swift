@@ -245,6 +245,15 @@ struct SpecCensus {
         return found
     }
 
+    /// Without a number of shards in the spec, the autopilot leaves such a shard to the operator.
+    private func isEmptiedByOperator(_ shard: ShardID) -> Bool {
+        spec.shardCount == nil
+            && state.jobs.contains { job in
+                guard case .migration(let plan) = job.kind else { return false }
+                return job.createdBy != Job.autopilot && plan.moves.contains { $0.source == shard }
+            }
+    }
+
     private var differences: [Difference] {
         let serving = serving
         var found = serving.flatMap(differences(of:))
@@ -252,7 +261,7 @@ struct SpecCensus {
             if isLost(node), !isKeptAsVoter(node) {
                 found.append(Difference(text: "\(node.id.short) is lost"))
             }
-            if state.role(of: node.id) == .replica {
+            if state.role(of: node.id) == .replica, !isEmptiedByOperator(node.shard) {
                 found.append(Difference(text: "\(node.id.short) is a replica without slots"))
             }
         }

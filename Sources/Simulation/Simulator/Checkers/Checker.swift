@@ -72,6 +72,8 @@ package protocol Checker: AnyObject {
     func observed(_ event: MessageEvent, at node: SimNode, in world: World)
     /// The node's planner proposes this step.
     func planned(_ step: Job, by node: SimNode, in world: World)
+    /// The node has begun a new log. The actions of that turn are not carried out yet.
+    func forced(_ force: Force, by node: SimNode, in world: World)
     /// The run is over, without a violation so far.
     func finished(in world: World)
 }
@@ -114,6 +116,7 @@ extension Checker {
     package func keysWillBeDamaged(at node: SimNode, flushed: [String: Int]) {}
     package func observed(_ event: MessageEvent, at node: SimNode, in world: World) {}
     package func planned(_ step: Job, by node: SimNode, in world: World) {}
+    package func forced(_ force: Force, by node: SimNode, in world: World) {}
     package func finished(in world: World) {}
 }
 
@@ -129,8 +132,8 @@ package func standardCheckers() -> [any Checker] {
         KeyFileChecker(), WatchChecker(), MemoryChecker(), OpenSlotChecker(), FormingChecker(),
         KeyJobChecker(), MessageChecker(), ScanChecker(), AccessChecker(), FeedChecker(),
         SurveyChecker(), PlannerChecker(), MaintenanceChecker(), ArchiveChecker(),
-        WindowChecker(), RestoreChecker(), DamageChecker(), LastingFaultChecker(),
-        StallChecker(), LockoutChecker(),
+        WindowChecker(), RestoreChecker(), ClosureChecker(), DamageChecker(), LastingFaultChecker(),
+        StallChecker(), LockoutChecker(), RecoveryChecker(),
     ]
 }
 

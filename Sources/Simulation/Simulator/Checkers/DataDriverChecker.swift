@@ -97,8 +97,12 @@ final class DataDriverChecker: Checker {
     }
 
     func waited(_ count: Int, through offset: UInt64, at node: SimNode, in world: World) {
-        guard let history = node.process?.replicator.store.histories?.current else { return }
-        let known = reached[history]?.values.count { $0 >= offset } ?? 0
+        guard let histories = node.process?.replicator.store.histories else { return }
+        // A primary that a recovery chooses again has callers of its former history.
+        let containing =
+            [histories.current] + histories.former.filter { $0.end >= offset }.map(\.history)
+        let holders = containing.flatMap { reached[$0, default: [:]].filter { $1 >= offset }.keys }
+        let known = Set(holders).count
         guard count > known else { return }
         world.fail(
             "D13", "WAIT at n\(node.index) counts \(count) replicas, and \(known) have had it")

@@ -24,7 +24,7 @@ final class DurableCommitChecker: Checker {
         var term = Term.zero
     }
 
-    private var checked: [ClusterID: Checked] = [:]
+    private var checked: [LogName: Checked] = [:]
     private var holdings: [Int: Holding] = [:]
     /// Each node as its last step left it.
     private var summaries: [Int: EngineSummary] = [:]
@@ -45,10 +45,10 @@ final class DurableCommitChecker: Checker {
         let cluster = process.summary.identity.cluster
         let commit = process.summary.commitIndex
         let term = process.summary.term
-        let last = checked[cluster] ?? Checked()
+        let last = checked[process.summary.log] ?? Checked()
         let isDue = term > last.term || commit.rawValue >= last.index.rawValue + Self.interval
         guard commit > last.index, isDue else { return }
-        checked[cluster] = Checked(index: commit, term: term)
+        checked[process.summary.log] = Checked(index: commit, term: term)
         guard let entry = process.engine.logEntries(from: commit, through: commit).first else {
             return
         }

@@ -17,15 +17,22 @@ final class ExactlyOnceChecker: Checker {
         var index: LogIndex
     }
 
-    /// The entry that was to make each change.
-    private var makers: [Proposal: LogIndex] = [:]
+    /// The entry that was to make each change. A log that has lost it makes the change anew.
+    private var makers: [Proposal: [(index: LogIndex, timeline: Timeline)]] = [:]
     /// The content of those entries.
     private var changes: [LogID: (proposal: Proposal, change: ClusterCommand)] = [:]
     /// Entries that repeat a change which has its entry.
     private var copies: [LogID: LogIndex] = [:]
-    private var collected: [ClusterID: LogIndex] = [:]
+    private var collected: [LogName: LogIndex] = [:]
     private var applied: [Int: Applied] = [:]
     private var acknowledged: Set<Proposal> = []
+
+    /// The entries that have gone into each forced snapshot without being applied before.
+    private var folded: [Timeline: (after: LogIndex, through: LogIndex)] = [:]
+
+    func forced(_ force: Force, by node: SimNode, in world: World) {
+        folded[force.timeline] = (applied[node.index]?.index ?? .zero, force.lastKept)
+    }
 
     func ended(_ node: SimNode, in world: World) { applied[node.index] = nil }
 
@@ -36,19 +43,19 @@ final class ExactlyOnceChecker: Checker {
         guard before?.index != index else { return }
         let cluster = process.summary.identity.cluster
         applied[node.index] = Applied(cluster: cluster, index: index)
-        collect(from: process, in: cluster, through: index)
+        collect(from: process, through: index, in: world)
         // Entries that an earlier process has applied are not checked again.
         guard let before, before.cluster == cluster, before.index < index else { return }
-        for position in before.index.next.rawValue...index.rawValue {
-            let logID = LogID(cluster: cluster, index: LogIndex(position))
-            guard let maker = copies[logID], process.engine.state.names(position) else {
-                continue
-            }
-            world.fail(
-                "I13",
-                "\(world.describe(node)) makes the change of \(maker) once more at \(logID.index)"
-            )
+        var repeated: [(index: LogIndex, maker: LogIndex)] = []
+        for (logID, maker) in copies where logID.cluster == cluster {
+            guard before.index < logID.index, logID.index <= index,
+                process.engine.state.names(logID.index.rawValue)
+            else { continue }
+            repeated.append((logID.index, maker))
         }
+        guard let (position, maker) = repeated.min(by: { $0.index < $1.index }) else { return }
+        world.fail(
+            "I13", "\(world.describe(node)) makes the change of \(maker) once more at \(position)")
     }
 
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
@@ -57,9 +64,14 @@ final class ExactlyOnceChecker: Checker {
             let call = process.calls[id]?.call
         else { return }
         let identity = process.identity
-        collect(from: process, in: identity.cluster, through: process.engine.applied)
+        collect(from: process, through: process.engine.applied, in: world)
         let logID = LogID(cluster: identity.cluster, index: LogIndex(revision))
-        guard logID.index <= collected[logID.cluster] ?? .zero else { return }
+        guard logID.index <= collected[process.summary.log] ?? .zero else { return }
+        let isFolded = folded.contains { timeline, entries in
+            process.summary.timeline.includes(timeline) && entries.after < logID.index
+                && logID.index <= entries.through
+        }
+        if isFolded { return }
         guard let (proposal, change) = changes[logID], change == call.command,
             proposal.client == process.engine.proposalClient
         else {
@@ -76,10 +88,12 @@ final class ExactlyOnceChecker: Checker {
 
     /// Reads the log from where it was last read. The first node that applies an entry is checked
     /// before it can compact that entry.
-    private func collect(from process: SimProcess, in cluster: ClusterID, through last: LogIndex) {
-        let known = collected[cluster] ?? .zero
+    private func collect(from process: SimProcess, through last: LogIndex, in world: World) {
+        let log = process.summary.log
+        let cluster = log.cluster
+        let known = collected[log] ?? .zero
         guard last > known else { return }
-        collected[cluster] = last
+        collected[log] = last
         for entry in process.engine.logEntries(from: known.next, through: last) {
             guard case .command(let command) = entry.payload, let stamp = command.stamp else {
                 continue
@@ -87,10 +101,13 @@ final class ExactlyOnceChecker: Checker {
             let logID = LogID(cluster: cluster, index: entry.index)
             let proposal = Proposal(
                 cluster: cluster, client: stamp.client, sequence: stamp.sequence)
-            if let maker = makers[proposal] {
-                copies[logID] = maker
+            let maker = makers[proposal]?.first {
+                world.recovery.keeps($0.index, of: $0.timeline, in: log.timeline)
+            }
+            if let maker {
+                copies[logID] = maker.index
             } else {
-                makers[proposal] = entry.index
+                makers[proposal, default: []].append((entry.index, log.timeline))
                 changes[logID] = (proposal, command.change)
             }
         }
@@ -113,8 +130,8 @@ extension EngineCall {
         switch self {
         case .propose(let command): command
         case .setReport, .collectReports: nil
-        case .readIndex, .meet, .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport,
-            .findImport, .query, .awaitApplied, .forward:
+        case .readIndex, .meet, .transferLeadership, .withdrawJoin, .surveyLevels, .query,
+            .awaitApplied, .forward, .recover:
             nil
         }
     }

@@ -9,13 +9,14 @@ import WireCodec
 /// each history has one primary, and epochs do not go back. (F1 is a matter of leases: I12.)
 final class FailoverChecker: Checker {
     private struct History: Hashable {
-        let cluster: ClusterID
+        let log: LogName
         let shard: ShardID
         let since: Revision
     }
 
     private var primaries: [History: NodeID] = [:]
-    private var epochs: [Int: (revision: Revision, epochs: [ShardID: ShardEpoch])] = [:]
+    private var epochs: [Int: (log: LogName, revision: Revision, epochs: [ShardID: ShardEpoch])] =
+        [:]
     private var judged: Set<UInt64> = []
 
     func ended(_ node: SimNode, in world: World) { epochs[node.index] = nil }
@@ -32,7 +33,7 @@ final class FailoverChecker: Checker {
             judged.insert(index.rawValue).inserted, failover.account.mode != .unsafe,
             hasMost(failover, in: world),
             isRunning(failover.successor, in: world),
-            !isWhole(failover.successor.id, failover, in: world)
+            !isWhole(failover.successor.id, failover, for: node, in: world)
         else { return }
         // A primary that came back is a candidate. Without one, somebody else must be whole.
         let former = node.process?.engine.state.failovers[index.rawValue]?.formerPrimary
@@ -44,7 +45,7 @@ final class FailoverChecker: Checker {
         let chosen = failover.account.candidates.first?.position
         let isBeyondFork = fork.map { chosen?.contains($0) == true } ?? false
         for member in failover.account.candidates where member.node != failover.successor.id {
-            guard isWhole(member.node, failover, in: world) else { continue }
+            guard isWhole(member.node, failover, for: node, in: world) else { continue }
             // A successor beyond the fork lacks only what the last primary has written.
             if isBeyondFork, member.position?.history != failover.primarySince { continue }
             world.fail(
@@ -93,36 +94,53 @@ final class FailoverChecker: Checker {
         }
     }
 
-    /// By what the process reported when it paused its data.
-    private func isWhole(_ id: NodeID, _ failover: Failover, in world: World) -> Bool {
+    /// By what the process reported when it paused its data. A process that follows another log
+    /// than the node has reported to another leader.
+    private func isWhole(_ id: NodeID, _ failover: Failover, for node: SimNode, in world: World)
+        -> Bool
+    {
         let process = world.nodes.lazy.compactMap(\.process).first {
-            $0.published.view.selfID == id
+            $0.published.view.selfID == id && $0.summary.timeline == node.process?.summary.timeline
         }
         guard let process, let report = process.dataThread.reported, report.isComplete,
             let position = report.position
         else { return false }
-        // A member that has not reached the last primary yet has a part of its data.
         let fork = process.engine.state.failovers[failover.primarySince]?.fork
+        // The lost nodes of a recovery may have gone on to a later history.
+        if position.history > failover.primarySince, !world.recovery.forces.isEmpty {
+            let isContinued = process.replicator.store.histories?.former.contains {
+                $0.history.since == failover.primarySince
+                    || $0.history.since == fork?.history && $0.end >= fork?.offset ?? 0
+            }
+            return id == failover.successor.id && isContinued == true
+        }
+        // A member that has not reached the last primary yet has a part of its data.
         return position.history == failover.primarySince || fork?.contains(position) == true
     }
 
     func stepped(_ node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0, let state = node.process?.published.view.state,
+            case let log = LogName(cluster: state.id, timeline: state.timeline),
             epochs[node.index]?.revision != state.revision
         else { return }
-        let before = epochs[node.index]?.epochs ?? [:]
+        // `lost-quorum.md`: "You also lose the latest changes of the topology".
+        let last = epochs[node.index].flatMap {
+            world.recovery.keeps(LogIndex($0.revision), of: $0.log.timeline, in: log.timeline)
+                ? $0 : nil
+        }
+        let before = last?.epochs ?? [:]
         var after: [ShardID: ShardEpoch] = [:]
         for shard in state.shards {
             after[shard.id] = shard.epoch
             if let last = before[shard.id], shard.epoch < last {
                 world.fail("F4", "the epoch of \(shard.id) goes back to \(shard.epoch.rawValue)")
             }
-            let history = History(cluster: state.id, shard: shard.id, since: shard.primarySince)
+            let history = History(log: log, shard: shard.id, since: shard.primarySince)
             if primaries[history, default: shard.primary] != shard.primary {
                 world.fail("F4", "two primaries of \(shard.id) since \(shard.primarySince)")
             }
             primaries[history] = shard.primary
         }
-        epochs[node.index] = (state.revision, after)
+        epochs[node.index] = (log, state.revision, after)
     }
 }

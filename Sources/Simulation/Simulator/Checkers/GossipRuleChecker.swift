@@ -225,6 +225,8 @@ final class GossipRuleChecker: Checker {
             .setLease, .setVoters, .request, .maintain, .bucket, .object, .archive, .longCommand,
             .lockOut:
             break
+        // A cut shows in the network, and a process that ends is noted then.
+        case .quorum: break
         case .kill(let node), .crash(let node), .restart(let node), .pause(let node),
             .drift(let node, _), .jump(let node, _), .slow(let node, _), .failFlush(let node),
             .full(let node), .rot(let node), .wipe(let node), .loseLog(let node),

@@ -19,7 +19,7 @@ final class InSyncChecker: Checker {
     /// Processes that have had all keys of a shard.
     private var complete: Set<Copy> = []
     /// When each shard got another primary.
-    private var successions: [Scope: Set<Revision>] = [:]
+    private var successions: [Scope: [Revision: Timeline]] = [:]
 
     func moved(_ node: SimNode, in world: World) {
         guard let process = node.process, let histories = process.replicator.store.histories else {
@@ -40,25 +40,28 @@ final class InSyncChecker: Checker {
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0,
             case .log(.applied(let change, .changed, let index)) = action,
-            let cluster = node.process?.identity.cluster
+            let log = node.process?.summary.log
         else { return }
         switch change {
         case .failOver(let failover):
-            let scope = Scope(cluster: cluster, shard: failover.shard)
-            successions[scope, default: []].insert(index.rawValue)
+            let scope = Scope(cluster: log.cluster, shard: failover.shard)
+            successions[scope, default: [:]][index.rawValue] = log.timeline
         case .setInSync(let shard, let since, let members):
-            let scope = Scope(cluster: cluster, shard: shard)
-            judge(members, of: scope, since: since, at: index, in: world)
+            let scope = Scope(cluster: log.cluster, shard: shard)
+            judge(members, of: scope, since: since, at: index, of: log.timeline, in: world)
         default: break
         }
     }
 
     private func judge(
         _ members: [InSyncMember], of scope: Scope, since: Revision, at index: LogIndex,
-        in world: World
+        of timeline: Timeline, in world: World
     ) {
-        let later = successions[scope]?.filter { $0 > since && $0 < index.rawValue } ?? []
-        if let next = later.min() {
+        let later = successions[scope, default: [:]].filter {
+            $0 > since && $0 < index.rawValue
+                && world.recovery.keeps(LogIndex($0), of: $1, in: timeline)
+        }
+        if let next = later.keys.min() {
             world.fail("F4", "the primary since \(since) of \(scope.shard) is heard after \(next)")
         }
         for member in members where !complete.contains(Copy(scope: scope, member: member)) {

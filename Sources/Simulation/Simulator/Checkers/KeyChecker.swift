@@ -21,6 +21,8 @@ struct Origin: Hashable {
 /// another primary has begun. F3: a handover loses nothing. M1: nobody serves a slot as it was
 /// before a move, once its next shard has served it. W9: a volatile policy evicts only keys that
 /// have an expiry time. W10: with databases, a spare executes no command on keys.
+/// B14: nobody serves a slot of a lost shard before its keys are back. For W4, these keys continue
+/// the lost shard's history at the cut that was restored.
 final class KeyChecker: Checker {
     /// A key while one shard has its slot.
     private struct Stay: Hashable {
@@ -40,6 +42,14 @@ final class KeyChecker: Checker {
         let former: [HashSlot: Revision]
         /// The keys are in the target's stream up to here.
         let offset: UInt64
+        /// The entry that has moved the slots, and its log.
+        let index: LogIndex
+        let timeline: Timeline
+        /// The source drops the keys behind this offset of its stream.
+        let sourceEnd: UInt64
+        /// The keys are those of the source's stream up to here. A source that a recovery has left
+        /// behind may go on to write them.
+        let sourceLimit: UInt64
         var firstReplies: [HashSlot: Int64] = [:]
 
         var source: Origin { Origin(shard: pause.move.source, since: pause.sourceSince) }
@@ -67,6 +77,10 @@ final class KeyChecker: Checker {
         /// Behind the last write of a client.
         var end: UInt64 = 0
         var firstReply: Int64
+        /// The log in which its first reply was given.
+        let timeline: Timeline
+        /// Slots whose keys the base lacks because of a move that this log lacks.
+        var dropped = SlotSet()
     }
 
     private var parts: [Origin: Part] = [:]
@@ -74,12 +88,12 @@ final class KeyChecker: Checker {
     private var pauses: [Revision: SlotPause] = [:]
     /// By their pause.
     private var arrivals: [Revision: Arrival] = [:]
-    private var lastArrivals: [HashSlot: Revision] = [:]
-    /// The entries that have given the slots of a lost shard away, without their keys. The manual:
-    /// "They start empty there."
-    private var reassignments: Set<Revision> = []
+    private var lastArrivals: [Timeline: [HashSlot: Revision]] = [:]
+    private var recovered = RecoveredSlots()
     /// Of paused slots, in the target's stream.
     private var securedOffsets: [Revision: UInt64] = [:]
+    /// The same in the source's stream.
+    private var sourceOffsets: [Revision: UInt64] = [:]
     /// Processes that served before their data thread had got the assignment. A shard without
     /// replicas may have keys from then.
     private var early: Set<Boot> = []
@@ -106,7 +120,7 @@ final class KeyChecker: Checker {
         }
         let origin = Origin(
             shard: streamPosition.history.shard, since: streamPosition.history.since)
-        if parts[origin] == nil { parts[origin] = beginning(of: origin, process, at: world.time) }
+        if parts[origin] == nil { parts[origin] = beginning(of: origin, process, in: world) }
         if case .primary = assignment.role { compareAge(of: origin, since: begin, node, in: world) }
         guard let steps = KeyStep.steps(of: commands, reply) else {
             return world.fail("W4", "n\(node.index) replies \(Self.text(reply))")
@@ -115,6 +129,9 @@ final class KeyChecker: Checker {
         let slot = commands.joined().first { $0.first == UInt8(ascii: "{") }
             .map { keySlot($0, in: database) }
         let arrival = slot.map { stay(of: $0, by: process.gate.routing.owned.generations) } ?? 0
+        if let slot, let recovery = recovered[slot, arrival], recovery.isClosed {
+            return world.fail("B14", "n\(node.index) serves slot \(slot) before its keys are back")
+        }
         if case .primary = assignment.role, let slot {
             compareMoves(of: slot, since: begin, arrival: arrival, node, in: world)
         }
@@ -145,7 +162,7 @@ final class KeyChecker: Checker {
         else { return }
         let origin = Origin(
             shard: streamPosition.history.shard, since: streamPosition.history.since)
-        if parts[origin] == nil { parts[origin] = beginning(of: origin, process, at: world.time) }
+        if parts[origin] == nil { parts[origin] = beginning(of: origin, process, in: world) }
         let generations = process.published.routing.owned.generations
         let key = Stay(key: name, arrival: stay(of: keySlot(name), by: generations))
         let content = find(key, in: origin, upTo: streamPosition.offset)
@@ -170,6 +187,8 @@ final class KeyChecker: Checker {
         }
         var contents: [Stay: KeyContent] = [:]
         var isFlushed = false
+        let timeline = node.process?.summary.timeline ?? .original
+        let dropped = droppedSlots(of: origin, at: offset, for: timeline, in: world)
         let stay = { Stay(key: $0, database: database, arrival: arrival) }
         for step in steps {
             if step.name.hasPrefix("FLUSH"), let process = node.process {
@@ -181,8 +200,9 @@ final class KeyChecker: Checker {
             }
             guard let key = step.key.map(stay) else { continue }
             let read = step.source.map(stay) ?? key
-            let before =
-                contents[read] ?? (isFlushed ? .nothing : find(read, in: origin, upTo: offset))
+            let stored =
+                dropped.contains(read.slot) ? .unknown : find(read, in: origin, upTo: offset)
+            let before = contents[read] ?? (isFlushed ? .nothing : stored)
             var content = before
             if let expected = step.check(on: &content, now: now, latest: latest) {
                 world.fail(
@@ -219,13 +239,16 @@ final class KeyChecker: Checker {
     /// ``Stay/arrival`` of the keys of a slot.
     private func stay(of slot: HashSlot, by generations: SlotGenerations) -> Revision {
         let generation = generations[slot]
-        return arrivals[generation] != nil || reassignments.contains(generation) ? generation : 0
+        return arrivals[generation] != nil || recovered.assignments.contains(generation)
+            ? generation : 0
     }
 
-    private func beginning(of origin: Origin, _ process: SimProcess, at time: Int64) -> Part {
+    private func beginning(of origin: Origin, _ process: SimProcess, in world: World) -> Part {
+        let time = world.time
+        let timeline = process.summary.timeline
         // An operator has accepted what damage has left, which may be the keys of some slots.
         if process.replicator.store.cutBefore == origin.since {
-            return Part(base: nil, beganEmpty: false, firstReply: time)
+            return Part(base: nil, beganEmpty: false, firstReply: time, timeline: timeline)
         }
         let record = process.engine.state.failovers[origin.since]
         var base = record?.fork.map {
@@ -243,7 +266,35 @@ final class KeyChecker: Checker {
         }
         let beganEmpty =
             record == nil && base == nil && !early.contains(process.replicator.boot)
-        return Part(base: base, beganEmpty: beganEmpty, firstReply: time)
+        var part = Part(base: base, beganEmpty: beganEmpty, firstReply: time, timeline: timeline)
+        if let (former, end) = base {
+            part.dropped = droppedSlots(of: former, at: end, for: timeline, in: world)
+        }
+        return part
+    }
+
+    /// `lost-quorum.md`: "You also lose the latest changes of the topology". If that is a move, the
+    /// stream of its source may have dropped the keys by this offset.
+    private func droppedSlots(
+        of origin: Origin, at offset: UInt64, for timeline: Timeline, in world: World
+    ) -> SlotSet {
+        guard timeline != .original, parts[origin]?.timeline != timeline else { return SlotSet() }
+        return arrivals.values.reduce(SlotSet()) { slots, arrival in
+            let isLater =
+                origin.since > arrival.source.since
+                || origin == arrival.source && offset > arrival.sourceEnd
+            guard origin.shard == arrival.source.shard, isLater,
+                !world.recovery.keeps(arrival.index, of: arrival.timeline, in: timeline)
+            else { return slots }
+            return slots.union(arrival.pause.move.slots)
+        }
+    }
+
+    /// Whether the node must have stopped serving what that log has replaced.
+    private func isBound(_ node: SimNode, by timeline: Timeline, in world: World) -> Bool {
+        guard let own = node.process?.published.view.state.timeline else { return false }
+        return own == timeline
+            || timeline.descends(from: own) && !world.recovery.isLeftBehind(node, in: own)
     }
 
     private func compareAge(
@@ -251,6 +302,7 @@ final class KeyChecker: Checker {
     ) {
         let later = parts.filter { other, part in
             other.shard == origin.shard && other.since > origin.since && part.firstReply < begin
+                && isBound(node, by: part.timeline, in: world)
         }
         guard let next = later.keys.map(\.since).min() else { return }
         world.fail(
@@ -272,9 +324,19 @@ final class KeyChecker: Checker {
         if let arrival {
             let former = Stay(key: key.key, arrival: arrival.former[key.slot] ?? 0)
             // The source has written nothing in these slots since.
-            return find(former, in: arrival.source, upTo: .max)
+            return find(former, in: arrival.source, upTo: arrival.sourceLimit)
         }
-        guard let part = parts[origin] else { return .unknown }
+        if let recovery = recovered[key.slot, key.arrival], let opening = recovery.opening,
+            origin.since <= opening.origin.since
+        {
+            // A slot that had only just come to the lost shard is taken from its former owner.
+            guard origin == opening.origin, end >= opening.offset, let cut = recovery.cut,
+                cut.mark.revision >= arrivals[recovery.former]?.index.rawValue ?? 0
+            else { return .unknown }
+            let lost = Origin(shard: cut.shard, since: cut.history.since)
+            return find(Stay(key: key.key, arrival: recovery.former), in: lost, upTo: cut.offset)
+        }
+        guard let part = parts[origin], !part.dropped.contains(key.slot) else { return .unknown }
         guard let base = part.base else { return part.beganEmpty ? .nothing : .unknown }
         return find(key, in: base.origin, upTo: min(base.end, end))
     }
@@ -295,16 +357,16 @@ final class KeyChecker: Checker {
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0,
             let (command, index) = action.change,
+            let timeline = node.process?.summary.timeline,
             seenEntries.insert(index.rawValue).inserted
         else { return }
         switch command {
         case .pauseSlots(let pause): pauses[index.rawValue] = pause
-        case .moveSlots(let pause): moved(pause)
-        case .assignSlots(let assignments) where world.storage.archive?.lostShard != nil:
-            reassignments.insert(index.rawValue)
-            let time = world.wallMilliseconds
-            world.storage.archive?.lostShard?.note(assignments, at: time)
-            for slot in assignments.flatMap(\.slots.slots) { lastArrivals[slot] = index.rawValue }
+        case .moveSlots(let pause): moved(pause, at: index, of: timeline, in: world)
+        case .assignSlots, .updateJob, .endJob:
+            let former = lastArrivals[timeline] ?? [:]
+            let given = recovered.note(command, at: index.rawValue, after: former, node, world)
+            for slot in given.slots { lastArrivals[timeline, default: [:]][slot] = index.rawValue }
         case .failOver(let failover): judge(failover, in: world)
         default: break
         }
@@ -315,20 +377,54 @@ final class KeyChecker: Checker {
     func secured(_ pause: Revision, by node: SimNode, in world: World) {
         guard let process = node.process else { return }
         securedOffsets[pause] = min(process.member.securedOffset, process.replicator.store.offset)
+        guard let paused = pauses[pause], sourceOffsets[pause] == nil,
+            let part = parts[Origin(shard: paused.move.source, since: paused.sourceSince)]
+        else { return }
+        sourceOffsets[pause] = max(part.end, part.base?.end ?? 0)
     }
 
-    private func moved(_ id: Revision) {
+    /// The new log begins with the moves of its state. Nobody may have applied the last of them.
+    func forced(_ force: Force, by node: SimNode, in world: World) {
+        guard let engine = node.process?.engine else { return }
+        let generations = engine.state.generations
+        lastArrivals[force.timeline] = lastArrivals[force.parent]
+        for pause in engine.state.pausedSlots { pauses[pause.id] = pauses[pause.id] ?? pause }
+        for (id, pause) in pauses.sorted(by: { $0.key < $1.key })
+        where arrivals[id] == nil
+            && pause.move.slots.slots.contains(where: { generations[$0] == id })
+        {
+            moved(id, at: engine.snapshotPoint.index, of: force.timeline, in: world)
+        }
+        for slot in world.plan.keyspace.watchedSlots {
+            lastArrivals[force.timeline, default: [:]][slot] = stay(of: slot, by: generations)
+        }
+    }
+
+    private func moved(_ id: Revision, at index: LogIndex, of timeline: Timeline, in world: World) {
         guard let pause = pauses[id] else { return }
-        arrivals[id] = Arrival(
-            pause: pause, former: lastArrivals, offset: securedOffsets[id] ?? 0)
-        for slot in pause.move.slots.slots { lastArrivals[slot] = id }
+        let source = Origin(shard: pause.move.source, since: pause.sourceSince)
+        let isInherited = world.recovery.forces.contains {
+            $0.timeline == timeline && id <= $0.lastKept.rawValue
+        }
+        // Both logs of a recovery may finish the same move.
+        arrivals[id] =
+            arrivals[id]
+            ?? Arrival(
+                pause: pause, former: lastArrivals[timeline] ?? [:],
+                offset: securedOffsets[id] ?? 0,
+                index: index, timeline: timeline, sourceEnd: parts[source]?.end ?? 0,
+                sourceLimit: isInherited ? sourceOffsets[id] ?? .max : .max)
+        for slot in pause.move.slots.slots { lastArrivals[timeline, default: [:]][slot] = id }
     }
 
     private func compareMoves(
         of slot: HashSlot, since begin: Int64, arrival: Revision, _ node: SimNode, in world: World
     ) {
+        guard let timeline = node.process?.published.view.state.timeline else { return }
         let later = arrivals.filter { id, other in
             id > arrival && other.firstReplies[slot] ?? .max < begin
+                && (isBound(node, by: other.timeline, in: world)
+                    || world.recovery.keeps(other.index, of: other.timeline, in: timeline))
         }
         if let next = later.keys.min() {
             world.fail(
@@ -396,8 +492,6 @@ final class KeyChecker: Checker {
             "\(lost) bytes of \(failover.shard) are lost by a failover that names "
                 + "\(failover.account.lostBytes.map { "\($0)" } ?? "no number")")
     }
-
-    // MARK: Replies
 
     private static func text(_ bytes: some Collection<UInt8>) -> String {
         String(decoding: bytes.prefix(100), as: UTF8.self)

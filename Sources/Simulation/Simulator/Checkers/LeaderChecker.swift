@@ -2,10 +2,10 @@ import ClusterEngine
 import EmberCluster
 import RaftConsensus
 
-/// I1: at most one leader per term, ever.
+/// I1: at most one leader per term of a log, ever.
 final class LeaderChecker: Checker {
     private struct Reign: Hashable {
-        let cluster: ClusterID
+        let log: LogName
         let term: Term
     }
 
@@ -14,7 +14,7 @@ final class LeaderChecker: Checker {
     func stepped(_ node: SimNode, in world: World) {
         guard let summary = node.process?.summary, summary.isLeader else { return }
         let identity = summary.identity
-        let reign = Reign(cluster: identity.cluster, term: summary.term)
+        let reign = Reign(log: summary.log, term: summary.term)
         guard let other = leaders[reign] else {
             leaders[reign] = identity.raftID
             return

@@ -6,10 +6,13 @@ import EmberCluster
 /// I12: no two nodes hold the lease of one shard, and no two would serve one slot, at one true
 /// instant, whatever their clocks show. D6: a reply that had to wait leaves only from the primary
 /// that executed its command, under a lease.
+///
+/// A node that a recovery has left behind is compared only with the nodes of its own log.
 final class LeaseChecker: Checker {
     /// The slots that a node serves while its lease lasts.
     private struct Grant {
         let cluster: ClusterID
+        let timeline: Timeline
         let shard: ShardID
         let slots: SlotSet
         let generation: UInt64
@@ -42,7 +45,7 @@ final class LeaseChecker: Checker {
         // Two nodes serve an open slot. ``OpenSlotChecker`` follows each of its keys.
         for open in state.openSlots { paused.insert(open.slot) }
         grants[node.index] = Grant(
-            cluster: state.id, shard: own.shard,
+            cluster: state.id, timeline: state.timeline, shard: own.shard,
             slots: state.slots(servedBy: own.id).subtracting(paused),
             generation: generation, until: deadline)
         compare(node, in: world)
@@ -73,10 +76,12 @@ final class LeaseChecker: Checker {
     /// A thread may serve a slot with an older topology than the control plane's. Nobody else may
     /// have the slot by then.
     func served(_ slot: HashSlot, by node: SimNode, in world: World) {
-        let cluster = node.process?.published.view.state.id
+        guard let state = node.process?.published.view.state else { return }
         for other in world.nodes where other !== node {
-            guard let theirs = grants[other.index], theirs.cluster == cluster,
-                theirs.slots.contains(slot), isHeld(theirs, by: other, in: world)
+            guard let theirs = grants[other.index], theirs.cluster == state.id,
+                theirs.slots.contains(slot), isHeld(theirs, by: other, in: world),
+                !world.recovery.separates(
+                    node, in: state.timeline, from: other, in: theirs.timeline)
             else { continue }
             world.fail("I12", "n\(node.index) serves slot \(slot), which n\(other.index) has")
         }
@@ -86,7 +91,9 @@ final class LeaseChecker: Checker {
         guard let grant = grants[node.index], isHeld(grant, by: node, in: world) else { return }
         for other in world.nodes where other !== node {
             guard let theirs = grants[other.index], theirs.cluster == grant.cluster,
-                isHeld(theirs, by: other, in: world)
+                isHeld(theirs, by: other, in: world),
+                !world.recovery.separates(
+                    node, in: grant.timeline, from: other, in: theirs.timeline)
             else { continue }
             if theirs.shard == grant.shard {
                 world.fail(

@@ -63,6 +63,15 @@ final class LogMatchingChecker: Checker {
         chains[node.index] = chain
     }
 
+    /// No entry stands at the beginning of a forced log, so its chain needs a first hash.
+    func forced(_ force: Force, by node: SimNode, in world: World) {
+        guard let engine = node.process?.engine else { return }
+        let point = engine.snapshotPoint
+        let position = Position(
+            cluster: engine.identity.cluster, index: point.index, term: point.term)
+        known[position] = Writing(hash: point.index.rawValue, author: node.index)
+    }
+
     /// A sole voter leads, and writes, before its vote for itself is on disk. When both are lost it
     /// leads the same term again, with other entries.
     private func forgetDrafts(of node: SimNode, _ cluster: ClusterID, after term: Term) {

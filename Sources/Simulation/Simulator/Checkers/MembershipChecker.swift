@@ -15,7 +15,7 @@ final class MembershipChecker: Checker {
         _ message: BusMessage, from peer: PeerIdentity, by node: SimNode, in world: World
     ) {
         guard let process = node.process, peer.cluster == process.summary.identity.cluster,
-            process.present.hasTombstones,
+            process.present.hasTombstones, peer.timeline == process.present.timeline,
             let tombstone = process.engine.state.tombstones[peer.node], !tombstone.mayReturn,
             process.engine.state.nodes[peer.node] == nil, !process.logWriter.isAdopting
         else { return }

@@ -27,7 +27,8 @@ final class MoveChecker: Checker {
         let disk: NodeID?
         /// Its only replica in sync. Of several, nobody knows which one has the keys.
         let replica: InSyncMember?
-        var isGranted = false
+        /// The entry that has moved the slots, and its log.
+        var grant: (index: LogIndex, timeline: Timeline)?
     }
 
     /// A target lets clients wait for a second at most, by its own clock. In nanoseconds.
@@ -35,7 +36,7 @@ final class MoveChecker: Checker {
 
     private var claims = OrderedTable<Claim>()
     private var pauses: [Revision: SlotPause] = [:]
-    private var lastFailovers: [ShardID: Revision] = [:]
+    private var lastFailovers: [Timeline: [ShardID: Revision]] = [:]
     private var seenEntries: Set<LogIndex> = []
 
     func secured(_ pause: Revision, by node: SimNode, in world: World) {
@@ -54,15 +55,17 @@ final class MoveChecker: Checker {
 
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard world.threads.hasMigrations, let (command, index) = action.change,
-            seenEntries.insert(index).inserted
+            let timeline = node.process?.summary.timeline, seenEntries.insert(index).inserted
         else { return }
         switch command {
         case .pauseSlots(let pause): pauses[index.rawValue] = pause
-        case .failOver(let failover): lastFailovers[failover.shard] = index.rawValue
+        case .failOver(let failover):
+            lastFailovers[timeline, default: [:]][failover.shard] = index.rawValue
         case .moveSlots(let id):
-            claims.update(id) { $0.isGranted = true }
+            claims.update(id) { $0.grant = (index, timeline) }
             guard let move = pauses[id]?.move else { return }
-            for shard in [move.source, move.target] where lastFailovers[shard] ?? 0 > id {
+            for shard in [move.source, move.target] where lastFailovers[timeline]?[shard] ?? 0 > id
+            {
                 world.fail("M8", "the slots of pause \(id) move after a failover of \(shard)")
             }
         default: break
@@ -80,8 +83,11 @@ final class MoveChecker: Checker {
         if process.mover.totals.mismatchCount > 0 {
             world.fail("M3", "n\(node.index) has got other keys than their source has")
         }
-        for claim in claims where claim.isGranted && claim.history.shard == histories.current.shard
-        {
+        for claim in claims where claim.history.shard == histories.current.shard {
+            // `lost-quorum.md`: "You also lose the latest changes of the topology".
+            guard let (index, timeline) = claim.grant,
+                world.recovery.keeps(index, of: timeline, in: process.summary.timeline)
+            else { continue }
             if claim.history == histories.current {
                 checkRedirects(of: claim, at: node, process, in: world)
             } else if claim.history.since < histories.current.since {

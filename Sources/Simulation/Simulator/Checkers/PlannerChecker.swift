@@ -44,7 +44,7 @@ final class PlannerChecker: Checker {
     private var views: [Int: [ClusterView]] = [:]
     private var generations: [Int: UInt64] = [:]
     private var decisions: [JobID: Decision] = [:]
-    private var log = LogReplay()
+    private var logs: [Timeline: LogReplay] = [:]
     /// When the last process of each node has ended.
     private var ends: [Int: Int64] = [:]
     /// When gossip was last held up.
@@ -75,7 +75,8 @@ final class PlannerChecker: Checker {
             troubledAt = world.time
         }
         keepView(of: node, process.published)
-        for entry in log.advance(to: process) ?? [] {
+        for entry in logs[process.summary.timeline, default: LogReplay()].advance(to: process) ?? []
+        {
             if case .failOver = entry.command.action { isAtRest = false }
             guard let step = entry.command.step, entry.outcome == .job(step.id),
                 let decision = decisions.removeValue(forKey: step.id)

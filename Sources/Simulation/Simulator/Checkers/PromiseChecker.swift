@@ -9,7 +9,7 @@ import WireCodec
 /// that comes back without its log makes no promise any more.
 final class PromiseChecker: Checker {
     private struct Member: Hashable {
-        let cluster: ClusterID
+        let log: LogName
         let id: RaftID
     }
 
@@ -23,7 +23,7 @@ final class PromiseChecker: Checker {
 
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard case .message(.raft(let from, let to, let message), _) = action,
-            let cluster = node.process?.identity.cluster
+            let log = node.process?.summary.log
         else { return }
         let vote: RaftID?
         switch message.body {
@@ -32,7 +32,7 @@ final class PromiseChecker: Checker {
         case .voteReply(let reply): vote = reply.isGranted ? to : nil
         case .append, .appendReply, .timeoutNow, .snapshot, .snapshotReply: vote = nil
         }
-        let member = Member(cluster: cluster, id: from)
+        let member = Member(log: log, id: from)
         var promise = promises[member] ?? Promise(term: .zero)
         if message.term < promise.term {
             world.fail("I7", "\(from) speaks in \(message.term) after \(promise.term)")
@@ -48,8 +48,9 @@ final class PromiseChecker: Checker {
     }
 
     func started(_ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World) {
-        guard !node.hasForgotten, let identity = node.process?.identity,
-            let promise = promises[Member(cluster: identity.cluster, id: identity.raftID)]
+        guard !node.hasForgotten, let summary = node.process?.summary,
+            case let identity = summary.identity,
+            let promise = promises[Member(log: summary.log, id: identity.raftID)]
         else { return }
         let found = recovered.hardState
         if found.term < promise.term {

@@ -13,6 +13,7 @@ final class RaftRuleChecker: Checker {
         let bootCount: Int
         let resumeCount: Int
         let generation: UInt64
+        let timeline: Timeline
         let term: Term
         let isLeader: Bool
         let commit: LogIndex
@@ -31,7 +32,7 @@ final class RaftRuleChecker: Checker {
     }
 
     private struct Campaign: Hashable {
-        let cluster: ClusterID
+        let log: LogName
         let candidate: RaftID
         let term: Term
     }
@@ -59,8 +60,8 @@ final class RaftRuleChecker: Checker {
     private var termConfigurations: [Int: [RaftConfiguration]] = [:]
     /// The members that have granted a pre-vote.
     private var supporters: [Campaign: Set<RaftID>] = [:]
-    /// The highest entry of each cluster that any node has known to be committed.
-    private var committed: [ClusterID: Committed] = [:]
+    /// The highest entry of each log that any node has known to be committed.
+    private var committed: [LogName: Committed] = [:]
 
     func received(
         _ message: BusMessage, from peer: PeerIdentity, by node: SimNode, in world: World
@@ -72,7 +73,7 @@ final class RaftRuleChecker: Checker {
         case .preVote where isHeard(peer, by: process):
             let engine = process.engine
             let campaign = Campaign(
-                cluster: engine.identity.cluster, candidate: sender, term: message.term)
+                log: process.summary.log, candidate: sender, term: message.term)
             let silence = engine.leaderContact?.duration(to: node.clock.now(at: world.time))
             let isUntimely = silence.map { $0 < engine.settings.raft.electionTimeout } ?? false
             // The answer may wait for its turn or for a disk write. So a grant may leave after the
@@ -85,9 +86,11 @@ final class RaftRuleChecker: Checker {
         }
     }
 
-    /// Whether the sender's process is its latest one. Messages of older processes are ignored.
+    /// Whether the sender's process is its latest one. Messages of older processes are ignored, and
+    /// so are those of another log, and all that come during a recovery.
     private func isHeard(_ peer: PeerIdentity, by process: SimProcess) -> Bool {
-        !process.engine.isSilent
+        !process.engine.isSilent && !process.present.isFenced
+            && peer.timeline == process.present.timeline
             && !peer.boot.isOutdated(by: process.engine.newestBoot(of: peer.node) ?? .none)
     }
 
@@ -107,12 +110,12 @@ final class RaftRuleChecker: Checker {
         switch message.body {
         case .preVoteReply(let reply) where reply.isGranted:
             let campaign = Campaign(
-                cluster: summary.identity.cluster, candidate: receiver, term: message.term)
+                log: summary.log, candidate: receiver, term: message.term)
             supporters[campaign, default: []].insert(sender)
             checkLeaderStickiness(of: node, with: campaign, in: world)
         case .vote(let request) where !request.isTransfer:
             let campaign = Campaign(
-                cluster: summary.identity.cluster, candidate: sender, term: message.term)
+                log: summary.log, candidate: sender, term: message.term)
             // The candidate may have heard of other members since: in the same turn, or while its
             // vote was written.
             let known = termConfigurations[node.index] ?? [summary.raftConfiguration]
@@ -131,6 +134,7 @@ final class RaftRuleChecker: Checker {
             let isSame =
                 sample.bootCount == node.bootCount
                 && sample.generation == summary.identity.generation
+                && sample.timeline == summary.timeline
             return isSame ? sample : nil
         }
         let isLeader = summary.isLeader
@@ -146,7 +150,8 @@ final class RaftRuleChecker: Checker {
             } ?? true
         let sample = Sample(
             bootCount: node.bootCount, resumeCount: node.resumeCount,
-            generation: summary.identity.generation, term: term, isLeader: isLeader,
+            generation: summary.identity.generation, timeline: summary.timeline, term: term,
+            isLeader: isLeader,
             commit: summary.commitIndex, configuration: configuration, at: now,
             graceStart: isElected || hasSlept || hasOthers ? now : before?.graceStart ?? now)
         if before?.term != term {
@@ -157,7 +162,7 @@ final class RaftRuleChecker: Checker {
         samples[node.index] = sample
         if before == nil { reigns[node.index] = 0 }
         if isElected { reigns[node.index, default: 0] += 1 }
-        if isElected { checkElection(of: node, process.engine, in: world) }
+        if isElected { checkElection(of: node, process.engine, summary.log, in: world) }
         if isLeader, !isElected, !process.logWriter.isAdopting, let before {
             checkCommit(from: before, to: sample, of: node, process, in: world)
             checkChange(from: before, to: sample, of: node, process, in: world)
@@ -168,11 +173,13 @@ final class RaftRuleChecker: Checker {
     }
 
     private func noteCommit(_ sample: Sample, _ process: SimProcess) {
-        let cluster = process.summary.identity.cluster
-        guard sample.commit > committed[cluster]?.index ?? .zero,
+        let log = process.summary.log
+        // A snapshot that is not applied yet may be of another log.
+        guard sample.commit > committed[log]?.index ?? .zero,
+            process.engine.snapshotPoint.index <= process.summary.applied,
             let term = Self.term(at: sample.commit, of: process.engine)
         else { return }
-        committed[cluster] = Committed(index: sample.commit, term: term, inTerm: sample.term)
+        committed[log] = Committed(index: sample.commit, term: term, inTerm: sample.term)
     }
 
     private static func term(at index: LogIndex, of engine: ClusterEngine) -> Term? {
@@ -249,7 +256,7 @@ final class RaftRuleChecker: Checker {
     private func checkAnswer(of node: SimNode, _ process: SimProcess, in world: World) {
         guard let owed = owed.removeValue(forKey: node.index), process.logWriter.isIdle,
             process.summary.identity.raftID == owed.from, !process.logWriter.isAdopting,
-            !node.hasForgotten,
+            !node.hasForgotten, !process.summary.isFenced,
             process.engine.state.nodes.contains(where: { $0.raftID == owed.to.rawValue }),
             !hasDied(owed.peer, accordingTo: process.engine, in: world),
             // A vote or term on its way to the disk holds every message back.
@@ -272,9 +279,11 @@ final class RaftRuleChecker: Checker {
         }
     }
 
-    private func checkElection(of node: SimNode, _ engine: ClusterEngine, in world: World) {
+    private func checkElection(
+        of node: SimNode, _ engine: ClusterEngine, _ log: LogName, in world: World
+    ) {
         // Late votes may still elect a leader of a term that others have left.
-        if let committed = committed[engine.identity.cluster], engine.term > committed.inTerm {
+        if let committed = committed[log], engine.term > committed.inTerm {
             let isHeld =
                 committed.index <= engine.snapshotPoint.index
                 || Self.term(at: committed.index, of: engine) == committed.term

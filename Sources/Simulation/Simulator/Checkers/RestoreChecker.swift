@@ -75,7 +75,10 @@ final class RestoreChecker: Checker {
         for former in entry.before.archiveJobs {
             switch entry.after.jobs[former.id]?.status {
             case .succeeded?:
-                guard let request = former.request.restore else { continue }
+                // The ``KeyChecker`` follows the keys of a lost shard.
+                guard let request = former.request.restore, !former.job.isStepOfRecovery else {
+                    continue
+                }
                 restored = (request, entry.after.revision)
                 lostSlots = []
             case .failed(let error)?:

@@ -7,7 +7,7 @@ import GossipProtocol
 /// the run has misled that node or the one that it speaks of.
 final class TopologyChecker: Checker {
     private struct Version: Hashable {
-        let cluster: ClusterID
+        let log: LogName
         let revision: Revision
     }
 
@@ -50,7 +50,7 @@ final class TopologyChecker: Checker {
         guard let process = node.process, !node.isMisled else { return }
         let generation = process.summary.identity.generation
         let version = Version(
-            cluster: process.summary.identity.cluster, revision: process.summary.revision)
+            log: process.summary.log, revision: process.summary.revision)
         let last = shown[node.index]
         guard version != last?.version else { return }
         shown[node.index] = (generation, version)

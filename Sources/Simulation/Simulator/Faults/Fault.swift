@@ -129,6 +129,8 @@ package struct Fault: Hashable, Sendable {
         case object(ObjectFault, Int)
         /// An operator asks something of the archive.
         case archive(ArchiveAction, Int)
+        /// The quorum is lost, or something happens during its recovery.
+        case quorum(QuorumEvent, Int)
     }
 
     /// Nanoseconds after the warm-up.
@@ -181,6 +183,7 @@ extension Fault.Action: CustomStringConvertible {
         case .bucket(let failure): "bucket \(failure.rawValue)"
         case .object(let fault, let number): "object \(fault.rawValue) \(number)"
         case .archive(let action, let number): "archive \(action.rawValue) \(number)"
+        case .quorum(let event, let number): "quorum \(event.rawValue) \(number)"
         case .restart(let node): "restart n\(node)"
         case .pause(let node): "pause n\(node)"
         case .recurring(let kind, let node, let time): "\(kind.rawValue) n\(node) \(time)"
@@ -268,6 +271,9 @@ extension Fault.Action: CustomStringConvertible {
         case ("archive", 2, 0, 1) where numbers[0] >= 0:
             guard let action = ArchiveAction(rawValue: arguments[0]) else { return nil }
             self = .archive(action, numbers[0])
+        case ("quorum", 2, 0, 1) where numbers[0] >= 0:
+            guard let event = QuorumEvent(rawValue: arguments[0]) else { return nil }
+            self = .quorum(event, numbers[0])
         case ("maintain", 3, 1, 0):
             guard let scope = ScriptScope(rawValue: arguments[1]),
                 let ending = ScriptEnding(rawValue: arguments[2])

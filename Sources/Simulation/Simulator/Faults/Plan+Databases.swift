@@ -35,6 +35,14 @@ extension Plan {
         return plan
     }
 
+    /// A short run with failovers.
+    static func failingOverDatabases(_ random: inout SplitMix64) -> Plan {
+        var plan = oneShard(&random)
+        plan.faultDuration = 6_000_000_000
+        plan.addFailovers(&random)
+        return plan
+    }
+
     /// The first node is the primary. Of the next two, one may be a spare that only votes. A fourth
     /// node may join as a replica.
     private static func oneShard(_ random: inout SplitMix64) -> Plan {

@@ -45,6 +45,18 @@ extension Plan {
         return plan
     }
 
+    /// A formed cluster stops, and all its nodes come back at new addresses.
+    static func movedFounders(_ random: inout SplitMix64) -> Plan {
+        var plan = founders(&random)
+        plan.hasSecondCoordinator = false
+        plan.schedule.faults = []
+        for node in 0..<plan.nodeCount + plan.spareCount {
+            plan.schedule.add(
+                Fault(at: 12 * second, .move(node), for: drawTime(50..<4_000, &random)))
+        }
+        return plan
+    }
+
     private static func drawTime(_ milliseconds: Range<Int>, _ random: inout SplitMix64) -> Int64 {
         Int64(milliseconds.lowerBound + random.below(milliseconds.count)) * 1_000_000
     }

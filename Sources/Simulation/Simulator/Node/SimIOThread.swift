@@ -21,7 +21,8 @@ struct SimIOThread: CommandThread {
 
     func verdict(on id: CommandID, _ frame: CommandFrame) -> ServingGate.Verdict {
         let routing = commands.routing(of: frame, for: id, in: database)
-        return gate.admit(ServingGate.Request(id, frame, at: routing, readsCopies: readsCopies))
+        return gate.admit(
+            ServingGate.Request(id, frame, at: routing, readsCopies: readsCopies, in: database))
     }
 
     func execute(

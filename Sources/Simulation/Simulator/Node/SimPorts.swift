@@ -35,6 +35,8 @@ struct SimPorts: NodePorts {
 
     func renewStreams(to address: NodeAddress) { process.renewStreams(to: address) }
 
+    func restartStreams() { world.restartStreams(of: process) }
+
     /// Does nothing, because `send` already starts the transfer.
     func flush() {}
 

@@ -28,6 +28,7 @@ extension World {
             var settings = plan.settings
             settings.featureLevels = FeatureLevel.simulated.filter { $0 <= node.highestLevel }
             settings.zone = zone(of: node)
+            settings.forming.founders = founders(of: node)
             if let hosts = plan.autopilot?.hosts { settings.hostLabel = hosts[node.index] }
             let engine = try ClusterEngine(
                 stored, at: node.place, address: node.address,
@@ -232,6 +233,7 @@ extension World {
             at: node.clock.now(at: time))
         process.summary = process.engine.summary()
         timings.note(process.summary)
+        noteRecovery(at: node, process)
         turn.carryOut(through: ports)
         guard node.process === process else { return }
         reportThread(of: node, process)

@@ -41,27 +41,34 @@ struct SimReports: ShardReplicas, KeyImports, @unchecked Sendable {
     // The rest is as on a node without replication and without a network.
     func wait(for _: Int, until _: Instant) async -> Int { 0 }
     func compare() async -> ReplicaComparison? { nil }
-    func begin(_: JobID, _: ImportRequest, _: ImportCredentials, reportingTo _: ClusterService) {}
+    func begin(_: Job, _: ImportCredentials, reportingTo _: ClusterService) {}
     func upload(_: [UInt8], at _: Int, to _: JobID) async {}
-    func resume(_: JobID, _: ImportRequest, reportingTo _: ClusterService) {}
     func fence(_: ImportRoutes) async {}
 
     func survey(_: ImportRequest, _: ImportCredentials, _: ImportRoutes) async -> ImportSurvey {
         ImportSurvey(sources: [])
     }
 
+    func survey(
+        _: ExportRequest, _: ImportCredentials, _: ImportRoutes, in _: ClusterState,
+        countsKeys _: Bool
+    ) async -> ExportSurvey {
+        ExportSurvey()
+    }
     func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget {
         try await NoImports().connect(by: delivery)
     }
 }
 
 extension World {
-    /// Lets a new process ask and answer, if the run has clients for that, a planner or an
-    /// archive. In place of its memory, a node reports its index; in place of its commands, the
-    /// true time.
+    /// Lets a new process ask and answer, if the run has clients for that, a planner, an archive
+    /// or a recovery. In place of its memory, a node reports its index; in place of its commands,
+    /// the true time.
     func openQuestions(at node: SimNode) {
         let hasClients = plan.clients.scans > 0 || plan.clients.hasSurveys
-        guard hasClients || plan.autopilot != nil || plan.archive != nil else { return }
+        guard hasClients || recovery.isOn || plan.autopilot != nil || plan.archive != nil else {
+            return
+        }
         let usage: NodeUsage.Source = { [unowned self, index = node.index] in
             var usage = NodeUsage()
             usage.memory.byteCount = index

@@ -29,7 +29,7 @@ extension World {
         // A shard without a replica could not promise to keep slots that come: moves would wait.
         // So would a key job or a restore, whose writes such a shard refuses.
         let isAlone = reference?.state.shards.contains(where: \.replicas.isEmpty) == true
-        let hasJobs = plan.clients.hasKeyJobs || plan.archive?.hasMistake == true
+        let hasJobs = plan.clients.hasKeyJobs || plan.archive?.hasMistake == true || plan.losesShard
         let refuses =
             storage.drawRefusal() && !threads.hasMigrations && !(hasJobs && isAlone)
             || plan.hasOnlyMaintenances

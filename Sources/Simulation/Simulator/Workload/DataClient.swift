@@ -151,9 +151,10 @@ extension World {
             // A transaction is discarded when one of its commands is refused.
             let isRefused = words[0] == "-EXECABORT" && words.contains("NOREPLICAS")
             let isExpected = words.contains("feature") || words.suffix(3) == ["no", "such", "key"]
+            let isClosed = words[0] == "-TRYAGAIN" && words.contains("closed")
             let isOfScript = words[0] == "-TRYAGAIN" || words.contains("stopped")
             guard
-                usual.contains(words[0]) || isRefused || isExpected
+                usual.contains(words[0]) || isRefused || isExpected || isClosed
                     || request.script != nil && isOfScript
                     || DataReply.isOutOfMemory(bytes)
             else {

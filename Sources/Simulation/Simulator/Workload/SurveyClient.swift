@@ -92,7 +92,7 @@ final class SurveyClient: @unchecked Sendable {
                 world.propose(
                     .endJob(job.id, .cancelled, at: api.control.wallMilliseconds()), at: node)
             }
-            guard let status = await api.service.status(ofImport: job, request, in: state)
+            guard let status = await api.service.status(ofCopy: job, in: state)
             else { return false }
             checker.received(status, from: runner, since: begin, in: world)
             return job.status.isEnded && node !== runner

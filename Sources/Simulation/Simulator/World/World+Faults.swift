@@ -22,6 +22,9 @@ extension World {
         counters.faults += 1
         log.add(.fault, node: 0, at: time, UInt64(number)) { "fault: \(fault)" }
         activeFaults[number] = fault
+        if fault.duration > 0, fault.action.quorumEvent == nil {
+            recovery.disturbedUntil = max(recovery.disturbedUntil, time + fault.duration)
+        }
         inject(fault, number: number)
         if fault.duration > 0 { schedule(.faultEnd(number), at: time + fault.duration) }
     }
@@ -38,6 +41,7 @@ extension World {
         case .bucket(let failure): storage.archive?.bucket.failures.append(failure)
         case .object(let kind, let number): damageObject(kind, number, for: fault.duration)
         case .archive(let action, let number): request(action, number)
+        case .quorum(let event, let value): begin(event, value, for: fault.duration, number: number)
         case .restart(let index): leave(nodes[index], for: fault.duration)
         case .pause(let index): nodes[index].isPaused = nodes[index].isUp
         case .recurring: repeatFault(number, isAway: true)
@@ -122,6 +126,7 @@ extension World {
         case .full(let index): nodes[index].volume.byteCountLimit = nil
         case .fillKeys(let index, _): nodes[index].volume.keys.foreignByteCount = 0
         case .bucket(let failure): storage.archive?.bucket.end(failure)
+        case .quorum(let event, _): endLoss(number: number, by: event)
         case .move(let index):
             // Something else may have started it in the meantime.
             end(nodes[index], .killed)

@@ -64,7 +64,7 @@ extension World {
         let isStranded = { (node: ClusterNode) in self.hasLostAllCopies(node.shard, in: state) }
         for node in nodes where node.brokenBy == nil {
             guard let id = node.identity?.node,
-                state.tombstones[id] == nil || !removals.contains(id)
+                state.tombstones[id] == nil || !memberRequests.removals.contains(id)
             else { continue }
             if state.nodes[id] == nil { found.append("n\(node.index) is no member") }
             if let newcomer = state.formation.newcomers[id],
@@ -78,7 +78,9 @@ extension World {
         }
         for shard in state.shards where !state.slots.slots(of: shard.id).isEmpty {
             let isFull = shard.replicas.count >= plan.settings.forming.replicasPerShard
-            if removals.isEmpty, !isFull { found.append("shard \(shard.id) lacks replicas") }
+            if memberRequests.removals.isEmpty, !isFull {
+                found.append("shard \(shard.id) lacks replicas")
+            }
         }
         return found.joined(separator: ", ")
     }
@@ -106,6 +108,13 @@ extension World {
         return "zone-\(Int(node.address.respPort) % (forming.replicasPerShard + 1))"
     }
 
+    /// The operator gives a node that has moved the addresses to which the founders move.
+    func founders(of node: SimNode) -> [JoinTarget] {
+        let founders = plan.settings.forming.founders
+        guard node.address.respPort >= 7_500 else { return founders }
+        return founders.map { JoinTarget(Self.address(port: $0.respPort + 500)) }
+    }
+
     // MARK: Faults
 
     /// An operator removes a node from a formed cluster, if it serves no slots.
@@ -113,7 +122,7 @@ extension World {
         guard let id = node.identity?.node, let state = contact.process?.engine.state,
             state.formation.isLaidOut, state.nodes[id] != nil
         else { return }
-        removals.append(id)
+        memberRequests.removals.append(id)
         spawn(on: contact) { api in try? await api.service.removeNode(id) }
     }
 
@@ -132,11 +141,13 @@ extension World {
     /// operator empties its data directory, as the message of the other founders asks.
     private func releaseRemovedFounders() {
         // A member that has just started has applied nothing yet.
-        guard !removals.isEmpty,
+        guard !memberRequests.removals.isEmpty,
             !run(for: 2_000_000_000, until: { [self] in foundedCluster != nil })
         else { return }
         for node in nodes.prefix(plan.nodeCount) {
-            guard let id = node.identity?.node, removals.contains(id) else { continue }
+            guard let id = node.identity?.node, memberRequests.removals.contains(id) else {
+                continue
+            }
             end(node, .killed)
             node.replaceDisk()
             start(node)

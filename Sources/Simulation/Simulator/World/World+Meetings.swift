@@ -83,7 +83,7 @@ extension World {
             }
             if !process.calls.isEmpty { found.append("n\(node.index) owes answers") }
         }
-        for meeting in meetings
+        for meeting in memberRequests.meetings
         where nodes[meeting.first].identity?.cluster != nodes[meeting.second].identity?.cluster {
             found.append("n\(meeting.first) and n\(meeting.second) have met and are apart")
         }
@@ -99,7 +99,7 @@ extension World {
         let right = second.index
         spawn(on: first) { [self] api in
             guard case .met? = try? await api.control.call(.meet(target, .meet)) else { return }
-            meetings.append(Meeting(first: left, second: right))
+            memberRequests.meetings.append(Meeting(first: left, second: right))
         }
     }
 

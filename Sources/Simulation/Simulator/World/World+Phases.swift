@@ -27,6 +27,7 @@ extension World {
         if violation == nil { goWrong() }
         finishMaintenances()
         finishLostShard()
+        finishRecoveries()
         balanceLoad()
         if violation == nil { healCore() }
         if violation == nil { healAll() }

@@ -33,6 +33,8 @@ package struct RunCounters: Hashable, Sendable {
     package var restoredMoments = 0
     /// Shards whose nodes were all destroyed.
     package var lostShards = 0
+    /// Logs that survivors of a lost quorum have begun.
+    package var recoveries = 0
     /// Objects of the archive that were removed or changed.
     package var damagedObjects = 0
     /// Copies whose waiting effects were offered to the disk.
@@ -41,6 +43,14 @@ package struct RunCounters: Hashable, Sendable {
     package var operations = 0
     /// Those of which nobody knows whether they were executed.
     package var undecided = 0
+}
+
+/// What operators have asked of the membership.
+struct MemberRequests {
+    /// Meetings of a scattered run that succeeded.
+    var meetings: [Meeting] = []
+    /// The nodes that an operator has tried to remove from a cluster of founders.
+    var removals: [NodeID] = []
 }
 
 /// Confined to the thread that runs it, which is why clients may hold on to it from their tasks.
@@ -65,6 +75,8 @@ package final class World: @unchecked Sendable {
         case wake(UnsafeContinuation<Void, Never>)
         case start(ProcessID)
         case ambushed(Fault)
+        /// The node that has forced a new log is lost too.
+        case doomed(Int)
         case fault(Int)
         case faultEnd(Int)
         /// The node of the recurring fault with this number goes away, or comes back.
@@ -103,16 +115,15 @@ package final class World: @unchecked Sendable {
     var attacker: (any Attacker)?
     var messageClients: MessageClients?
     var autopilotRun = AutopilotRun()
+    var recovery: RecoveryRun
     var timings: LongestTimings
-    /// Meetings of a scattered run that succeeded.
-    var meetings: [Meeting] = []
-    /// The nodes that an operator has tried to remove from a cluster of founders.
-    var removals: [NodeID] = []
+    var memberRequests = MemberRequests()
     private(set) var isOver = false
 
     package init(plan: Plan, seed: UInt64, keepsText: Bool = false) {
         self.plan = plan
         self.seed = seed
+        recovery = RecoveryRun(isOn: plan.schedule.faults.contains { $0.action.quorumEvent != nil })
         timings = LongestTimings(of: plan)
         streams = RandomStreams(seed: seed)
         storage = StorageModel(plan, streams)
@@ -231,6 +242,7 @@ package final class World: @unchecked Sendable {
         case .start(let id): if nodes[id.node].processID == id { start(nodes[id.node]) }
         case .ambushed(let fault):
             begin(fault, number: plan.schedule.faults.count + counters.faults)
+        case .doomed(let index): doom(nodes[index])
         case .fault(let index): begin(plan.schedule.faults[index], number: index)
         case .faultEnd(let index): end(faultNumber: index)
         case .recurrence(let number, let isAway): repeatFault(number, isAway: isAway)
@@ -246,7 +258,7 @@ package final class World: @unchecked Sendable {
         case .dataRefused(let end), .dataWritable(let end): nodes[end.node]
         case .data(let link, let side): nodes[link[side].node]
         case .link, .linkEnded, .reply, .turn, .wake, .start, .ambushed, .fault, .faultEnd,
-            .recurrence, .probe:
+            .recurrence, .probe, .doomed:
             nil
         }
     }

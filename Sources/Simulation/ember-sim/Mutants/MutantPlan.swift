@@ -73,6 +73,10 @@ enum MutantPlan {
             .renewalShortensLease:
             ["own-settings"]
         case .oneNodeRaisesLease, .ownStallBlamesPrimary, .lapsedLeaseRefuses: ["stalls"]
+        case .endedLockoutStays: ["lockouts"]
+        case .olderSurvivorChosen, .livingQuorumOverruled, .silentSurvivorIgnored,
+            .returnedNodeServesOn:
+            ["lost-quorum"]
         case .replyWithoutLease: ["failovers", "lease-drift", "stale-reads"]
         case .stuckThreadKeepsLease: ["stuck-threads"]
         case .leaseEndsLate: ["meetings", "joining", "raft-3"]
@@ -131,7 +135,8 @@ enum MutantPlan {
             .windowPrunedEarly, .writesAwaitArchive, .mergedObjectRemoved:
             ["archive"]
         case .scrubberTrustsListing, .damagedTimesStay: ["damaged-archive"]
-        case .lostShardForgotten: ["lost-shards"]
+        case .lostShardForgotten, .lostSlotsLeftOpen: ["lost-shards"]
+        case .closureConfirmedEarly: ["closed-slots"]
         case .restoreReportedEarly: ["restores"]
         case .commitBeforeFlush: ["blackouts"]
         default: preconditionFailure("\(mutant) has no scenario")

@@ -77,22 +77,36 @@ struct ArchiveRestore: ParsableArguments {
             backup_id: try backup.map { try source.backup(named: $0, with: client).id },
             at: at?.text, point: point, cluster_id: try source.id(with: client))
         request.add(policy)
-        let body = request
+        try request.start(from: source, with: client, change, follow, output: options.output)
+    }
+}
+
+extension RestoreRequestDocument {
+    /// Shows the plan, asks, and follows the operation.
+    func start(
+        from source: SourceCluster, with client: APIClient, _ change: ChangeOptions,
+        _ follow: FollowOptions, output: OutputFormat
+    ) throws {
+        let body = self
         var restore = Change(inArchive: try APIRequest("POST", "/v1/restores", json: body), "")
-        restore.describe = { plan, _ in body.lines(with: plan.restore) }
+        restore.describe = { plan, topology in
+            RestorePlan.closingLines(of: plan, in: topology) + body.lines(with: plan.restore)
+        }
+        if recover_cluster == true { restore.unplannedSteps = ["show the result of the recovery"] }
         restore.amend = { $0.suggestSkipping() }
         // While the question is open, `latest` goes on, and the cluster may get or lose keys.
         restore.bind = { request, plan in
             guard let preview = plan.restore else { return }
             let taken = preview.with ?? []
             var confirmed = body
-            if at == .latest { confirmed.at = preview.at }
+            if at == "latest" { confirmed.at = preview.at }
+            if recover_cluster == true { confirmed.cluster_id = preview.source_cluster_id }
             confirmed.with = taken
             confirmed.skip = RestoredPart.allCases.map(\.rawValue).filter { !taken.contains($0) }
             try request.setBody(confirmed)
         }
         do {
-            try restore.start(with: client, change, follow, output: options.output)
+            try restore.start(with: client, change, follow, output: output)
         } catch let error as CommandError {
             let pointers = error.problem?.errors?.compactMap(\.pointer) ?? []
             guard pointers.contains(where: ["/at", "/point", "/cluster_id"].contains) else {
@@ -121,12 +135,13 @@ extension DryRunDocument {
 }
 
 extension RestoreRequestDocument {
-    fileprivate mutating func add(_ policy: RestorePolicy) {
+    mutating func add(_ policy: RestorePolicy) {
         pattern = policy.pattern.map { String(decoding: $0, as: UTF8.self) }
         if policy.slots != .all { slots = policy.slots.ranges.map { SlotRangeInput($0) } }
         database = policy.database?.index
         on_conflict = "\(policy.onConflict)"
         if policy.allowsEviction { allow_eviction = true }
+        if policy.closesSlots { close_slots = true }
         with = policy.added.map(\.rawValue).withoutRepeats
         skip = policy.skipped.map(\.rawValue)
     }
@@ -144,7 +159,9 @@ extension RestoreRequestDocument {
         if let slots {
             lines.append("  of slots \(Format.slots(SlotSet(slots.map(\.range)).documents))")
         }
-        let origin = [name, cluster_id.map { "cluster \(Format.id($0))" }].compactMap(\.self)
+        let cluster =
+            recover_cluster == true ? preview?.source_cluster_id ?? cluster_id : cluster_id
+        let origin = [name, cluster.map { "cluster \(Format.id($0))" }].compactMap(\.self)
         if !origin.isEmpty { lines.append("  from \(origin.joined(separator: " of "))") }
         guard let preview else { return lines }
         lines += (preview.shardLines + preview.lines).map { "  \($0)" }
@@ -169,6 +186,14 @@ extension RestorePreviewDocument {
     }
 
     fileprivate var lines: [StyledText] {
+        guard let keys_created, let keys_replaced, let keys_kept, let keys_expired else {
+            return [
+                """
+                the number of keys is unknown, because the preview timed out after \
+                \(Format.count(slots_counted, "slot"))
+                """
+            ]
+        }
         var lines: [StyledText] = [
             "create \(Format.count(keys_created, "key"))",
             "replace \(Format.count(keys_replaced, "key"))",
@@ -176,13 +201,6 @@ extension RestorePreviewDocument {
         ]
         if keys_expired > 0 {
             lines.append("skip \(Format.count(keys_expired, "key")) whose TTL has already expired")
-        }
-        if !is_complete {
-            lines.append(
-                """
-                these counts are partial: the preview scanned only \
-                \(Format.count(slots_counted, "slot"))
-                """)
         }
         return lines
     }
@@ -192,6 +210,9 @@ extension ArchiveOperationDocument: OperationText {
     func prefix(of operation: OperationDocument) -> String { pattern.map { "'\($0)': " } ?? "" }
 
     func result(of operation: OperationDocument, in topology: TopologyDocument?) -> String? {
+        guard let key_count, let byte_count, let keys_created, let keys_replaced, let keys_kept,
+            let keys_expired
+        else { return nil }
         guard on_conflict != nil else {
             return "\(Format.count(key_count, "key")) (\(Format.bytes(byte_count)))"
         }
@@ -202,7 +223,7 @@ extension ArchiveOperationDocument: OperationText {
 
     func describe(_ operation: OperationDocument, in progress: inout OperationProgress) {
         progress.fraction = percent / 100
-        if key_count > 0 { progress.details = [Format.count(key_count, "key")] }
+        if let key_count, key_count > 0 { progress.details = [Format.count(key_count, "key")] }
     }
 
     func fields(of operation: OperationDocument, in topology: TopologyDocument) -> [Field] {

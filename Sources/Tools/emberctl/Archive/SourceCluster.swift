@@ -67,7 +67,7 @@ struct SourceCluster: ParsableArguments {
         return error
     }
 
-    /// One line for each cluster, with the times and the keys that its archive has.
+    /// One line for each cluster, with the times that its archive has.
     static func summaries(of ids: [String], _ client: APIClient) -> [String] {
         let lines = ids.prefix(listLimit).map { id in
             let name = "cluster \(Format.id(id))"
@@ -87,15 +87,17 @@ struct SourceCluster: ParsableArguments {
         let name = "cluster \(Format.id(id))"
         guard let backup = list.backups.first else { return "\(name) has no backup" }
         let contents = """
-            last backup: \(Format.count(backup.key_count, "key")); total archive size: \
-            \(Format.bytes(archive.byte_count)); keyspace type: \(backup.keyspace ?? "slots")
+            total archive size: \(Format.bytes(archive.byte_count)); keyspace type: \
+            \(backup.keyspace ?? "slots")
             """
         guard let first = archive.windows.first, let last = archive.windows.last else {
             return """
                 \(name) can be restored only from backups, not to a point in time; the latest is \
-                from \(backup.started_at) (\(contents))
+                from \(backup.started_at) and has \(Format.count(backup.key_count, "key")) \
+                (\(contents))
                 """
         }
+        // The keys of the last backup say nothing about those at the end of the window.
         return """
             \(name) can be restored to times from \(first.start_at) to \(last.end_at) \
             (\(contents))

@@ -54,7 +54,7 @@ struct Backup: ParsableCommand {
                 valueName: "duration"))
         var stallTimeout = TimeSpan(.seconds(60))
 
-        @Flag(help: "Creates the backup even if some slots are unassigned.")
+        @Flag(help: "Creates the backup even if some slots are unassigned or closed.")
         var allowUnassigned = false
 
         @OptionGroup var keys: KeyFileOption
@@ -156,6 +156,14 @@ struct Backup: ParsableCommand {
                 throw CommandError(
                     "there is nothing to back up, because the cluster serves no slots",
                     hint: "check that --endpoints points to the right cluster")
+            }
+            if let closed = topology.closed_slots, !allowUnassigned {
+                throw CommandError(
+                    "the slots \(Format.slots(closed)) are closed, so their keys may be incomplete",
+                    hint: """
+                        'emberctl findings' shows how to restore them; add --allow-unassigned to \
+                        back up only the other slots
+                        """)
             }
             guard topology.unassigned_slots.isEmpty || allowUnassigned else {
                 throw CommandError(
@@ -296,7 +304,7 @@ struct BackupSummary: Encodable {
             lines.append(
                 """
                 \("warning:", .yellow) the backup does not contain the slots \
-                \(Format.slots(unassigned_slots)), which had no owner when it was created
+                \(Format.slots(unassigned_slots)), which were closed or had no owner
                 """)
         }
         try output.print(self) { lines }

@@ -39,8 +39,8 @@ struct KeyCollector {
         self.keyspace = keyspace
         self.parallel = parallel
         self.timeout = timeout
-        plan = BackupPlan(
-            slots: SlotSet.all.subtracting(SlotSet(documents: topology.unassigned_slots)))
+        let leftOut = topology.unassigned_slots + (topology.closed_slots ?? [])
+        plan = BackupPlan(slots: SlotSet.all.subtracting(SlotSet(documents: leftOut)))
     }
 
     /// - Returns: The parts, which are on the disk. Nothing is written after an error either.

@@ -83,9 +83,8 @@ extension KeyFileOption {
         guard !names.contains(BackupManifest.fileName) else {
             throw CommandError(
                 "\(path) contains RDB files, so it is an export or a backup in an outdated format",
-                hint: "use a directory that 'emberctl backup create' has written, or copy each RDB "
-                    + "file into the node's data directory and run "
-                    + "'emberctl import --merge --file NAME'"
+                hint: "use a directory that 'emberctl backup create' has written, or run "
+                    + "'emberctl import' with --file for each RDB file"
             )
         }
         let reason =

@@ -196,6 +196,8 @@ extension DryRunStepDocument {
             case .removeNode?: "remove \(name) from the cluster"
             case .assignSlots?: "assign \(ranges) to \(name)"
             case .unassignSlots?: "unassign \(ranges) from \(name)"
+            case .closeToClients?: "close \(ranges) to clients until the restore has succeeded"
+            case .reopenSlots?: "open \(ranges) to clients"
             case .moveSlots?: "move \(ranges) to \(name)"
             case .addReplica? where subject.hasPrefix("shard:"):
                 "add a spare to \(name) as a replica"
@@ -203,8 +205,11 @@ extension DryRunStepDocument {
             case .replicate?:
                 "make \(name) a replica\(primary_address.map { " of \($0)" } ?? "")"
             case .importKeys?: "import the keys of \(name)"
+            case .exportKeys?: "copy the keys to \(name), and keep them current"
+            case .closeToWrites?: "close this cluster to writes until the import has succeeded"
             case .failOver?: "fail over \(name)"
             case .transferLeadership?: "make \(name) the Raft leader"
+            case .recoverQuorum?: "make \(name), which has the newest state, the only voter"
             case .releaseReplica?: "make \(name) a spare"
             case .handOver?: "hand \(shard) over to \(name)"
             default: "\(Format.words(action)): \(name)"

@@ -22,6 +22,8 @@ struct OperationFollower {
     var timeout: Duration?
     /// Whether following ends when only the cut-over is missing.
     var stopsAtCutOver = true
+    /// Following also ends in this phase, in which the operation waits for this program.
+    var finalPhase: String?
 
     /// Returns the operation when it has ended, in whatever state, or waits for its cut-over.
     ///
@@ -68,19 +70,23 @@ struct OperationFollower {
                 ? "the \(operation.noun) was cancelled"
                 : "the \(operation.noun) has failed: \(detail)",
             details: operation.blockers.map(\.message).filter { !detail.contains($0) },
-            hint: operation.blockers.lazy.compactMap(\.hint).first
+            hint: operation.adviceOnClosedSlots.map { "the slots stay closed to writes; \($0)" }
+                ?? operation.blockers.lazy.compactMap(\.hint).first
                 ?? "'emberctl operation show \(operation.id)' shows the details")
     }
 
-    /// Follows an operation whose cut-over was asked for, and prints its result. An import that
-    /// cannot catch up goes back to following.
+    /// Follows an operation whose cut-over was asked for, and prints its result. An import or an
+    /// export that abandons its cut-over goes back to following, or to copying.
     func finishCutOver(_ operation: OperationDocument) throws {
-        let last = try follow(operation)
+        var follower = self
+        if operation.details is any CopyDetails { follower.finalPhase = "copying" }
+        let last = try follower.follow(operation)
         guard last.isRunning else { return try report(last) }
+        let option = last.needsStoppedWriters ? " --writers-stopped" : ""
         throw CommandError(
             "the cut-over was aborted",
             details: last.blockers.map(\.message),
-            hint: "try again with 'emberctl operation cutover \(last.id)'")
+            hint: "try again with 'emberctl operation cutover \(last.id)\(option)'")
     }
 
     private func poll(_ first: OperationDocument) throws -> OperationDocument {
@@ -91,7 +97,9 @@ struct OperationFollower {
         var shown: OperationProgress?
         var lastNote = ""
         var lastNoteTime = start
-        while operation.isRunning, !(stopsAtCutOver && operation.awaitsCutOver) {
+        while operation.isRunning, !(stopsAtCutOver && operation.awaitsCutOver),
+            operation.phase != finalPhase
+        {
             if let timeout, ContinuousClock.now - start >= timeout {
                 throw CommandError(
                     "the \(operation.noun) did not finish within \(Format.duration(timeout))",
@@ -108,7 +116,9 @@ struct OperationFollower {
                 lastNoteTime = .now
                 Terminal.note("progress: \(lastNote)")
             }
-            operation = try read(operation.id)
+            // A node that lags would show a cut-over as not asked for, which means abandoned.
+            let latest = try read(operation.id)
+            if !latest.awaitsCutOver || latest.revision >= first.revision { operation = latest }
         }
         return operation
     }

@@ -56,12 +56,7 @@ extension OperationDocument {
     ///
     /// - Parameter role: What a node that has joined is, or can become.
     func outcome(in topology: TopologyDocument? = nil, role: StyledText? = nil) -> [StyledText] {
-        if awaitsCutOver {
-            return [
-                "The \(noun) has copied the keys and is replicating new writes.",
-                "  Finish it:  emberctl operation cutover \(id)",
-            ]
-        }
+        if awaitsCutOver { return adviceBeforeCutOver }
         if isPaused {
             return ["The \(noun) is paused.", "  Resume it:  emberctl operation resume \(id)"]
         }

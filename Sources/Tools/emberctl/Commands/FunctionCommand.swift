@@ -74,7 +74,7 @@ struct FunctionCommand: ParsableCommand {
 
         func run() throws {
             let code = try TextFile.read(file)
-            let name = try name(in: code)
+            let name = try Self.name(in: code)
             let body = LibraryRequestDocument(code: code)
             var load = Change(try APIRequest("PUT", FunctionCommand.path(of: name), json: body))
             load.describe = { plan, _ in
@@ -89,7 +89,7 @@ struct FunctionCommand: ParsableCommand {
         }
 
         /// The node checks the rest of the first line.
-        private func name(in code: String) throws -> String {
+        static func name(in code: String) throws -> String {
             let words = code.prefix { !$0.isNewline }.split(whereSeparator: \.isWhitespace)
             let option = words.first { $0.lowercased().hasPrefix("name=") }
             let name = option.map { String($0.dropFirst(5).filter { $0 != "\"" && $0 != "'" }) }

@@ -1,16 +1,19 @@
 import APIDocuments
 import ArgumentParser
-import EmberCluster
-import Glibc
-import HostSystem
 
 struct ImportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "import", abstract: "(beta) Imports the keys of a running Redis or Valkey.",
+        commandName: "import",
+        abstract: "(beta) Imports the keys of a running Redis or Valkey, or of its RDB files.",
         discussion: """
             The import copies the keys, then replicates new writes. Until the cut-over, write only \
             to the source. The cut-over pauses writes on the source for ten minutes; switch your \
-            clients to this cluster during that time.
+            clients to this cluster during that time. If the source cannot be paused, you stop \
+            its writers before the cut-over.
+
+            With --file, emberctl checks local RDB files and uploads them, and there is no \
+            cut-over. Without --merge, the cluster refuses clients until the import has \
+            succeeded. If the upload is interrupted, run the same command again.
             """)
 
     @Argument(
@@ -21,9 +24,11 @@ struct ImportCommand: ParsableCommand {
     var source: String?
 
     @Option(
+        name: .customLong("file"),
         help: ArgumentHelp(
-            "The name of an RDB file to import from the node's data directory.", valueName: "name"))
-    var file: String?
+            "A local RDB file to import. For a Redis Cluster, repeat it for each shard.",
+            valueName: "file"), completion: .file(extensions: ["rdb"]))
+    var files: [String] = []
 
     @Option(help: "The ACL user name for authenticating to the source server.")
     var username: String?
@@ -59,15 +64,21 @@ struct ImportCommand: ParsableCommand {
     @Flag(help: "Allows an empty cluster with an eviction policy to evict keys that do not fit.")
     var allowEviction = false
     @Flag(help: "Skips data that this cluster does not support.") var partial = false
-    @Flag(help: "Finishes the import (cuts over) as soon as the keys are copied.")
-    var cutover = false
 
+    @Flag(
+        help: """
+            With --cutover: states that all clients that write to the source are stopped, so the \
+            source is not paused.
+            """)
+    var writersStopped = false
+
+    @OptionGroup var copy: CopyOptions
     @OptionGroup var change: ChangeOptions
     @OptionGroup var follow: FollowOptions
     @OptionGroup var options: GlobalOptions
 
     func validate() throws {
-        guard (source == nil) != (file == nil) else {
+        guard (source == nil) != files.isEmpty else {
             throw ValidationError("Specify either a source or --file.")
         }
         guard sentinel.isEmpty || source != nil else {
@@ -80,32 +91,46 @@ struct ImportCommand: ParsableCommand {
         guard passwordFile != "-" || sentinelPasswordFile != "-" else {
             throw ValidationError("Only one password can come from standard input.")
         }
-        guard !cutover || (file == nil && !follow.noWait) else {
-            throw ValidationError("--cutover cannot be combined with --file or --no-wait.")
+        if !files.isEmpty { try validateFileOptions() }
+        guard copy.cutover || !writersStopped else {
+            throw ValidationError("--writers-stopped requires --cutover.")
+        }
+        try copy.validate(with: follow)
+    }
+
+    private func validateFileOptions() throws {
+        guard !copy.cutover, !copy.verify else {
+            throw ValidationError("--cutover and --verify cannot be combined with --file.")
+        }
+        guard username == nil, passwordFile == nil, !tls else {
+            throw ValidationError(
+                "--username, --password-file and --tls cannot be combined with --file.")
+        }
+        guard !follow.noWait, follow.timeout == nil else {
+            throw ValidationError(
+                "--no-wait and --timeout cannot be combined with --file, because emberctl must "
+                    + "keep running to upload the files.")
         }
     }
 
     func run() throws {
         let client = try options.client()
-        try client.topology()
-        // Only one node has the file.
-        let starter = file == nil ? client : client.pinned(to: client.endpoint)
-        let reply = try plannedChange().apply(with: starter, change, output: options.output)
-        guard var operation = try reply?.decode(OperationDocument.self) else { return }
-        let follower = OperationFollower(
-            client: client, output: options.output, timeout: follow.timeout?.duration)
-        if !follow.noWait { operation = try follower.follow(operation) }
-        if operation.awaitsCutOver, !follow.noWait, try cutover || asksForCutOver(operation) {
-            var request = operation.action("cutover")
-            request.headers["X-Reason"] = change.reason
-            return try follower.finishCutOver(client.send(request).decode())
+        guard files.isEmpty else {
+            let upload = FileImport(
+                paths: files, merges: merge, isPartial: partial, allowsEviction: allowEviction)
+            return try upload.run(with: client, change, output: options.output)
         }
-        try follower.report(operation)
+        try client.topology()
+        let reply = try plannedChange().apply(with: client, change, output: options.output)
+        guard let operation = try reply?.decode(OperationDocument.self) else { return }
+        try copy.guide(
+            operation, writersStopped: writersStopped, with: client, change, follow,
+            output: options.output)
     }
 
     private func plannedChange() throws -> Change {
         var body = ImportRequestDocument(
-            source: source, file: file, username: username,
+            source: source, username: username,
             password: try passwordFile.map(TextFile.secret), merge: merge, partial: partial,
             tls: tls ? true : nil)
         body.allow_eviction = allowEviction ? true : nil
@@ -119,84 +144,44 @@ struct ImportCommand: ParsableCommand {
         // The dry run scans each source for some seconds.
         keyImport.request.timeout = .seconds(60)
         keyImport.describe = { plan, topology in
-            let steps = plan.steps.map { $0.line(in: topology) }
-            return cutover ? steps + [OperationDocument.importCutOverStep] : steps
+            let steps = plan.steps.map { $0.line(in: topology) } + (plan.import?.lines ?? [])
+            let cutover = CopyCutover(
+                isOfExport: false,
+                areWritersStopped: writersStopped || plan.import?.needsStoppedWriters == true,
+                verifies: copy.verify || plan.import?.feed == "none")
+            return copy.cutover ? steps + [cutover.step] : steps
+        }
+        keyImport.amend = { plan in
+            guard copy.cutover, !writersStopped, plan.import?.needsStoppedWriters == true else {
+                return
+            }
+            let message = """
+                the import cannot pause this source; omit --cutover, or stop all clients that \
+                write to the source and add --writers-stopped
+                """
+            plan.blockers.append(
+                BlockerDocument(
+                    code: BlockerCode.notReady.rawValue, subject: "cluster:-", message: message))
         }
         return keyImport
     }
-
-    private func asksForCutOver(_ operation: OperationDocument) throws -> Bool {
-        guard !change.yes, isatty(STDIN_FILENO) == 1 else { return false }
-        Terminal.note(
-            "The keys are copied, and import \(operation.id) is replicating new writes. Next:")
-        Terminal.note("  \(OperationDocument.importCutOverStep)")
-        return try Terminal.ask("Cut over now?")
-    }
 }
 
-extension ImportDocument: OperationText {
-    /// The keys of a restore come by an import of uploaded files.
-    func title(of operation: OperationDocument) -> String? {
-        operation.request?.import?.upload == nil ? nil : "import (restore)"
-    }
+extension ImportPreviewDocument {
+    /// Without a feed, nothing would show a write that slips through a gap in the pause.
+    var needsStoppedWriters: Bool { !is_pausable || feed == "none" }
 
-    func result(of operation: OperationDocument, in topology: TopologyDocument?) -> String? {
-        let hasSucceeded = operation.state == OperationState.succeeded.rawValue
-        let keys = Format.count(keys_copied, "key")
-        let request = operation.request?.import
-        if request?.merge == true, request?.upload?.keep_existing == true {
-            return hasSucceeded ? "created or kept \(keys)" : "created or kept at least \(keys)"
-        }
-        return hasSucceeded
-            ? "copied \(keys)" : "made at least \(Format.count(keys_copied, "write"))"
-    }
-
-    func describe(_ operation: OperationDocument, in progress: inout OperationProgress) {
-        progress.fraction = percent.map { $0 / 100 }
-        progress.details = [Format.count(keys_copied, "key")]
-        if let rate = keys_per_second { progress.details.append("\(Format.count(rate)) keys/s") }
-        progress.add(eta: eta_ms)
-    }
-
-    func awaitsCutOver(_ operation: OperationDocument) -> Bool {
-        operation.phase == "following" && operation.request?.import?.file == nil
-    }
-
-    func fields(of operation: OperationDocument, in topology: TopologyDocument) -> [Field] {
-        (left_out ?? []).map { ("Left out", "\($0)") }
-    }
-
-    func advice(after operation: OperationDocument) -> [StyledText] {
-        let lines: [StyledText] = (left_out ?? []).map { "  Left out: \($0)" }
-        return lines + operation.adviceAfterCutOver(now: NodeClock.wallMilliseconds())
-    }
-}
-
-extension OperationDocument {
-    /// Tells the operator how long the source of a successful import stays paused. Returns no lines
-    /// if the source was a file.
-    ///
-    /// Part of the pause may be over, because the result can be recorded or read much later.
-    ///
-    /// - Parameter now: In milliseconds since 1970.
-    func adviceAfterCutOver(now: Int64) -> [StyledText] {
-        guard let request = request?.import, request.source != nil || request.sentinel != nil,
-            let end = ended_at.flatMap(RFC3339.milliseconds)
-        else { return [] }
-        let expiry = end + ImportRequest.pauseAfterSuccess.wholeMilliseconds
-        let time = RFC3339.string(milliseconds: expiry)
-        guard now < expiry else {
-            return [
-                "The write pause on the source \("expired", .yellow) at \(time).",
-                "Any writes that the source has accepted since then are not in this cluster.",
-                "If no client has switched yet, delete the imported keys and import again.",
-            ]
-        }
-        let left = Format.duration(.milliseconds(expiry - now))
-        let servers = request.sentinel == nil ? "the source" : "the sentinels and then the source"
-        return [
-            "The write pause on the source expires in \(left), at \(time).",
-            "Before then, switch the clients to this cluster, and stop \(servers).",
-        ]
+    /// The method of the import, as steps of its plan.
+    fileprivate var lines: [StyledText] {
+        let following: StyledText =
+            switch feed {
+            case "replication": "follow new writes through the source's replication stream"
+            case "tracking": "follow new writes with CLIENT TRACKING; the source refuses PSYNC"
+            case "none": "copy the keys only once; the source refuses PSYNC and CLIENT TRACKING"
+            default: "follow new writes through \(Format.words(feed))"
+            }
+        guard needsStoppedWriters else { return [following] }
+        let cause = is_pausable ? "" : "; it refuses CLIENT PAUSE"
+        return [following, "wait until you have stopped all writers of the source\(cause)"]
     }
 }

@@ -197,21 +197,36 @@ struct OperationCommand: ParsableCommand {
 
     struct Cutover: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract:
-                "(beta) Finishes an import, or a slot migration started with --manual-cutover.")
+            abstract: """
+                (beta) Finishes an import, an export, or a slot migration started with \
+                --manual-cutover.
+                """)
 
         @OptionGroup var steering: Steering
+
+        @Flag(
+            help: """
+                For an import: states that all clients that write to the source are stopped, so \
+                the source is not paused.
+                """)
+        var writersStopped = false
+
+        @Flag(help: "For an import or an export: compares all values while the writers wait.")
+        var verify = false
+
         @OptionGroup var follow: FollowOptions
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()
             let operation = try steering.apply(client, options.output) { operation in
+                let cutover = CopyCutover(
+                    of: operation, areWritersStopped: writersStopped, verifies: verify)
                 let step: StyledText =
-                    operation.import == nil
-                    ? "switch the slots of \(operation.noun) \(operation.id) to their new owners"
-                    : OperationDocument.importCutOverStep
-                return (operation.action("cutover"), step)
+                    operation.details is any CopyDetails
+                    ? cutover.step
+                    : "switch the slots of \(operation.noun) \(operation.id) to their new owners"
+                return (try cutover.request(for: operation), step)
             }
             guard let operation else { return }
             let follower = OperationFollower(
@@ -237,14 +252,7 @@ struct OperationCommand: ParsableCommand {
 
         func run() throws {
             let client = try options.client()
-            var advice: [StyledText] = []
             let operation = try steering.apply(client, options.output) { operation in
-                if operation.import != nil, operation.phase == "cutting_over" {
-                    advice = [
-                        "Check that the source accepts writes. If not, send it CLIENT UNPAUSE,",
-                        "unless an earlier import from the same Redis has succeeded.",
-                    ]
-                }
                 var request = operation.action("cancel")
                 // Cancelling an import takes over 20 seconds if its node is frozen.
                 request.timeout = .seconds(30)
@@ -266,7 +274,14 @@ struct OperationCommand: ParsableCommand {
                 client: client, output: options.output, stopsAtCutOver: false)
             let ended = try follower.follow(operation)
             guard ended.state == "cancelled" else { return try follower.report(ended) }
-            try options.output.print(ended) { ["The \(ended.noun) is cancelled."] + advice }
+            var lines: [StyledText] = ["The \(ended.noun) is cancelled."]
+            for blocker in ended.blockers {
+                lines.append("\("warning:", .yellow) \(blocker.message)")
+            }
+            if let advice = ended.adviceOnClosedSlots {
+                lines.append("The slots stay closed to writes; \(advice).")
+            }
+            try options.output.print(ended) { lines }
         }
     }
 
@@ -291,9 +306,6 @@ struct OperationCommand: ParsableCommand {
 }
 
 extension OperationDocument {
-    static let importCutOverStep: StyledText =
-        "cut over: pause writes on the source for ten minutes, and copy the remaining changes"
-
     /// Such a request does the same however often it is sent. So it needs no idempotency key.
     func action(_ action: String, in collection: String = "operations") -> APIRequest {
         var request = APIRequest("POST", "/v1/\(collection)/\(id)/\(action)")

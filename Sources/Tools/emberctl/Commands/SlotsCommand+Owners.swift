@@ -166,6 +166,36 @@ extension SlotsCommand {
             try Change(request).changeOwners(with: client, change, output: options.output)
         }
     }
+
+    struct Open: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "(beta) Opens slots that an operation has left closed to clients.",
+            discussion: """
+                After a restore or an import that has not succeeded, keys may be missing in these \
+                slots. To get the keys first, run 'emberctl restore' with --close-slots instead, \
+                or import again. After an export, no key is missing.
+                """)
+
+        @Argument(
+            help: "Slots and slot ranges, or database numbers; by default all that are closed.",
+            transform: SlotSet.parse)
+        var ranges: SlotSet?
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            var request = APIRequest("DELETE", "/v1/slots/closures")
+            request.query["slots"] = ranges?.ranges.map(\.description).joined(separator: ",")
+            var opening = Change(request)
+            opening.whenEmpty = "Nothing to do: the slots are open."
+            let output = options.output
+            guard let reply = try opening.apply(with: options.client(), change, output: output)
+            else { return }
+            let result: ChangeResultDocument = try reply.decode()
+            try output.print(result) { ["The slots are open."] }
+        }
+    }
 }
 
 extension Change {

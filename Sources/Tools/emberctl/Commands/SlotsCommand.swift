@@ -5,7 +5,7 @@ import EmberCluster
 struct SlotsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "slots", abstract: "Shows slots, and moves them between shards.",
-        subcommands: [List.self, Top.self, Move.self, Assign.self, Unassign.self])
+        subcommands: [List.self, Top.self, Move.self, Assign.self, Unassign.self, Open.self])
 
     struct Move: ParsableCommand {
         static let configuration = CommandConfiguration(

@@ -7,7 +7,10 @@ import RDBFormat
 import WireCodec
 
 /// The verified files of a backup, as the one run of bytes that an import takes.
-final class BackupUpload {
+final class BackupUpload: Upload {
+    static let noun = "restore"
+    static let activity = "restoring"
+
     private(set) var document: UploadDocument
     /// The backup, for people.
     let summary: String
@@ -148,30 +151,6 @@ final class BackupUpload {
             start += byteCount
         }
         preconditionFailure("offset \(offset) of an upload with \(start) bytes")
-    }
-}
-
-/// The memory that the keys of each slot will take, in bytes.
-private struct SlotMemory {
-    private(set) var byteCounts = [UInt64](repeating: 0, count: HashSlot.count)
-    /// Of the keys without an expiry time.
-    private(set) var persistentByteCounts = [UInt64](repeating: 0, count: HashSlot.count)
-    private(set) var hasDamagedValue = false
-    private var values = ValueCheck()
-    private var all = StoreFootprint()
-    private var persistent = StoreFootprint()
-
-    mutating func add(_ key: ImportedKey) {
-        guard let value = values.storedByteCount(of: key) else {
-            hasDamagedValue = true
-            return
-        }
-        let slot = key.slot
-        let isString = key.payload?.first == RDBType.string.rawValue
-        let size = StoreFootprint.byteCount(name: key.name.count, value: value, isString: isString)
-        byteCounts[slot.index] += UInt64(size + all.addKey(to: slot))
-        guard key.expiry == 0 else { return }
-        persistentByteCounts[slot.index] += UInt64(size + persistent.addKey(to: slot))
     }
 }
 

@@ -6,6 +6,15 @@ import KeyArchive
 
 extension RestoredPart: ExpressibleByArgument {}
 
+extension Database {
+    @Sendable static func parse(_ text: String) throws -> Database {
+        guard let number = Int(text), number < 1_024, let database = Database(number) else {
+            throw ValidationError("the database must be a number from 0 to 1023")
+        }
+        return database
+    }
+}
+
 struct Restore: ParsableCommand {
     enum Conflict: String, CaseIterable, ExpressibleByArgument {
         case keep, replace
@@ -40,16 +49,11 @@ struct Restore: ParsableCommand {
         help: ArgumentHelp(
             """
             Restores only this database. When restoring numbered databases into a sharded \
-            cluster, it selects the source database; when restoring a sharded backup into \
-            numbered databases, the target. In both cases the default is 0.
+            cluster, it selects the source database, and is required. When restoring a sharded \
+            backup into numbered databases, it selects the target, and defaults to 0.
             """,
             valueName: "number"),
-        transform: {
-            guard let number = Int($0), number < 1_024, let database = Database(number) else {
-                throw ValidationError("the database must be a number from 0 to 1023")
-            }
-            return database
-        })
+        transform: Database.parse)
     var database: Database?
 
     @Option(
@@ -80,6 +84,13 @@ struct Restore: ParsableCommand {
 
     @Flag(help: "Allows an empty cluster with an eviction policy to evict keys that do not fit.")
     var allowEviction = false
+
+    @Flag(
+        help: """
+            Closes the restored slots to clients until the restore has succeeded. Also takes over \
+            slots that an earlier operation has left closed.
+            """)
+    var closeSlots = false
 
     @OptionGroup var keys: KeyFileOption
     @OptionGroup(title: "From the archive") var archive: ArchiveRestore
@@ -118,6 +129,7 @@ struct Restore: ParsableCommand {
         policy.database = database
         if let onConflict { policy.onConflict = onConflict == .keep ? .keep : .replace }
         policy.allowsEviction = allowEviction
+        policy.closesSlots = closeSlots
         policy.added = additions
         policy.skipped = RestoredPart.allCases.filter { skip.contains($0) }
         return policy
@@ -128,6 +140,13 @@ struct Restore: ParsableCommand {
 
     func run() throws {
         guard let directory else { return try archive.run(policy, change, options) }
+        if let operation = try load(directory) { try report(operation) }
+    }
+
+    /// Plans the restore of a directory, asks, and uploads the keys.
+    ///
+    /// - Returns: The import when it has ended; nil after a dry run.
+    func load(_ directory: String) throws -> OperationDocument? {
         let backup = try keys.backup(in: directory)
         let client = try options.client()
         // A wrong address or token shows before the files are read.
@@ -143,6 +162,7 @@ struct Restore: ParsableCommand {
         let parts = policy.parts(by: mapping, isForeign: isForeign, isEmpty: try isEmpty(client))
         var request = ImportRequestDocument(upload: upload.document, merge: merges)
         request.upload?.keep_existing = onConflict != .replace
+        request.upload?.close_slots = closeSlots ? true : nil
         request.allow_eviction = allowEviction ? true : nil
         var plan = try RestorePlan(request, client: client)
         if parts.contains(.users) {
@@ -154,14 +174,14 @@ struct Restore: ParsableCommand {
         if parts.contains(.functions) { try plan.addFunctions(of: backup.manifest) }
         try plan.addKeys(upload)
         plan.noteKept(beside: parts)
-        guard try plan.review(change, options.output) else { return }
+        guard try plan.review(change, options.output) else { return nil }
         let sender = UploadSender(
             upload: upload, start: try plan.apply(reason: change.reason), client: client)
         let operation = try sender.send()
         if operation.state == OperationState.succeeded.rawValue {
             try checkKeyCounts(against: upload.tally, with: client)
         }
-        try report(operation)
+        return operation
     }
 
     /// Without `--on-conflict`, the node refuses the restore if a silent primary has keys.
@@ -211,9 +231,10 @@ struct Restore: ParsableCommand {
             """
         let settings: ClusterConfigDocument? = try? client.get("/v1/cluster/config")
         let evicts = (settings?.parameters?["maxmemory-policy"] ?? "noeviction") != "noeviction"
-        // A cluster that takes a merge has clients, which may delete keys. A cache evicts some.
-        guard !merges, !evicts, !allowEviction else {
-            let cause = merges ? "" : "; the missing keys were evicted to stay below maxmemory"
+        // Clients may have deleted keys since the slots have opened. A cache evicts some.
+        let hasClients = merges || closeSlots
+        guard !hasClients, !evicts, !allowEviction else {
+            let cause = hasClients ? "" : "; the missing keys were evicted to stay below maxmemory"
             return Terminal.note("\("warning:", .yellow) \(message)\(cause)")
         }
         throw CommandError(
@@ -224,7 +245,7 @@ struct Restore: ParsableCommand {
                 """)
     }
 
-    private func report(_ operation: OperationDocument) throws {
+    func report(_ operation: OperationDocument) throws {
         let keys = operation.import
         let expired = keys?.keys_expired ?? 0
         let time = Format.duration(from: operation.created_at, to: operation.ended_at)
@@ -240,7 +261,8 @@ struct Restore: ParsableCommand {
         throw CommandError(
             operation.error.map { "the restore has failed: \($0.detail)" }
                 ?? "the restore was cancelled",
-            hint: "the cluster may be missing keys; fix the cause, and run the same command again")
+            hint: (closeSlots ? "the slots stay closed" : "the cluster may be missing keys")
+                + "; fix the cause, and run the same command again")
     }
 }
 

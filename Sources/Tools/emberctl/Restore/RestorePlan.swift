@@ -89,6 +89,7 @@ struct RestorePlan {
                 own.blockers[index].override = "skip_settings"
             }
         }
+        lines += Self.closingLines(of: own, in: topology)
         lines.append("load \(upload.summary)")
         let mapping = upload.mapping
         warnings += mapping.warnings(about: upload.usedSlots)
@@ -98,7 +99,7 @@ struct RestorePlan {
         if let database = mapping.database {
             lines.append("  \(mapping.source == .slots ? "into" : "of") database \(database)")
         }
-        for step in own.steps where mapping.target == .slots {
+        for step in own.steps where mapping.target == .slots && !step.closesSlots {
             let shard = topology.name(ofSubject: step.subject)
             lines.append("  slots \(Format.slots(step.slots)) into \(shard)")
         }
@@ -113,6 +114,12 @@ struct RestorePlan {
 
     mutating func noteKept(beside parts: [RestoredPart]) {
         lines += Self.keptLines(beside: parts.map(\.rawValue))
+    }
+
+    /// Says which slots the restore closes to clients.
+    static func closingLines(of plan: DryRunDocument, in topology: TopologyDocument) -> [StyledText]
+    {
+        plan.steps.filter(\.closesSlots).map { $0.line(in: topology) }
     }
 
     /// Says which parts of the backup a restore leaves out.
@@ -171,4 +178,8 @@ struct RestorePlan {
         start.headers["X-Reason"] = reason
         return start
     }
+}
+
+extension DryRunStepDocument {
+    var closesSlots: Bool { action == Action.closeToClients.rawValue }
 }

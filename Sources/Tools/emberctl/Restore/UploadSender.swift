@@ -2,6 +2,18 @@ import APIDocuments
 import Glibc
 import KeyArchive
 
+/// RDB files, as the one run of bytes that an import takes.
+protocol Upload {
+    /// What messages call the work, such as "restore".
+    static var noun: String { get }
+    /// The label of the progress bar, such as "restoring".
+    static var activity: String { get }
+    var document: UploadDocument { get }
+
+    /// The body of the request that sends the piece at this offset.
+    func piece(at start: Int) throws -> [UInt8]
+}
+
 /// Starts the import of an upload, and sends the pieces that it asks for until it has ended.
 ///
 /// The node says which byte it wants next. So this also goes on with the import of an interrupted
@@ -14,17 +26,19 @@ struct UploadSender {
     /// The cluster notices a dead node much sooner than this.
     private static let silenceLimit = Duration.seconds(45)
     private static let pollInterval = Duration.milliseconds(50)
-    private static let unfinishedHint = "the restore is unfinished; run the same command again"
 
-    let upload: BackupUpload
+    let upload: any Upload
     let start: APIRequest
     let client: APIClient
+
+    private var noun: String { type(of: upload).noun }
+    private var unfinishedHint: String { "the \(noun) is unfinished; run the same command again" }
 
     /// Returns the last import when it has ended, in whatever state.
     func send() throws -> OperationDocument {
         var operation = try attempt()
         for _ in 1..<Self.startLimit where operation.error?.retryable == true {
-            Terminal.note("The import was interrupted. Restarting the restore.")
+            Terminal.note("The import was interrupted. Restarting the \(noun).")
             operation = try attempt()
         }
         return operation
@@ -39,17 +53,17 @@ struct UploadSender {
             if error.status == .interrupted {
                 Terminal.note(
                     """
-                    The restore is unfinished. The cluster waits one minute for the upload to \
+                    The \(noun) is unfinished. The cluster waits one minute for the upload to \
                     resume.
                     """)
                 Terminal.note("  Finish it:  run the same command again, now or later")
                 Terminal.note("  Cancel it:  emberctl operation cancel \(operation.id)")
             } else {
-                error.hint = Self.unfinishedHint
+                error.hint = unfinishedHint
             }
             throw error
         } catch let error as ArchiveError {
-            throw CommandError("\(error)", hint: Self.unfinishedHint)
+            throw CommandError("\(error)", hint: unfinishedHint)
         }
     }
 
@@ -57,7 +71,7 @@ struct UploadSender {
     {
         var operation = first
         var receiver = try Receiver(of: operation, behind: endpoint, client: client)
-        var progress = UploadProgress(of: upload.document.byte_count)
+        var progress = UploadProgress(of: upload)
         while operation.isRunning {
             progress.show(operation)
             guard progress.stallTime < Self.stallLimit else {
@@ -141,13 +155,17 @@ private struct Receiver {
 /// Shows how far an upload is: as a bar, or as a line now and then for a log.
 private struct UploadProgress {
     private let total: Int
+    private let label: String
     private var bar = ProgressBar()
     private var offset = 0
     private var keyCount = 0
     private var changedAt = ContinuousClock.now
     private var notedAt = ContinuousClock.now
 
-    init(of total: Int) { self.total = total }
+    init(of upload: any Upload) {
+        total = upload.document.byte_count
+        label = type(of: upload).activity
+    }
 
     var stallTime: Duration { changedAt.duration(to: .now) }
 
@@ -163,11 +181,11 @@ private struct UploadProgress {
             keyCount = report.keys_copied
         }
         let progress = OperationProgress(
-            label: "restoring", fraction: operation.progress.fraction,
+            label: label, fraction: operation.progress.fraction,
             details: [Format.count(keyCount, "key")]
                 + operation.blockers.prefix(1).map { "waiting: \($0.message)" })
         if offset < total, stallTime < .seconds(2) {
-            bar.show("restoring", bytes: offset, of: total)
+            bar.show(label, bytes: offset, of: total)
         } else {
             bar.show(progress.label, fraction: progress.fraction, details: progress.details)
         }

@@ -126,8 +126,8 @@ enum Remedy {
             return read(RebalanceRequestDocument.self).map {
                 "rebalance --by \($0.strategy ?? "slots")"
             }
-        case ("GET", "operations", ""):
-            return "operation show \(id)"
+        case ("GET", "operations", ""), ("POST", "operations", "cancel"):
+            return "operation \(method == "GET" ? "show" : "cancel") \(id)"
         case ("DELETE", "cluster", let finding) where id == "findings":
             return "findings dismiss \(finding)"
         case ("POST", "restores", ""):
@@ -137,6 +137,10 @@ enum Remedy {
             let conflicts = restore.on_conflict.map { " --on-conflict \($0)" } ?? ""
             return "restore --at \(time)\(conflicts)"
                 + (restore.database.map { " --database \($0)" } ?? "")
+        case ("POST", "shard_recoveries", ""):
+            return read(ShardRecoveryRequestDocument.self).map {
+                "recover shard " + $0.shard_ids.map(short).joined(separator: " ")
+            }
         case ("GET", "raft", ""):
             return "raft status"
         case ("GET", "shards", "replication"):

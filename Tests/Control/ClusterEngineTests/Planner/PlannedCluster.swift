@@ -236,7 +236,7 @@ struct PlannedCluster {
         for shard in state.shards where !shard.replicas.isEmpty { synchronize(shard.id) }
         for job in state.jobs where job.status == .running {
             switch job.kind {
-            case .plan, .maintenance, .archive: continue
+            case .plan, .maintenance, .shardRecovery, .archive: continue
             case .failover(let request) where status == .succeeded:
                 if let successor = request.successor {
                     failOver(request.shard, to: successor, .requested)

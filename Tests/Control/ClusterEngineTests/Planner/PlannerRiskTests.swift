@@ -118,6 +118,23 @@ import Testing
         #expect(cluster.plan.steps.map(\.isReady) == [true])
     }
 
+    @Test func `the autopilot only adds replicas while a lost shard is recovered`() throws {
+        var cluster = cluster("ab ba ab", spares: "b")
+        for node in [2, 3] { cluster.kill(node) }
+        cluster.wait(seconds: 60)
+        var part = ShardRecoveryRequest.Part(of: cluster.shard(of: 2).id, after: 0, at: 0)
+        part.nodes = cluster.state.members(of: part.shard)
+        part.slots = cluster.state.lostSlots(of: part.shard)
+        part.receivers = [.init(cluster.shard(of: 0).id, of: part.slots)]
+        cluster.start(.shardRecovery(ShardRecoveryRequest([part], from: .upload)))
+        let id = try #require(cluster.state.shardRecoveries.first).id
+        cluster.apply(.releaseSlots(part.shard, upTo: .max))
+        cluster.apply(.steerShardRecovery(id, .assign))
+        #expect(Set(cluster.plan.steps.map(\.isReady)) == [false])
+        cluster.apply(.endJob(id, .cancelled, at: 0))
+        #expect(cluster.plan.steps.map(\.isReady).contains(true))
+    }
+
     @Test func `a repair does not wait for redis-cli`() {
         var cluster = cluster("ab ba", spares: "b")
         cluster.kill(1)

@@ -31,7 +31,7 @@ extension Exchanges {
                 "listOperationSlots", 200, .get("/v1/operations/\(job)/slots"), setUp: migrate),
             Exchange("listOperationSlots", 404, .get("/v1/operations/\(job)/slots")),
             Exchange(
-                "cutOverOperation", 202, .post("/v1/operations/\(job)/cutover", ""),
+                "cutOverOperation", 202, .post("/v1/operations/\(job)/cutover", "{}"),
                 setUp: migrate),
         ]
 
@@ -110,16 +110,18 @@ extension Exchanges {
             ("listNodes", "nodes"), ("listSlots", "slots"), ("listOperations", "operations"),
             ("listFailovers", "failovers"),
             ("listMigrations", "migrations"), ("listImports", "imports"), ("listDrains", "drains"),
+            ("listExports", "exports"),
             ("listRebalances", "rebalances"),
         ].map { Exchange($0.0, 404, .get("/v1/\($0.1)?shard_id=eeee")) }
         + [Exchange("listShards", 404, .get("/v1/shards?node_id=eeee"))]
 
     /// The replies to reads of the one operation that `setUp` has started.
     static func readsOfJob(
-        _ name: String, _ path: String, _ setUp: @escaping @Sendable (StubCluster) -> Void
+        _ name: String, _ path: String, list: String? = nil,
+        _ setUp: @escaping @Sendable (StubCluster) -> Void
     ) -> [Exchange] {
         let reads = [("getOperation", "/v1/operations/\(job)"), ("get\(name)", "\(path)/\(job)")]
-        return [Exchange("list\(name)s", 200, .get(path + "?state=running"), setUp: setUp)]
+        return [Exchange(list ?? "list\(name)s", 200, .get(path + "?state=running"), setUp: setUp)]
             + reads.flatMap { get, one in
                 [
                     Exchange(get, 200, .get(one), setUp: setUp),

@@ -53,7 +53,8 @@ enum Exchanges {
         + starts("addNode", "/v1/nodes", joinBody)
         + starts("bootstrapCluster", "/v1/cluster/bootstrap", manifest)
         + failovers + automation + migrations + imports + keyOperations + restores + setAside
-        + clients + audit + tagged + spec + maintenances + archive
+        + closures + clients + audit + tagged + spec + maintenances + quorumRecoveries + archive
+        + shardRecoveries + exports
 
     /// The replies that every operation with a job has.
     private static func starts(

@@ -65,6 +65,7 @@ struct Provocation {
         case .copiesOnOneHost: return (addHost(), false)
         case .specBlocked: cluster.apply(.automate(.specify(ClusterSpec(replicasPerShard: 1))))
         case .stepsAdvised: adviseRelease()
+        case .slotsClosed: return (Exchanges.closeSlots(cluster), false)
         case .restoreUnfinished: return (cancelUpload(), false)
         case .archiveDiverged, .archiveUnavailable, .archiveBehind, .archiveDamaged,
             .archiveMaintenanceFailed, .backupFailed, .backupOverdue:

@@ -20,6 +20,8 @@ final class StubArchive: Sendable {
         var lags = false
         /// The answer to a probe and to a preview.
         var failure: ClusterError?
+        /// A preview times out after these slots.
+        var previewedSlots = SlotSet.all
         var memory = NodeMemory(byteCount: 1_000, limit: NodeMemory.Limit())
     }
 
@@ -198,14 +200,14 @@ final class StubArchive: Sendable {
         else { return nil }
         let (script, time) = state.withLock { ($0.script, $0.time) }
         let failure = script.failure.map(ArchiveAnswer.failed)
+        let counted = view.state.slots.slots(of: shard).intersection(script.previewedSlots)
         let answer: NodeAnswer? =
             switch question {
             case .memory: .memory(script.memory)
             case .archive(.pause): .archive(.done)
             case .archive(.mark): .archive(.cut(Self.cut(of: shard, in: view.state, at: time + 1)))
             case .archive(.probe): .archive(failure ?? .done)
-            case .archive(.preview):
-                .archive(failure ?? .counts(view.state.slots.slots(of: shard), Self.counts))
+            case .archive(.preview): .archive(failure ?? .counts(counted, Self.counts))
             default: nil
             }
         return answer.map { ServiceReply.answer($0.wireBytes) }

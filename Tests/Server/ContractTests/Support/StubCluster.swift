@@ -105,7 +105,6 @@ final class StubCluster: ControlPlane {
             return .leads(target ?? Self.nodeIDs[1], term: Term(3))
         case .withdrawJoin:
             return apply(.unseal(nonce: 1))
-        case .shareImport, .findImport: return .importAccess(nil)
         case .awaitApplied: return .lagging([Self.nodeIDs[3]])
         case .surveyLevels:
             return .levels(
@@ -142,8 +141,26 @@ final class StubCluster: ControlPlane {
                 return .forwarded(script.silence)
             }
             return .forwarded(.answered(try await peer.answer(request).get()))
+        case .recover(let step): return .survivor(take(step))
         case .meet: throw .unsupported("the stub knows no other node")
         }
+    }
+
+    /// This node is one of three voters, and the only one that answers.
+    private func take(_ step: RecoveryStep) -> SurvivorReport {
+        var report = SurvivorReport(
+            of: RaftID(1), last: Self.entry(6),
+            configuration: RaftConfiguration(voters: [1, 2, 3].map { RaftID($0) }),
+            nodes: Self.nodeIDs)
+        report.isPromiseDurable = true
+        switch step {
+        case .survey: break
+        case .promise(let attempt): report.promise = attempt
+        case .force(_, let command):
+            state.withLock { $0.changeCount += 1 }
+            apply(command)
+        }
+        return report
     }
 
     // MARK: What tests do to it

@@ -9,6 +9,8 @@ final class StubUploads: KeyImports {
 
     /// What each primary answers to `INFO`; nil if none answers.
     let info = Mutex<String?>("")
+    /// What the dry run of an export finds; nil for an empty target.
+    let target = Mutex<ExportSurvey?>(nil)
 
     var bytes: [UInt8] { received.withLock { $0 } }
 
@@ -23,11 +25,7 @@ final class StubUploads: KeyImports {
         return progress
     }
 
-    func begin(
-        _ job: JobID, _ request: ImportRequest, _ credentials: ImportCredentials,
-        reportingTo service: ClusterService
-    ) {}
-    func resume(_ job: JobID, _ request: ImportRequest, reportingTo service: ClusterService) {}
+    func begin(_: Job, _: ImportCredentials, reportingTo _: ClusterService) {}
     func fence(_ routes: ImportRoutes) async {}
     func survey(
         _ request: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
@@ -41,6 +39,14 @@ final class StubUploads: KeyImports {
             }
         }
         return survey
+    }
+    func survey(
+        _ request: ExportRequest, _: ImportCredentials, _: ImportRoutes, in _: ClusterState,
+        countsKeys _: Bool
+    ) async -> ExportSurvey {
+        var empty = ExportSurvey()
+        empty.targets = [request.target]
+        return target.withLock { $0 } ?? empty
     }
     func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget {
         try await NoImports().connect(by: delivery)

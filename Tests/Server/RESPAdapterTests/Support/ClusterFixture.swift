@@ -30,6 +30,7 @@ struct ClusterFixture {
     var zones: [NodeID: String] = [:]
     var tombstones: [NodeID] = []
     var jobs: [Job] = []
+    var closures: [SlotClosure] = []
     var seal: ClusterSeal?
     var topologyHash: UInt64 = 0
     var parameters: [String: String] = [:]
@@ -93,6 +94,7 @@ struct ClusterFixture {
             id: ClusterID(high: 1, middle: 2, low: 3), revision: revision, nodes: records,
             shards: shards, slots: map, quarantine: [],
             tombstones: tombstones.map { Tombstone(id: $0, revision: 5) }, jobs: jobs, seal: seal)
+        state.closures = OrderedTable(closures)
         state.settings.parameters = parameters
         state.settings.keyspace = keyspace
         if let leaseLength { state.settings.leaseLength = leaseLength }

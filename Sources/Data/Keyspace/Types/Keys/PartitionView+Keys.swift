@@ -61,7 +61,8 @@ extension PartitionView {
         _ call: KeyspaceCall, unit: TimeUnit, isAbsolute: Bool = false,
         into reply: inout ReplyWriter
     ) {
-        guard let entry = peek(call, 1).entry else { return reply.integer(-2) }
+        let lookup = call.tracker.isExport ? locate(call, 1, isRead: true) : peek(call, 1)
+        guard let entry = lookup.entry else { return reply.integer(-2) }
         guard let when = expiry(of: entry) else { return reply.integer(-1) }
         let (left, overflow) = when.subtractingReportingOverflow(isAbsolute ? 0 : call.time)
         let milliseconds = overflow ? Int64.max : max(left, 0)

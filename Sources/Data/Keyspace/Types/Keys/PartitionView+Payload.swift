@@ -43,7 +43,8 @@ private struct RestoreOptions {
 
 extension PartitionView {
     mutating func dump(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let entry = find(call, 1).entry else { return reply.null() }
+        let lookup = call.tracker.isExport ? locate(call, 1, isRead: true) : find(call, 1)
+        guard let entry = lookup.entry else { return reply.null() }
         ValuePayload.dump(entry).withUnsafeBytes { reply.bulk($0) }
     }
 
@@ -119,6 +120,13 @@ extension PartitionView {
                     """
                     ERR the payload contains a value of the module type \(name), which this server \
                     does not support
+                    """)
+        case .unreadableType(let type):
+            reply.error(
+                text:
+                    """
+                    ERR the payload contains a value of type \(type.name), which this server \
+                    cannot read; \(type.advice)
                     """)
         case .unsupportedType(let type):
             reply.error(

@@ -62,8 +62,9 @@ enum ClusterMetrics {
             summary.health)
         page.family(
             "ember_cluster_slots", .gauge,
-            "Number of slots, by the health of the primary that owns them.")
-        page.sample(["state": "served"], summary.slotsServed)
+            "Number of slots, by whether they are served, or why they may not be.")
+        page.sample(["state": "served"], summary.slotsServed - summary.slotsClosed)
+        page.sample(["state": "closed"], summary.slotsClosed)
         page.sample(["state": "suspect"], summary.slotsSuspect)
         page.sample(["state": "dead"], summary.slotsDead)
         page.sample(["state": "unassigned"], HashSlot.count - summary.slotsAssigned)

@@ -142,6 +142,8 @@ extension CommandDocs {
         acl|whoami : 6.0 : Returns the user of this connection.
         bgrewriteaof : 1.0 : Starts a background rewrite of the append-only log.
         bgsave [SCHEDULE] : 1.0 : Starts writing this node's keys to an RDB file.
+        changedkeys position : 7.4 : Lists the keys that have changed on this primary, for an \
+        export.
         command : 2.8.13 : Describes all commands.
         command|count : 2.8.13 : Counts the commands.
         command|docs [command...] : 7.0 : Explains commands and their arguments.

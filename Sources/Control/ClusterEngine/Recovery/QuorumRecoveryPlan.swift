@@ -1,0 +1,101 @@
+@_spi(Mutants) package import EmberCluster
+import RaftConsensus
+
+/// Says whether a quorum may be recovered, and by which node (DESIGN D40). It is a pure function of
+/// the members' reports. Dry runs and real requests both use it.
+package enum QuorumRecoveryPlan: Equatable, Sendable {
+    /// The survivor with the newest log becomes the only voter.
+    case recover(by: NodeID)
+    /// The same, as soon as no survivor remembers a leader.
+    case waitForLeaderSilence(then: NodeID)
+    /// An earlier request for the same nodes has recovered the quorum.
+    case done(Job)
+    case refuse([Blocker])
+
+    /// - Parameters:
+    ///   - state: Of the node that has asked.
+    ///   - reports: Of all members that have answered, also of those that are named as lost.
+    package init(
+        for request: QuorumRecoveryRequest, in state: ClusterState,
+        reports: [NodeID: SurvivorReport]
+    ) {
+        let cluster = "cluster:\(state.id)"
+        let candidates = reports.keys.sorted().filter { reports[$0]?.member != nil }
+        var chosen = candidates.max { reports[$0]!.isOlder(than: reports[$1]!) }
+        if Mutant.olderSurvivorChosen.isPlanted { chosen = candidates.first }
+        guard let chosen, let newest = reports[chosen] else {
+            let message = "no running node has a Raft log; start a node whose disk is intact"
+            self = .refuse([Blocker(code: .noCandidate, subject: cluster, message: message)])
+            return
+        }
+        let hasQuorum = newest.configuration.hasQuorum(of: reports.values.compactMap(\.member))
+        // Only a recovery releases the nodes that have promised one. So an interrupted recovery
+        // must be able to finish, even if the lost voters have returned meanwhile.
+        var isInterrupted = reports.values.contains { $0.promise != nil }
+        if Mutant.livingQuorumOverruled.isPlanted { isInterrupted = true }
+        if hasQuorum, !isInterrupted {
+            let message = "most voters are running, so the cluster can elect a leader by itself"
+            self =
+                state.lastRecovery(for: request).map(Self.done)
+                ?? .refuse([Blocker(code: .hasQuorum, subject: cluster, message: message)])
+            return
+        }
+        let members = Set(newest.nodes + state.nodes.map(\.id)).sorted()
+        let blockers = members.compactMap {
+            state.blocker(
+                for: $0, isNamed: request.lostNodes.contains($0), answers: reports[$0] != nil)
+        }
+        if !blockers.isEmpty {
+            self = .refuse(blockers)
+        } else if !hasQuorum, reports.values.contains(where: \.hearsLeader) {
+            self = .waitForLeaderSilence(then: chosen)
+        } else {
+            self = .recover(by: chosen)
+        }
+    }
+}
+
+extension SurvivorReport {
+    /// The order of Raft's elections (section 5.4.1). The newest log has every entry that a
+    /// survivor knows to be committed.
+    fileprivate func isOlder(than other: SurvivorReport) -> Bool {
+        (last.term, last.index) < (other.last.term, other.last.index)
+    }
+}
+
+extension RaftConfiguration {
+    fileprivate func hasQuorum(of members: [RaftID]) -> Bool {
+        func isMajority(of voters: [RaftID]) -> Bool {
+            voters.count(where: members.contains) * 2 > voters.count
+        }
+        return isMajority(of: voters) && (!isJoint || isMajority(of: outgoingVoters))
+    }
+}
+
+extension ClusterState {
+    /// Nil unless the latest recovery of a quorum was for the same nodes.
+    fileprivate func lastRecovery(for request: QuorumRecoveryRequest) -> Job? {
+        let last = jobs.last { if case .quorumRecovery = $0.kind { true } else { false } }
+        return last?.kind == .quorumRecovery(request) ? last : nil
+    }
+
+    /// A silent node that still runs could elect another leader with the lost ones. So the operator
+    /// must answer for each silent node, and for no other.
+    fileprivate func blocker(for node: NodeID, isNamed: Bool, answers: Bool) -> Blocker? {
+        guard isNamed == answers else { return nil }
+        if Mutant.silentSurvivorIgnored.isPlanted, !answers { return nil }
+        let name = "node \(node.short)" + (nodes[node].map { " at \($0.address.resp)" } ?? "")
+        if answers {
+            return Blocker(
+                code: .nodeRunning, subject: "node:\(node)",
+                message: "\(name) is named as lost, but it is running; leave it out, or stop it")
+        }
+        let advice =
+            nodes[node] == nil
+            ? "this node does not know it yet, so send the request to another survivor"
+            : "start it, or make sure that it is stopped and name it as lost"
+        return Blocker(
+            code: .nodeNotNamed, subject: "node:\(node)",
+            message: "\(name) does not respond; \(advice)")
+    }
+}

@@ -1,0 +1,316 @@
+// A cutover stops the writers of the source, and drains the copy. It has up to three rounds:
+//
+//     catchUp      The writers wait, and the copy is drained. A foreign source is paused for ten
+//                  seconds at a time, so a cutover that ends here frees them by itself.
+//     comparison   Only on request, or if the operator has stopped the writers.
+//     last         The writers are stopped for good, and the copy is drained again.
+//
+// Only the last drain counts. It begins after every server has confirmed its pause, so a lapse of
+// an earlier pause does no harm. `CLIENT UNPAUSE` is never sent, because it would also end the
+// pause that protects another import.
+
+import EmberCluster
+
+struct Cutover {
+    /// How the writers of the source are stopped.
+    enum Method {
+        /// By `CLIENT PAUSE` on all servers of a foreign source.
+        case pause
+        /// The operator says that they have stopped.
+        case statement
+        /// An export closes this cluster's slots to writes.
+        case closure
+    }
+
+    enum Round { case catchUp, comparison, last }
+
+    enum Step {
+        /// The round begins at that time, if nothing is in the way.
+        case waiting(until: Instant)
+        /// Waits for the log, and for a former call to pause.
+        case preparing
+        /// Sentinels replace a paused primary with any replica that is not paused. So the replicas
+        /// come first.
+        case pausingReplicas, pausingPrimaries
+        /// Compares the keys that the feeds name, until that time.
+        case watching(until: Instant)
+        /// Waits for reports from that time or later, which say where the feeds end.
+        case polling(since: Instant)
+        case draining
+        /// Waits for reports from that time or later, which must show the same servers.
+        case checking(since: Instant)
+        /// Sends no more keys, because clients may use the target as soon as the job has succeeded.
+        case awaitingLastWrites
+        case recording
+    }
+
+    let method: Method
+    let verifies: Bool
+    var round: Round
+    var step = Step.waiting(until: .zero)
+    /// When it is abandoned.
+    var deadline: Instant
+    /// Since when the present round has been obstructed.
+    var blockedSince: Instant?
+    /// The process of each server that has confirmed the pause of this round.
+    var paused: [ImportAddress: String] = [:]
+    var wasPaused = false
+    /// When the short pause must be renewed.
+    var renewalDueAt = Instant.distantFuture
+    /// When the writers were stopped for good, in milliseconds since 1970; nil before.
+    var stoppedAt: Int64?
+    var comparedKeyCount = 0
+
+    /// Whether the present round stops the writers in a way that does not end by itself.
+    var isFinal: Bool { round == .last || method == .closure }
+
+    var forbidsWrites: Bool {
+        switch step {
+        case .awaitingLastWrites, .recording: true
+        default: false
+        }
+    }
+}
+
+extension CopyControl {
+    private static let shortPause = Duration.seconds(10)
+    private static let renewalInterval = Duration.seconds(2)
+    /// A node pauses the source only if a quorum has confirmed so recently that its job runs.
+    private static let confirmationAge = Duration.seconds(3)
+    /// Writers wait no longer for the target to take their last changes.
+    private static let timeLimit = Duration.seconds(60)
+    /// A round waits so long for servers that are failing over.
+    private static let blockerLimit = Duration.seconds(10)
+    private static let roundRetryInterval = Duration.milliseconds(200)
+    /// Writers that the operator has stopped must stay quiet for so long.
+    private static let quietTime = Duration.seconds(2)
+
+    func beginCutover(_ session: ImportSession) {
+        let record = record
+        let method: Cutover.Method =
+            importRequest == nil ? .closure : record.cutover.areWritersStopped ? .statement : .pause
+        let verifies = record.cutover.verifies || record.abilities?.feed == ChangeFeedKind.none
+        cutover = Cutover(
+            method: method, verifies: verifies,
+            round: method == .closure && !verifies ? .last : .catchUp,
+            deadline: now.instant.advanced(by: Self.timeLimit))
+        advanceCutover(session)
+    }
+
+    func advanceCutover(_ session: ImportSession) {
+        guard let step = cutover?.step else { return }
+        watchComparison(session)
+        guard let deadline = cutover?.deadline else { return }
+        guard now.instant < deadline else {
+            let behind = "\(session.progress.waitingKeyCount) keys are not copied yet"
+            let trouble = hasFreshLog ? session.progress.trouble ?? behind : "there is no quorum"
+            return abandon("timed out after one minute: \(trouble)")
+        }
+        switch step {
+        case .waiting(let time) where time <= now.instant: beginRound(session)
+        case .preparing where entries.isEmpty: stopWriters(session)
+        case .watching(let time) where time <= now.instant: pollAgain(Cutover.Step.polling)
+        case .polling(let time) where session.polledAt >= time:
+            if let blocker = drainBlocker(in: session) { return retry(blocker) }
+            session.drain()
+            cutover?.step = .draining
+        case .draining where !session.isDraining:
+            retry("a server has failed, restarted or closed its connection")
+        case .draining where session.isDrained && areLibrariesWritten:
+            pollAgain(Cutover.Step.checking)
+        case .checking(let time) where session.polledAt >= time:
+            if let blocker = drainBlocker(in: session) { return retry(blocker) }
+            if session.isDrained { finishRound(session) } else { cutover?.step = .draining }
+        case .awaitingLastWrites where !session.isDrained: cutover?.step = .draining
+        case .awaitingLastWrites where !session.isWriting:
+            succeed(at: cutover?.stoppedAt ?? now.unixMilliseconds)
+            cutover?.step = .recording
+        case .recording where !session.isDrained || job?.copyPhase != .finishing:
+            abandon("a server or a connection has failed before the success was recorded")
+        // The log may still take the first proposal, so the copy must not write again.
+        case .recording where entries.isEmpty:
+            succeed(at: cutover?.stoppedAt ?? now.unixMilliseconds)
+        default: break
+        }
+        renewPause(session)
+    }
+
+    // MARK: Rounds
+
+    private func beginRound(_ session: ImportSession) {
+        guard let cutover else { return }
+        if let blocker = session.cutOverBlocker(isPaused: cutover.wasPaused) {
+            return retry(blocker)
+        }
+        guard !session.isBehind else {
+            return retry("the copy is too far behind; cut over when keys_behind is low")
+        }
+        // The log must know of a long pause before it begins, so that any node can report it.
+        if cutover.isFinal, job?.copyPhase != .finishing { enter(.finishing) }
+        self.cutover?.step = .preparing
+    }
+
+    private func stopWriters(_ session: ImportSession) {
+        guard let cutover else { return }
+        guard !cutover.isFinal || job?.copyPhase == .finishing else {
+            return abandon("the cluster has not recorded it")
+        }
+        switch cutover.method {
+        case .closure:
+            guard let closure = state.closures[id] else {
+                return abandon("another operation has closed slots")
+            }
+            guard closure.isInForce else { return }
+        case .statement: break
+        case .pause: guard !isPausing, hasFreshLog else { return }
+        }
+        if cutover.round == .last { self.cutover?.stoppedAt = now.unixMilliseconds }
+        guard cutover.method == .pause else { return pollAgain(Cutover.Step.polling) }
+        self.cutover?.paused = [:]
+        self.cutover?.step = .pausingReplicas
+        pause(session.topology?.candidates ?? [])
+    }
+
+    private func pollAgain(_ step: (Instant) -> Cutover.Step) {
+        poll.hurry()
+        cutover?.step = step(now.instant)
+    }
+
+    /// Why a drain would not show that the target has everything; nil if it would.
+    private func drainBlocker(in session: ImportSession) -> String? {
+        guard let cutover else { return nil }
+        if let blocker = session.cutOverBlocker(isPaused: cutover.wasPaused) { return blocker }
+        guard cutover.method == .pause, let topology = session.topology else { return nil }
+        for address in session.sourceAddresses + topology.candidates {
+            guard let report = topology.report(of: address) else {
+                return Self.silentReplica(address)
+            }
+            guard cutover.paused[address] == report.runID else {
+                return "\(address) has joined or restarted since writes were paused"
+            }
+        }
+        return nil
+    }
+
+    private static func silentReplica(_ address: ImportAddress) -> String {
+        """
+        the replica \(address) is not responding, and could be promoted; make it reachable from \
+        this node, or stop it and wait until it is marked as down
+        """
+    }
+
+    private func finishRound(_ session: ImportSession) {
+        guard let cutover else { return }
+        self.cutover?.blockedSince = nil
+        switch cutover.round {
+        case .catchUp where cutover.verifies || cutover.method == .statement:
+            session.beginComparison(ofAllKeys: cutover.verifies)
+            let time = cutover.method == .statement ? Self.quietTime : .zero
+            self.cutover?.round = .comparison
+            self.cutover?.step = .watching(until: now.instant.advanced(by: time))
+        case .comparison where session.comparisonSoFar?.differenceCount != 0:
+            abandonComparison(session)
+        case .catchUp, .comparison:
+            if cutover.verifies, let result = session.comparisonSoFar { commit(.compared(result)) }
+            session.endComparison()
+            self.cutover?.round = .last
+            self.cutover?.step = .waiting(until: now.instant)
+        case .last: self.cutover?.step = .awaitingLastWrites
+        }
+    }
+
+    /// The round begins again. The writers are not kept waiting meanwhile.
+    private func retry(_ reason: String) {
+        guard let cutover else { return }
+        let since = cutover.blockedSince ?? now.instant
+        guard since.duration(to: now.instant) < Self.blockerLimit else { return abandon(reason) }
+        session?.endComparison()
+        session?.endDrain()
+        self.cutover?.blockedSince = since
+        self.cutover?.renewalDueAt = .distantFuture
+        if cutover.round == .comparison { self.cutover?.round = .catchUp }
+        self.cutover?.step = .waiting(until: now.instant.advanced(by: Self.roundRetryInterval))
+    }
+
+    /// The copy follows the source again, and an export opens the slots.
+    private func abandon(_ reason: String) {
+        guard cutover.take() != nil else { return }
+        withdrawSuccess()
+        session?.endComparison()
+        session?.endDrain()
+        actions.append(.abandonCutover(reason: reason))
+        enter(.following, blocker: "the cutover failed: \(reason)")
+    }
+
+    // MARK: The pause
+
+    private var hasFreshLog: Bool {
+        confirmedAt.map { $0.duration(to: now.instant) < Self.confirmationAge } ?? false
+    }
+
+    private func pause(_ addresses: [ImportAddress]) {
+        isPausing = true
+        let time = cutover?.round == .last ? ImportRequest.finalPause : Self.shortPause
+        if cutover?.round == .last { longPauseEnd = now.instant.advanced(by: time) }
+        actions.append(.call(.pause(addresses, time)))
+    }
+
+    func takePause(_ result: Result<[SourceReport], ImportError>) {
+        guard let step = cutover?.step, let session else { return }
+        switch (step, result) {
+        case (.pausingReplicas, .failure(.notReached(let address, _))):
+            retry(Self.silentReplica(address))
+        case (.pausingReplicas, .failure(let error)), (.pausingPrimaries, .failure(let error)):
+            retry("\(error)")
+        case (.pausingReplicas, .success(let reports)):
+            for report in reports { cutover?.paused[report.address] = report.runID }
+            cutover?.step = .pausingPrimaries
+            pause(session.sourceAddresses)
+        case (.pausingPrimaries, .success(let reports)):
+            for report in reports { cutover?.paused[report.address] = report.runID }
+            cutover?.wasPaused = true
+            cutover?.renewalDueAt = now.instant.advanced(by: Self.renewalInterval)
+            pollAgain(Cutover.Step.polling)
+        // The result of a renewal does not matter.
+        default: break
+        }
+    }
+
+    private func renewPause(_ session: ImportSession) {
+        guard let cutover, cutover.round != .last, cutover.renewalDueAt <= now.instant, !isPausing,
+            hasFreshLog
+        else { return }
+        self.cutover?.renewalDueAt = now.instant.advanced(by: Self.renewalInterval)
+        pause((session.topology?.candidates ?? []) + session.sourceAddresses)
+    }
+
+    // MARK: The comparison
+
+    /// A comparison of all keys may take any time, as long as it advances.
+    private func watchComparison(_ session: ImportSession) {
+        guard let cutover, let result = session.comparisonSoFar else { return }
+        guard cutover.verifies else {
+            if result.differenceCount > 0 { abandonComparison(session) }
+            return
+        }
+        guard session.isListing, result.keyCount != cutover.comparedKeyCount else { return }
+        self.cutover?.comparedKeyCount = result.keyCount
+        self.cutover?.deadline = now.instant.advanced(by: Self.timeLimit)
+    }
+
+    private func abandonComparison(_ session: ImportSession) {
+        guard cutover?.verifies == true, let result = session.comparisonSoFar else {
+            return abandon(
+                """
+                keys have changed on the source although its writers should have stopped; stop \
+                them all, and cut over again
+                """)
+        }
+        commit(.compared(result))
+        abandon(
+            """
+            \(result.differenceCount) keys differed between the two sides, and were copied again; \
+            check that nobody writes to either side, and cut over again
+            """)
+    }
+}

@@ -1,0 +1,143 @@
+// The feed of an export. It asks a primary of this cluster for the keys that its replication
+// backlog names after a position. The primary keeps no state for the feed, and never waits for it.
+//
+//     CHANGEDKEYS position      `-` for the first request
+//
+// The reply is a list:
+//
+//     origin       the same for as long as the shard has not begun again without its keys
+//     position     for the next request
+//     state        0: more changes follow; 1: none do; 2: the backlog lacks the earlier position
+//     slots        ranges such as `0-5,9`, whose keys were all removed
+//     databases    the numbers of those that were flushed
+//     keys         for each database with changes: its number, and a list of names
+
+import DequeModule
+import EmberCluster
+import RDBFormat
+
+/// Names the changed keys of one shard of this cluster. It continues across failovers.
+final class BacklogFeed: ChangeFeed {
+    private enum State: Int64 { case hasMore, isAtEnd, isLost }
+
+    private let shard: ShardID
+    private var replies = ReplyReader()
+    private var events = Deque<FeedEvent>()
+    private var awaitsLogin = false
+    /// When the request was sent that has no reply yet.
+    private var askedAt: Instant?
+    private var origin: String?
+    private var position = "-"
+    /// Whether a drain waits for a request that has not been sent yet.
+    private var needsRequest = false
+    private var isAtEnd = false
+
+    private(set) var isLive = false
+    private(set) var byteCount = 0
+    var databaseCount: Int?
+    var hasCopied: Bool { true }
+    var isDrained: Bool { isLive && isAtEnd && events.isEmpty }
+
+    init(of shard: ShardID) { self.shard = shard }
+
+    // MARK: Requests
+
+    func greeting(_ credentials: SourceCredentials?, at now: Instant) -> [UInt8] {
+        awaitsLogin = credentials != nil
+        return (credentials?.request ?? []) + ask(at: now)
+    }
+
+    func heartbeat(at now: Instant) -> [UInt8] { isLive && askedAt == nil ? ask(at: now) : [] }
+
+    func drain(to report: SourceReport?, at now: Instant) -> [UInt8] {
+        isAtEnd = false
+        needsRequest = true
+        return heartbeat(at: now)
+    }
+
+    private func ask(at now: Instant) -> [UInt8] {
+        askedAt = now
+        needsRequest = false
+        return request("CHANGEDKEYS", position)
+    }
+
+    /// The events stay, because the position is already behind them.
+    func disconnect() {
+        replies = ReplyReader()
+        askedAt = nil
+        isLive = false
+        isAtEnd = false
+    }
+
+    /// The log names the primaries of this cluster, so an export has no reports of them.
+    func follows(_ report: SourceReport) -> Bool { true }
+
+    // MARK: Replies
+
+    func receive(_ bytes: [UInt8]) {
+        byteCount += bytes.count
+        replies.append(bytes)
+    }
+
+    func next(at now: Instant, isLarge: (KeyName) -> Bool) throws(ImportError) -> FeedEvent? {
+        while events.isEmpty, let reply = try replies.next() {
+            // The node may be no primary any more. The log will name its successor.
+            if let text = reply.errorText { throw .busy(String(text.prefix { $0 != " " })) }
+            if exchange(&awaitsLogin, with: false) { continue }
+            guard let sentAt = askedAt.take() else { throw .protocolBroken }
+            let state = try take(reply)
+            if state != .hasMore { events.append(.caughtUp(sentAt)) }
+            if state == .hasMore || needsRequest {
+                events.append(.hasMore)
+            } else {
+                isAtEnd = true
+            }
+        }
+        return events.popFirst()
+    }
+
+    private func take(_ reply: Reply) throws(ImportError) -> State {
+        guard case .list(let parts) = reply, parts.count == 6, let origin = parts[0].text,
+            let position = parts[1].text, case .integer(let code) = parts[2],
+            let state = State(rawValue: code), let ranges = parts[3].text,
+            case .list(let replaced) = parts[4], case .list(let groups) = parts[5]
+        else { throw .protocolBroken }
+        guard origin == self.origin ?? origin else {
+            throw .keysLost("shard \(shard.short) has restarted empty")
+        }
+        self.origin = origin
+        self.position = position
+        isLive = true
+        if state == .isLost { events.append(.began) }
+        var slots = SlotSet()
+        for text in ranges.split(separator: ",") {
+            guard let range = SlotRange(text) else { throw .protocolBroken }
+            slots.insert(range)
+        }
+        if !slots.isEmpty { events.append(.emptied(slots)) }
+        try take(replaced: replaced)
+        for group in groups { try take(group: group) }
+        return state
+    }
+
+    private func take(replaced numbers: [Reply]) throws(ImportError) {
+        var databases: [Database] = []
+        for reply in numbers {
+            guard case .integer(let number) = reply, let database = Database(Int(number)) else {
+                throw .protocolBroken
+            }
+            if number < databaseCount ?? 1 { databases.append(database) }
+        }
+        guard !databases.isEmpty else { return }
+        events.append(databaseCount == nil ? .emptied(.all) : .replaced(databases, areEmpty: false))
+    }
+
+    private func take(group: Reply) throws(ImportError) {
+        guard case .list(let parts) = group, parts.count == 2, case .integer(let number) = parts[0],
+            let database = Database(Int(number)), let names = parts[1].strings
+        else { throw .protocolBroken }
+        guard number < databaseCount ?? 1 else { throw .cannotHold(.database(Int(number))) }
+        events.append(
+            .changed(names.map { KeyName($0, in: databaseCount == nil ? nil : database) }))
+    }
+}

@@ -1,0 +1,208 @@
+// The feed of a source that refuses `PSYNC`: `CLIENT TRACKING ON BCAST`, in RESP3.
+//
+// Tracking does not see everything. The feed makes up for that as follows:
+//
+//     the database of a key      each key is named in every database that has had keys
+//     SWAPDB                     `INFO` counts its calls
+//     function libraries         they are read on each connection, and for each drain
+//     consumer groups            the session reads all streams again for each drain
+
+import DequeModule
+import EmberCluster
+package import RDBFormat
+
+/// Names changed keys by the invalidation messages that a server sends for client-side caches.
+final class TrackingFeed: ChangeFeed {
+    private enum Request {
+        case login, setup, libraries
+        case info(sentAt: Instant)
+        /// A server sends its messages at the end of a turn of its event loop. So a reply can
+        /// overtake those of the same turn, but not those of an earlier one.
+        case firstPing, secondPing
+    }
+
+    private let address: ImportAddress
+    /// False for a source that refuses tracking too. The feed then names no key.
+    private let isTracking: Bool
+    private var replies = ReplyReader()
+    private var asked = Deque<Request>()
+    private var events = Deque<FeedEvent>()
+    private var infoDueAt = Instant.zero
+    /// The first report on the latest connection.
+    private var server: SourceReport?
+    /// The numbers of the databases that have had keys, on either side.
+    private var usedDatabases: [Int] = []
+    private var libraries: [UInt8]?
+    /// Drains that were asked for, and whose second `PING` has no reply yet.
+    private var openDrainCount = 0
+    private var hasDrained = false
+
+    private(set) var isLive = false
+    private(set) var byteCount = 0
+    var databaseCount: Int?
+    var hasCopied: Bool { true }
+    var isDrained: Bool { hasDrained && openDrainCount == 0 && events.isEmpty }
+
+    private static let infoInterval = Duration.seconds(1)
+
+    init(of address: ImportAddress, isTracking: Bool) {
+        self.address = address
+        self.isTracking = isTracking
+    }
+
+    /// The databases that are copied, and that have had keys.
+    var databases: [Database?] {
+        guard let databaseCount else { return [nil] }
+        // A shard of a Redis Cluster may be empty, and get keys that another feed names.
+        guard databaseCount > 1 else { return [.zero] }
+        return usedDatabases.filter { $0 < databaseCount }.map { Database($0) }
+    }
+
+    /// Keys are named in this database from now on.
+    ///
+    /// - Returns: Whether that is new. The caller must then scan the database.
+    func noteUse(of number: Int) -> Bool {
+        guard !usedDatabases.contains(number) else { return false }
+        usedDatabases.append(number)
+        return true
+    }
+
+    // MARK: Requests
+
+    func greeting(_ credentials: SourceCredentials?, at now: Instant) -> [UInt8] {
+        var bytes = credentials?.request ?? []
+        if credentials != nil { asked.append(.login) }
+        if isTracking {
+            asked += [.setup, .setup]
+            bytes += request("HELLO", "3") + request("CLIENT", "TRACKING", "ON", "BCAST")
+        }
+        return bytes + askForInfo(at: now) + askForLibraries()
+    }
+
+    func heartbeat(at now: Instant) -> [UInt8] {
+        isLive && asked.isEmpty && infoDueAt <= now ? askForInfo(at: now) : []
+    }
+
+    func drain(to report: SourceReport?, at now: Instant) -> [UInt8] {
+        guard isLive else { return [] }
+        openDrainCount += 1
+        defer { asked.append(.firstPing) }
+        return askForInfo(at: now) + askForLibraries() + request("PING")
+    }
+
+    private func askForInfo(at now: Instant) -> [UInt8] {
+        infoDueAt = now.advanced(by: Self.infoInterval)
+        asked.append(.info(sentAt: now))
+        return request("INFO", "all")
+    }
+
+    private func askForLibraries() -> [UInt8] {
+        asked.append(.libraries)
+        return request("FUNCTION", "DUMP")
+    }
+
+    func disconnect() {
+        replies = ReplyReader()
+        asked = []
+        events.removeAll { if case .ask = $0 { true } else { false } }
+        isLive = false
+        openDrainCount = 0
+        hasDrained = false
+    }
+
+    func follows(_ report: SourceReport) -> Bool { report.runID == server?.runID }
+
+    // MARK: Replies
+
+    func receive(_ bytes: [UInt8]) {
+        byteCount += bytes.count
+        replies.append(bytes)
+    }
+
+    func next(at now: Instant, isLarge: (KeyName) -> Bool) throws(ImportError) -> FeedEvent? {
+        while events.isEmpty, let reply = try replies.next() {
+            if case .list(let parts) = reply, parts.count == 2, parts[0].text == "invalidate" {
+                invalidate(parts[1].strings)
+            } else if let request = asked.popFirst() {
+                try take(reply, to: request)
+            } else {
+                throw reply.error ?? .protocolBroken
+            }
+        }
+        return events.popFirst()
+    }
+
+    /// - Parameter names: Nil after a flush.
+    private func invalidate(_ names: [[UInt8]]?) {
+        guard isLive else { return }
+        guard let names else { return events.append(.changedAll("the source was flushed")) }
+        for database in databases {
+            events.append(.changed(names.map { KeyName($0, in: database) }))
+        }
+    }
+
+    private func take(_ reply: Reply, to request: Request) throws(ImportError) {
+        switch (request, reply) {
+        case (.login, .error(let text)): throw ImportError(text, isOfLogin: true)
+        // Redis 6.2 and some services have no functions.
+        case (.libraries, .error(let text)) where text.lowercased().hasPrefix("err unknown"): break
+        case (.libraries, .error(let text)) where text.hasPrefix("NOPERM"):
+            events.append(.leftOut(.unreadableFunctions))
+        case (_, .error(let text)): throw ImportError(text)
+        case (.login, _), (.setup, _): break
+        case (.libraries, .bulk(let payload?)): take(libraries: payload)
+        case (.libraries, _): throw .protocolBroken
+        case (.info(let sentAt), _):
+            try take(SourceReport(of: address, info: reply.text ?? ""))
+            events.append(.caughtUp(sentAt))
+        case (.firstPing, _):
+            asked.append(.secondPing)
+            events.append(.ask(KeyImport.request("PING")))
+        case (.secondPing, _):
+            openDrainCount -= 1
+            hasDrained = true
+        }
+    }
+
+    private func take(_ report: SourceReport) throws(ImportError) {
+        guard report.isPrimary else { throw .busy("\(address) has become a replica") }
+        if let server, !isLive, server.runID != report.runID || report.runID.isEmpty {
+            return events.append(.changedAll("the source has restarted or failed over"))
+        }
+        if let server, isLive, server.swapCount != report.swapCount {
+            return events.append(.changedAll("the databases of the source were swapped"))
+        }
+        for (number, _) in report.databases where noteUse(of: number) {
+            if number >= databaseCount ?? 1 {
+                events.append(.leftOut(LeftOut(.database(number))))
+            } else if isLive, databaseCount != nil, let database = Database(number) {
+                events.append(.appeared(database))
+            }
+        }
+        guard !isLive else { return }
+        if server == nil { events.append(.keyCount(report.keyCount(for: databaseCount))) }
+        server = report
+        isLive = true
+        events.append(.began)
+    }
+
+    private func take(libraries payload: [UInt8]) {
+        guard payload != libraries else { return }
+        libraries = payload
+        do throws(FunctionPayload.Fault) {
+            let codes = try payload.withUnsafeBufferPointer { bytes throws(FunctionPayload.Fault) in
+                try FunctionPayload.sources(in: UnsafeRawBufferPointer(bytes))
+            }
+            events.append(.libraries(.load(codes, deletingOthers: true)))
+        } catch {
+            events.append(.leftOut(LeftOut(.functions(error.rawValue))))
+        }
+    }
+}
+
+extension LeftOut {
+    /// A source without a snapshot refuses the only command that shows its function libraries.
+    package static var unreadableFunctions: LeftOut {
+        LeftOut(.functions("the source refuses FUNCTION DUMP, so any that it has are unknown"))
+    }
+}

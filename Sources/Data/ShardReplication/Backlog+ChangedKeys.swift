@@ -1,0 +1,91 @@
+// The answer to `CHANGEDKEYS`: the keys that the stream has changed behind a position (DESIGN D41).
+//
+// It runs on the thread of the client, and keeps nothing between two requests. It takes the lock of
+// the backlog once for each block, and parses without it.
+
+import EmberCluster
+package import Keyspace
+
+/// Identifies the stream in a primary's backlog.
+struct LedStream: Hashable, Sendable {
+    let histories: HistoryChain
+    /// How often this store has stopped logging its effects. Its offset stands still meanwhile, so
+    /// only this number shows that a position has missed writes.
+    let gapCount: Int
+}
+
+/// A position as the client has it: numbers with hyphens between them.
+private struct ChangePosition {
+    let history: History
+    let gapCount: Int
+    let cursor: ChangeCursor
+
+    var text: String {
+        let counts = [
+            gapCount, cursor.bytesLeft, (cursor.database?.index ?? -1) + 1, cursor.argumentsLeft,
+            cursor.keys.next, cursor.keys.last, cursor.keys.step,
+        ]
+        let numbers =
+            [history.since, history.boot.rawValue, cursor.offset] + counts.map(UInt64.init)
+        return numbers.map(String.init).joined(separator: "-")
+    }
+
+    /// Whether the stream up to here is a part of that one.
+    func isPart(of stream: LedStream) -> Bool {
+        guard history != stream.histories.current else { return gapCount == stream.gapCount }
+        return stream.histories.commonEnd(with: history).map { cursor.offset <= $0 } ?? false
+    }
+}
+
+extension ChangePosition {
+    init(_ cursor: ChangeCursor, of stream: LedStream) {
+        self.init(history: stream.histories.current, gapCount: stream.gapCount, cursor: cursor)
+    }
+
+    init?(_ text: String, in shard: ShardID) {
+        let numbers = text.split(separator: "-", maxSplits: 10).compactMap { UInt64($0) }
+        let counts = numbers.dropFirst(3).compactMap { Int(exactly: $0) }
+        guard numbers.count == 10, counts.count == 7 else { return nil }
+        history = History(shard: shard, since: numbers[0], boot: Boot(rawValue: numbers[1]))
+        gapCount = counts[0]
+        cursor = ChangeCursor(
+            offset: numbers[2], bytesLeft: counts[1], database: Database(counts[2] - 1),
+            argumentsLeft: counts[3], keys: .init(next: counts[4], last: counts[5], step: counts[6])
+        )
+    }
+}
+
+extension BacklogAccess {
+    /// Names the keys that have changed behind a position of an earlier result. Any other text
+    /// gives ``ChangedKeys/State/isLost``.
+    ///
+    /// - Returns: Nil unless the store is a primary's, and keeps its effects in the backlog.
+    package func changedKeys(after position: String) -> ChangedKeys? {
+        changedKeys(after: position, budget: ChangeReader.Budget())
+    }
+
+    func changedKeys(after text: String, budget: ChangeReader.Budget) -> ChangedKeys? {
+        // A write appends its effects before it releases its partition. So this end is behind every
+        // write that anybody has seen.
+        let (led, end) = withBacklog { ($0.led, $0.end) }
+        guard let stream = led else { return nil }
+        var changes = ChangedKeys()
+        var cursor = ChangeCursor(offset: end)
+        if let position = ChangePosition(text, in: stream.histories.current.shard),
+            position.isPart(of: stream)
+        {
+            var reader = ChangeReader(at: position.cursor, budget: budget) { offset in
+                // A store that follows another one by now has other bytes at these offsets.
+                self.withBacklog { $0.led == stream ? $0.read(from: offset) : nil }
+            }
+            if (try? reader.read(upTo: end)) != nil {
+                cursor = reader.cursor
+                changes = reader.changes
+                changes.state = cursor.offset == end ? .isAtEnd : .hasMore
+            }
+        }
+        changes.origin = stream.histories.oldest.replicationID
+        changes.position = ChangePosition(cursor, of: stream).text
+        return changes
+    }
+}

@@ -1,0 +1,264 @@
+// Finds the keys that the units of a backlog change (see EffectSink.swift for their layout).
+//
+// One unit can have a million keys, or a value of hundreds of megabytes, and it can lie in many
+// blocks. `EffectReader` needs a whole unit in one piece. This reader skips values by their length,
+// and can stop before any argument. Its cursor has all that it needs to continue.
+
+import EmberCluster
+import Keyspace
+
+/// A place in a stream: before a unit, a command, or an argument.
+struct ChangeCursor: Hashable {
+    /// Which arguments of a command are keys that it may change. An argument is identified by the
+    /// number of arguments from it to the end of the command, so the last one is 1.
+    struct Keys: Hashable {
+        /// 0 if no key follows.
+        var next = 0
+        var last = 0
+        /// 0 for `SORT`, whose key follows the word `STORE`.
+        var step = 1
+    }
+
+    var offset: UInt64
+    /// Bytes from ``offset`` to the end of the unit; 0 between units.
+    var bytesLeft = 0
+    /// Of the unit's next commands; nil in the keyspace `slots`.
+    var database: Database?
+    /// 0 between commands.
+    var argumentsLeft = 0
+    var keys = Keys()
+}
+
+/// Reads the changes behind a cursor. The cursor comes from a client, so nothing in it is trusted.
+struct ChangeReader {
+    /// The backlog does not have the bytes at the cursor, or they are not what the cursor says.
+    struct Lost: Error {}
+
+    /// The work of one reply.
+    struct Budget {
+        /// Units, commands and arguments. A `SET` takes four, and these take about a millisecond.
+        var steps = 16_384
+        /// The last name may pass this limit.
+        var nameBytes = 256 << 10
+    }
+
+    /// What a command does as an effect.
+    private enum Rule {
+        /// A negative `last` counts from the end.
+        case keys(first: Int, last: Int, step: Int)
+        case sort
+        case flushAll
+        case flushDatabase
+    }
+
+    /// By the index of the command; nil for a command that propagates other commands, or none.
+    private static let rules = CommandTable.standard.all.map(rule(of:))
+    /// No command has a longer name.
+    private static let wordByteLimit = 32
+
+    private(set) var cursor: ChangeCursor
+    private(set) var changes = ChangedKeys()
+    private var budget: Budget
+    private let slice: (UInt64) -> BacklogSlice?
+    /// The bytes from ``windowStart`` on. `owner` keeps them allocated.
+    private var window = UnsafeRawBufferPointer(start: nil, count: 0)
+    private var windowStart: UInt64 = 0
+    private var owner: BacklogSlice?
+    /// The last bytes that were copied.
+    private var word: [UInt8] = []
+
+    /// - Parameter slice: Returns the bytes from an offset on, or nil if they are gone.
+    init(at cursor: ChangeCursor, budget: Budget, slice: @escaping (UInt64) -> BacklogSlice?) {
+        self.cursor = cursor
+        self.budget = budget
+        self.slice = slice
+    }
+
+    /// Reads until the budget is spent, or up to `end`, which is the end of a unit.
+    mutating func read(upTo end: UInt64) throws(Lost) {
+        guard cursor.offset <= end, cursor.bytesLeft <= end - cursor.offset else { throw Lost() }
+        while cursor.offset < end, budget.steps > 0, budget.nameBytes > 0 {
+            budget.steps -= 1
+            if cursor.argumentsLeft > 0 {
+                try readArgument()
+            } else if cursor.bytesLeft > 0 {
+                try readCommand()
+            } else {
+                try readHead(before: end)
+            }
+        }
+    }
+
+    // MARK: Effects
+
+    private mutating func readHead(before end: UInt64) throws(Lost) {
+        guard end - cursor.offset >= EffectHead.byteCount else { throw Lost() }
+        cursor.bytesLeft = EffectHead.byteCount
+        try copy(EffectHead.byteCount)
+        guard let head = word.withUnsafeBytes({ EffectHead($0) }),
+            head.bodyByteCount <= end - cursor.offset
+        else { throw Lost() }
+        cursor.bytesLeft = head.bodyByteCount
+        cursor.database = head.database
+        switch head.kind {
+        case .commands: return
+        case .slotEmptied: if let slot = head.slot { changes.emptied.insert(slot) }
+        case .slotKept, .mark: break
+        // They stand in copies only.
+        case .copyPart, .copyEnd: throw Lost()
+        }
+        try skip(head.bodyByteCount)
+    }
+
+    /// Reads the words that name a command, and finds out where its keys are.
+    private mutating func readCommand() throws(Lost) {
+        let count = try readLength(after: "*")
+        cursor.argumentsLeft = count
+        try readWord()
+        if isWord("select") { return try readSelection() }
+        switch Self.rules[try readCommandID().index] {
+        case .keys(let first, let last, let step)?:
+            cursor.keys = .init(
+                next: max(0, count - first), last: last < 0 ? -last : max(0, count - last),
+                step: step)
+        case .sort?: cursor.keys = .init(step: 0)
+        case .flushAll?: changes.emptied = .all
+        case .flushDatabase?:
+            changes.emptied =
+                cursor.database.map { changes.emptied.union(SlotSet($0.slot)) } ?? .all
+        case nil: throw Lost()
+        }
+    }
+
+    /// The last word is the name of the command.
+    private mutating func readCommandID() throws(Lost) -> CommandID {
+        let table = CommandTable.standard
+        guard let id = word.withUnsafeBytes({ table.command(named: $0) }) else { throw Lost() }
+        guard table.isContainer(id) else { return id }
+        try readWord()
+        // The table searches all its rows for a subcommand.
+        budget.steps -= 64
+        guard let subcommand = word.withUnsafeBytes({ table.subcommand(named: $0, of: id) }) else {
+            throw Lost()
+        }
+        return subcommand
+    }
+
+    private mutating func readSelection() throws(Lost) {
+        try readWord()
+        cursor.database = Int(String(decoding: word, as: UTF8.self)).flatMap { Database($0) }
+        guard cursor.database != nil, cursor.argumentsLeft == 0 else { throw Lost() }
+    }
+
+    private mutating func readArgument() throws(Lost) {
+        let count = try readLength(after: "$")
+        let keys = cursor.keys
+        let isKey = cursor.argumentsLeft == keys.next && keys.next >= keys.last
+        let mayBeStore = keys.step == 0 && count == "store".utf8.count
+        if isKey || mayBeStore { try copy(count) } else { try skip(count) }
+        try endArgument()
+        if isKey {
+            addName()
+            cursor.keys.next = max(0, keys.next - keys.step)
+        }
+        if mayBeStore, isWord("store") { cursor.keys.next = cursor.argumentsLeft }
+    }
+
+    /// The last word is the name. Commands in a row often change the same key.
+    private mutating func addName() {
+        let database = cursor.database ?? .zero
+        budget.nameBytes -= word.count
+        guard changes.names[database]?.last != word else { return }
+        changes.names[database, default: []].append(exchange(&word, with: []))
+    }
+
+    private static func rule(of spec: CommandSpec) -> Rule? {
+        switch spec.fullName {
+        case "sort": return .sort
+        case "flushall": return .flushAll
+        case "flushdb": return .flushDatabase
+        default:
+            let written = spec.keys.filter { !$0.access.contains(.readOnly) }
+            let part = CommandSpec(spec.name, spec.arity, [], keys: written, [])
+            guard !part.hasMovableKeys, let range = part.keyRange else { return nil }
+            return .keys(first: range.first, last: range.last, step: range.step)
+        }
+    }
+
+    // MARK: RESP
+
+    private func isWord(_ keyword: StaticString) -> Bool {
+        word.withUnsafeBytes { equalsIgnoringCase($0, keyword) }
+    }
+
+    /// Copies a short argument.
+    private mutating func readWord() throws(Lost) {
+        let count = try readLength(after: "$")
+        guard count <= Self.wordByteLimit, cursor.argumentsLeft > 0 else { throw Lost() }
+        try copy(count)
+        try endArgument()
+    }
+
+    /// Like the parser of requests, it does not check the two bytes behind an argument.
+    private mutating func endArgument() throws(Lost) {
+        try skip(2)
+        cursor.argumentsLeft -= 1
+    }
+
+    /// Reads a line such as `*3` or `$12`.
+    private mutating func readLength(after marker: Unicode.Scalar) throws(Lost) -> Int {
+        guard try readByte() == UInt8(ascii: marker) else { throw Lost() }
+        var length = 0
+        // No length in a unit has more than ten digits.
+        for _ in 0...10 {
+            let byte = try readByte()
+            if byte == UInt8(ascii: "\r") {
+                try skip(1)
+                return length
+            }
+            guard case let digit = byte &- UInt8(ascii: "0"), digit < 10 else { break }
+            length = length * 10 + Int(digit)
+        }
+        throw Lost()
+    }
+
+    // MARK: Bytes
+
+    private mutating func readByte() throws(Lost) -> UInt8 {
+        let position = try positionInWindow()
+        try skip(1)
+        return window[position]
+    }
+
+    /// Reads so many bytes into ``word``.
+    private mutating func copy(_ count: Int) throws(Lost) {
+        guard count <= cursor.bytesLeft else { throw Lost() }
+        word.removeAll(keepingCapacity: true)
+        while word.count < count {
+            let position = try positionInWindow()
+            let part = UnsafeRawBufferPointer(
+                rebasing: window[position...].prefix(count - word.count))
+            word += part
+            try skip(part.count)
+        }
+    }
+
+    private mutating func skip(_ count: Int) throws(Lost) {
+        guard count <= cursor.bytesLeft else { throw Lost() }
+        cursor.offset += UInt64(count)
+        cursor.bytesLeft -= count
+    }
+
+    /// Moves the window to the cursor if the cursor has left it.
+    private mutating func positionInWindow() throws(Lost) -> Int {
+        let position = cursor.offset - windowStart
+        if position < window.count { return Int(position) }
+        guard cursor.bytesLeft > 0, let next = slice(cursor.offset), next.count > 0 else {
+            throw Lost()
+        }
+        owner = next
+        window = next.withUnsafeBytes { $0 }
+        windowStart = cursor.offset
+        return 0
+    }
+}

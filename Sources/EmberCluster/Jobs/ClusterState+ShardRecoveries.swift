@@ -1,0 +1,153 @@
+// What the log knows about lost shards, and the next step of their recovery.
+
+/// What the leader does next for a recovery of lost shards.
+package enum ShardRecoveryAction: Hashable, Sendable {
+    case wait
+    case changeMember(MemberChange)
+    case assign
+    /// Restores these slots of a lost shard from the archive.
+    case restore(SlotSet, of: ShardRecoveryRequest.Part)
+    case end(Job.Status)
+}
+
+extension ClusterState {
+    /// A spare has no keys, so its new replicas are in sync at once. The recovery waits for them
+    /// for at most so many milliseconds.
+    private static let replicaWait: Int64 = 10_000
+
+    /// The running recoveries of lost shards, oldest first.
+    package var shardRecoveries: [Job] {
+        jobs.filter { $0.status == .running && $0.recoveryRequest != nil }
+    }
+
+    /// The primary, and then the replicas. Empty if the shard is gone.
+    package func members(of shard: ShardID) -> [NodeID] {
+        shards[shard].map { [$0.primary] + $0.replicas } ?? []
+    }
+
+    /// The slots that the shard owns, and the unassigned ones that it had last.
+    package func heldSlots(of shard: ShardID) -> SlotSet {
+        let former = generations.formerOwners(besides: slots).filter { $0.shard == shard }
+        return slots.slots(of: shard).union(SlotSet(former.map(\.range)))
+    }
+
+    /// The slots whose keys a recovery of the shard must bring back: those that it has keys of, and
+    /// those that its last recovery has left closed.
+    package func lostSlots(of shard: ShardID) -> SlotSet {
+        var held = heldSlots(of: shard)
+        for open in openSlots where open.target == shard { held.insert(open.slot) }
+        return held.subtracting(slotsAwaitingKeys).union(unrecoveredSlots(of: shard))
+    }
+
+    /// The slots that the last recovery of the shard has not opened.
+    package func unrecoveredSlots(of shard: ShardID) -> SlotSet {
+        guard let last = lastRecovery(of: shard), let part = last.recoveryRequest?.part(of: shard)
+        else { return SlotSet() }
+        return closedSlots(of: last.id).intersection(part.slots)
+    }
+
+    /// The latest recovery of the shard, by the order of the log.
+    package func lastRecovery(of shard: ShardID) -> Job? {
+        jobs.filter { $0.recoveryRequest?.part(of: shard) != nil }.max { $0.revision < $1.revision }
+    }
+
+    /// The slots that are closed to all commands, so that their keys may be incomplete.
+    package var slotsAwaitingKeys: SlotSet {
+        closures.filter { $0.mode == .all }.reduce(SlotSet()) { $0.union($1.slots) }
+    }
+
+    /// The slots of a recovery that are still closed, by itself or by a restore.
+    package func closedSlots(of recovery: JobID) -> SlotSet {
+        guard let job = jobs[recovery], job.status != .succeeded, let request = job.recoveryRequest
+        else { return SlotSet() }
+        // Slots that were opened may have been lost again, together with their new owner.
+        let others = jobs.flatMap { $0.recoveryRequest?.parts ?? [] }
+        let own = request.parts.reduce(SlotSet()) { slots, part in
+            let later = others.filter { $0.revision > part.revision }
+            return slots.union(later.reduce(part.slots) { $0.subtracting($1.slots) })
+        }
+        return own.intersection(slotsAwaitingKeys)
+    }
+
+    /// The closed slots of all recoveries, also of those that have failed.
+    package var slotsInRecovery: SlotSet {
+        guard !closures.isEmpty else { return SlotSet() }
+        return jobs.filter { $0.recoveryRequest != nil }
+            .reduce(SlotSet()) { $0.union(closedSlots(of: $1.id)) }
+    }
+
+    /// The restores that a recovery has started.
+    package func restores(of recovery: JobID) -> [Job] {
+        let creator = Job.creator(forRecovery: recovery)
+        return jobs.filter { $0.createdBy == creator && $0.restoreRequest != nil }
+    }
+
+    /// - Parameter time: In Unix milliseconds.
+    package func nextAction(ofRecovery job: Job, at time: Int64) -> ShardRecoveryAction {
+        guard let request = job.recoveryRequest, job.status == .running else { return .wait }
+        if job.phase == ShardRecoveryRequest.fencingPhase {
+            return nextAction(fencing: request, of: job, at: time)
+        }
+        let closed = closedSlots(of: job.id)
+        guard closed.isEmpty else {
+            return request.source == .archive ? nextAction(restoring: closed, for: job) : .wait
+        }
+        // A primary can only be removed after its replicas.
+        let removals = request.parts.flatMap { part in
+            part.nodes.reversed().map { MemberChange(.remove, $0, shard: part.shard) }
+        }
+        return firstChange(of: removals) ?? .end(.succeeded)
+    }
+
+    private func nextAction(
+        fencing request: ShardRecoveryRequest, of job: Job, at time: Int64
+    ) -> ShardRecoveryAction {
+        let additions = request.receivers.flatMap { receiver in
+            receiver.replicas.map { MemberChange(.add, $0, shard: receiver.shard) }
+        }
+        if let change = firstChange(of: additions) { return change }
+        let creator = Job.creator(forRecovery: job.id)
+        let awaitsReplicas =
+            (time &- job.createdAt).magnitude < Self.replicaWait
+            && jobs.contains { $0.createdBy == creator && $0.status == .running }
+        let moving = request.movingSlots
+        let isQuarantined = quarantine.contains { !$0.slots.intersection(moving).isEmpty }
+        return awaitsReplicas || isQuarantined ? .wait : .assign
+    }
+
+    private func nextAction(restoring closed: SlotSet, for job: Job) -> ShardRecoveryAction {
+        // After the loss of a quorum, the archive is off until the new leader has claimed it.
+        guard archive.isOn, archiveJobs.allSatisfy({ $0.request.restore == nil }) else {
+            return .wait
+        }
+        // The restore of one shard may have failed. The other shards are restored all the same.
+        let own = closures[job.id]?.slots ?? SlotSet()
+        for part in job.recoveryRequest?.parts ?? [] {
+            let slots = own.intersection(part.slots)
+            if !slots.isEmpty { return .restore(slots, of: part) }
+        }
+        let statuses = closures(of: closed).map { jobs[$0.id]?.status ?? .cancelled }
+        return statuses.contains(.running) ? .wait : .end(statuses.first ?? .cancelled)
+    }
+
+    /// A change that was made already, or that an operator has made impossible, is left out.
+    private func firstChange(of changes: [MemberChange]) -> ShardRecoveryAction? {
+        changes.first { $0.refusal(in: self) == nil }.map { .changeMember($0) }
+    }
+
+    /// Ends all moves from and to a lost shard. The other end of an open slot keeps its keys.
+    mutating func endMigrations(of shard: ShardID, for recovery: Job) {
+        for open in openSlots where open.source == shard || open.target == shard {
+            let outcome: SlotClosing.Outcome = open.source == shard ? .sourceLost : .targetLost
+            let closing = SlotClosing(
+                open.slot, opening: open.opening, outcome, at: recovery.createdAt)
+            _ = closeSlot(closing, recovery.revision)
+        }
+        let error = ClusterError.unsupported(
+            "shard \(shard.short) was lost, and operation \(recovery.id) recovers its slots")
+        for job in jobs where job.status == .running {
+            guard case .migration(let plan) = job.kind, plan.involves(shard) else { continue }
+            _ = end(job.id, .failed(error), recovery.createdAt, recovery.revision)
+        }
+    }
+}

@@ -1,0 +1,74 @@
+/// A job that copies this cluster to another server, and keeps that copy current until a cutover.
+///
+/// The password of the target is not part of it, because it must not get into the log.
+public struct ExportRequest: Hashable, Sendable {
+    /// The name or numeric address of the target, or of any of its nodes if it is a cluster.
+    public let host: String
+    /// Its TCP port.
+    public let port: UInt16
+    /// Runs the job.
+    public let node: NodeID
+    /// The process of the node. The job fails when it stops.
+    public let boot: Boot
+    /// Whether the target may have keys. The export replaces or deletes them.
+    public let overwrites: Bool
+    /// Whether the target is reached with TLS.
+    public let usesTLS: Bool
+
+    /// Creates the request for ``Job/Kind/keyExport(_:)``. By default the target must be empty.
+    public init(
+        toHost host: String, port: UInt16, by node: NodeID, boot: Boot, overwrites: Bool = false,
+        usesTLS: Bool = false
+    ) {
+        self.host = host
+        self.port = port
+        self.node = node
+        self.boot = boot
+        self.overwrites = overwrites
+        self.usesTLS = usesTLS
+    }
+
+    /// `host:port`.
+    public var target: String { NodeAddress.authority(host, port) }
+}
+
+extension Job {
+    /// Nil unless the job is an export.
+    package var exportRequest: ExportRequest? {
+        if case .keyExport(let request) = kind { request } else { nil }
+    }
+}
+
+extension ClusterState {
+    /// Whether an export runs. Primaries then keep a backlog for it, also without replicas.
+    package var isExporting: Bool {
+        jobs.contains { $0.status == .running && $0.exportRequest != nil }
+    }
+}
+
+extension ExportRequest: CopyRequest {
+    package var auditFields: AuditFields { [("target", target)] }
+
+    /// Closed slots may lack keys, and the export would delete those from the target.
+    package func refusal(in state: ClusterState) -> ClusterError? {
+        guard state.nodes[node] != nil else { return .unknownNode(node) }
+        return state.refusal(ofCopyBesideClosures: "export")
+    }
+
+    package func hasWorkLeft(_ id: JobID, in state: ClusterState) -> Bool {
+        state.closures[id].map { !$0.isInForce || $0.slots != .all } ?? true
+    }
+
+    /// The cutover leaves slots alone that another job has closed, and then cannot succeed.
+    package func didEnter(_ phase: CopyPhase, _ id: JobID, in state: inout ClusterState) {
+        if phase != .finishing {
+            state.reopenSlots(of: id)
+        } else if state.closures.isEmpty {
+            state.closeSlots(.all, to: .writes, by: id)
+        }
+    }
+
+    package func didEnd(_ id: JobID, in state: inout ClusterState) {
+        if state.jobs[id]?.status != .succeeded { state.reopenSlots(of: id) }
+    }
+}

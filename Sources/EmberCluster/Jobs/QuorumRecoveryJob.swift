@@ -1,0 +1,21 @@
+/// An admin states that some nodes are stopped, so that the others go on without a quorum (DESIGN
+/// D40).
+///
+/// No entry creates its job, because there is no leader. The job is part of the forced snapshot,
+/// and ends when the surviving shards have chosen their primaries.
+public struct QuorumRecoveryRequest: Hashable, Sendable {
+    /// Ascending, without repetition. They stay members, so that they can return.
+    public let lostNodes: [NodeID]
+
+    /// Creates the request for ``Job/Kind/quorumRecovery(_:)``. The order does not matter.
+    public init(lostNodes: some Sequence<NodeID>) { self.lostNodes = Set(lostNodes).sorted() }
+}
+
+extension QuorumRecoveryRequest: JobRequest {
+    package var level: FeatureLevel { .seventh }
+    package var requiredRole: AccessRole { .admin }
+
+    package var auditFields: AuditFields {
+        [("lost_node_ids", lostNodes.map(\.short).joined(separator: ","))]
+    }
+}

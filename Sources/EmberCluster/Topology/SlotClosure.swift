@@ -1,0 +1,179 @@
+// Slots that an operation has closed to clients (DESIGN D39).
+
+/// The slots that one job has closed to clients.
+///
+/// A closure belongs to its slots, and not to a shard. So it holds for slots that get an owner
+/// later, and through failovers and migrations. It also stays when its job has ended or has been
+/// forgotten. No slot is in two closures.
+///
+/// A job closes slots with ``ClusterState/closeSlots(_:to:by:at:)``, and waits for ``isInForce``
+/// before it relies on that. Its own writes pass the gate if they name the job, as
+/// `ServingGate.Request.author` does.
+package struct SlotClosure: Identifiable, Hashable, Sendable {
+    /// The commands that are refused. The raw values are in the log.
+    package enum Mode: UInt8, Hashable, Sendable, CaseIterable {
+        case all
+        case writes
+    }
+
+    /// The job that has closed the slots.
+    package let id: JobID
+    /// Never empty.
+    package var slots: SlotSet
+    package let mode: Mode
+    /// The index of the entry that has closed the slots.
+    package let revision: Revision
+    /// Whether no primary executes a refused command in these slots any more. The leader sets it
+    /// when every I/O thread of each primary has seen ``revision``, or its lease has ended. A
+    /// thread takes a new topology only between two commands, so earlier writes have finished by
+    /// then.
+    package var isInForce = false
+
+    package init(_ slots: SlotSet, to mode: Mode, by job: JobID, at revision: Revision) {
+        id = job
+        self.slots = slots
+        self.mode = mode
+        self.revision = revision
+    }
+
+    /// Whether a client's read or write in these slots is refused.
+    package func refuses(isWrite: Bool) -> Bool { isWrite || mode == .all }
+}
+
+/// A change of closed slots that no job makes; see ``ClusterCommand/changeClosure(_:)``.
+public struct ClosureChange: Hashable, Sendable {
+    package enum Step: Hashable, Sendable {
+        /// The leader sets ``SlotClosure/isInForce``, unless the job has closed slots again since.
+        case confirm(JobID, revision: Revision)
+        /// An admin opens those of the slots that are closed. Refused if a running job has closed
+        /// one of them, or if one was closed after the revision that the admin has seen.
+        case reopen(SlotSet, seen: Revision)
+    }
+
+    package let step: Step
+
+    package init(_ step: Step) { self.step = step }
+}
+
+extension ClusterState {
+    /// The closed slots, by the job that has closed them.
+    package var closures: OrderedTable<SlotClosure> {
+        get { automation.closures }
+        set { automation.closures = newValue }
+    }
+
+    /// The slots of all closures.
+    package var closedSlots: SlotSet { closures.reduce(SlotSet()) { $0.union($1.slots) } }
+
+    /// The closures that have some of these slots.
+    package func closures(of slots: SlotSet) -> [SlotClosure] {
+        closures.filter { !$0.slots.intersection(slots).isEmpty }
+    }
+
+    /// Whether the job has closed slots, and must still wait for ``SlotClosure/isInForce``.
+    package func isClosingSlots(_ job: JobID) -> Bool { closures[job]?.isInForce == false }
+
+    /// Why these slots can be neither taken over nor opened: a running job keeps some of them
+    /// closed. A job asks this in ``JobRequest/refusal(in:)``.
+    package func refusal(ofTakingOver slots: SlotSet) -> ClusterError? {
+        closures(of: slots).first { jobs[$0.id]?.status == .running }.map { .conflictingJob($0.id) }
+    }
+
+    /// Why a restore or an import cannot write to these slots.
+    ///
+    /// - Parameter closes: Whether the job closes the slots itself, and so may take them over.
+    func refusal(ofFilling slots: SlotSet, closes: Bool) -> ClusterError? {
+        // The recovery of a lost shard keeps its slots closed for just such a job.
+        let offered = closures.filter { closes && jobs[$0.id]?.awaitsRestores == true }
+        let others = offered.reduce(slots) { $0.subtracting($1.slots) }
+        if let refusal = refusal(ofTakingOver: others) { return refusal }
+        guard !closes, let closure = closures(of: slots).first else { return nil }
+        let message = """
+            operation \(closure.id) has left \(name(of: closure.slots)) closed; to restore the \
+            keys before clients return, set close_slots
+            """
+        return .slotsClosed(by: closure.id, message)
+    }
+
+    /// Closed slots for a message, in the words of the cluster's keyspace.
+    package func name(of closed: SlotSet) -> String {
+        let noun = hasDatabases ? "database" : "slot"
+        if closed == .all { return "all \(noun)s" }
+        guard closed.ranges.count <= 8 else { return "\(closed.count) \(noun)s" }
+        let ranges = closed.ranges.map(\.description).joined(separator: ",")
+        return "\(noun)\(closed.count == 1 ? "" : "s") \(ranges)"
+    }
+
+    /// Closes the slots, in addition to those that the job has closed before. Slots that another
+    /// job has closed are taken over, and are not open in between.
+    ///
+    /// - Parameter index: Of the entry that is being applied. In ``JobRequest/didStart(_:in:)`` and
+    ///   ``JobRequest/didEnd(_:in:)`` it is the job's ``Job/revision``, which is the default.
+    package mutating func closeSlots(
+        _ closed: SlotSet, to mode: SlotClosure.Mode = .all, by job: JobID,
+        at index: Revision? = nil
+    ) {
+        guard !closed.isEmpty, let index = index ?? jobs[job]?.revision else { return }
+        let all = closed.union(closures[job]?.slots ?? SlotSet())
+        removeFromClosures(all, index)
+        closures[job] = SlotClosure(all, to: mode, by: job, at: index)
+        // A primary gets no further lease until it has applied the revision of its shard.
+        for shard in shardsServing(all) { shards[shard]?.revision = index }
+    }
+
+    /// Opens the slots that the job has closed, and that no other job has taken over.
+    ///
+    /// - Parameters:
+    ///   - index: As for ``closeSlots(_:to:by:at:)``.
+    ///   - slots: Only these are opened.
+    package mutating func reopenSlots(
+        _ slots: SlotSet = .all, of job: JobID, at index: Revision? = nil
+    ) {
+        guard let own = closures[job]?.slots.intersection(slots), !own.isEmpty,
+            let index = index ?? jobs[job]?.revision
+        else { return }
+        removeFromClosures(own, index)
+    }
+
+    /// The shards that own some of these slots, or import their keys one by one.
+    package func shardsServing(_ wanted: SlotSet) -> [ShardID] {
+        shards.map(\.id).filter { shard in
+            !slots.slots(of: shard).intersection(wanted).isEmpty
+                || openSlots.contains { $0.target == shard && wanted.contains($0.slot) }
+        }
+    }
+
+    mutating func changeClosure(_ change: ClosureChange, _ index: Revision) -> ApplyOutcome {
+        switch change.step {
+        case .confirm(let job, let closedAt):
+            guard isClosingSlots(job), closures[job]?.revision == closedAt else {
+                return .unchanged
+            }
+            closures.update(job) { $0.isInForce = true }
+            // Nodes that are not in the Raft group poll for a later revision.
+            revision = index
+        case .reopen(let slots, let seen):
+            guard let latest = closures(of: slots).map(\.revision).max() else { return .unchanged }
+            if let refusal = refusal(ofTakingOver: slots) { return .refused(refusal) }
+            guard latest <= seen else {
+                return .refused(.preconditionFailed(expected: seen, actual: latest))
+            }
+            removeFromClosures(slots, index)
+        }
+        return .changed
+    }
+
+    /// The new revision makes every node publish another routing.
+    private mutating func removeFromClosures(_ slots: SlotSet, _ index: Revision) {
+        closures.updateAll { $0.slots = $0.slots.subtracting(slots) }
+        closures.removeAll(where: \.slots.isEmpty)
+        revision = index
+    }
+}
+
+extension ClusterError {
+    /// The slots that this job has closed are in the way.
+    package static func slotsClosed(by job: JobID, _ message: String) -> ClusterError {
+        .blocked([Blocker(code: .slotsClosed, subject: "operation:\(job)", message: message)])
+    }
+}

@@ -1,0 +1,97 @@
+// What imports and exports have in common: their start on this node, their cutover, and their
+// cancellation.
+
+import ClusterEngine
+package import EmberCluster
+import KeyImport
+
+extension ClusterService {
+    /// Has an import or an export copy its last changes and end, or lets the slots of a migration
+    /// change hands.
+    ///
+    /// - Parameter timeout: How long to wait for that end; may be zero. The wait also ends when the
+    ///   cutover is abandoned.
+    /// - Throws: ``ClusterError/unsupported(_:)`` while the job still copies, and for options that
+    ///   do not suit it.
+    package func cutOver(
+        _ text: String, _ options: CutoverOptions = CutoverOptions(), waiting timeout: Duration
+    ) async throws(ClusterError) -> PlannedChange<Job> {
+        _ = try await planningView()
+        let job = try job(text)
+        guard job.copyRequest != nil else {
+            guard options == CutoverOptions() else {
+                throw .unsupported("writers_stopped and verify apply only to imports and exports")
+            }
+            return try await controlMigration(job.id, MigrationOptionsChange(cutOver: .automatic))
+                .then { job throws(ClusterError) in try await follow(job, for: timeout) }
+        }
+        return try cutOver(job, options).then { job throws(ClusterError) in
+            _ = await control.published.view(by: deadline(timeout)) { view in
+                let present = view.state.jobs[job.id]
+                return present?.status != .running
+                    || ![.cuttingOver, .finishing, .cancelling].contains(present?.copyPhase)
+            }
+            return try self.job(text)
+        }
+    }
+
+    private func cutOver(
+        _ job: Job, _ options: CutoverOptions
+    ) throws(ClusterError) -> PlannedChange<Job> {
+        try authorize(.admin)
+        if receipt != nil || job.status == .succeeded { return .unchanged(job) }
+        guard !job.status.isEnded else { throw .jobEnded(job.id) }
+        return entry(.updateCopy(job.id, .cutOver(options)), about: job.id)
+    }
+
+    /// Asks the node that runs an import or an export to end it, and waits for that. Until then its
+    /// last keys may arrive.
+    fileprivate func stopCopy(_ id: JobID) async throws(ClusterError) {
+        try await commit(.advanceJob(id, phase: CopyPhase.cancelling.rawValue))
+        // A node that hears nothing of this has lost its lease for writing keys by then.
+        _ = await control.published.view(by: deadline(.seconds(10))) {
+            $0.state.jobs[id]?.status != .running
+        }
+        // The node may be slow or gone, and primaries may still have requests of it.
+        guard view.state.jobs[id]?.importRequest != nil else { return }
+        await imports.fence(importRoutes(view.state))
+    }
+
+    // MARK: For the node that runs the job
+
+    /// Does nothing if the job runs already, or is not for this process.
+    func begin(_ job: Job, _ credentials: ImportCredentials) {
+        guard let request = job.copyRequest, job.status == .running, request.node == view.selfID,
+            request.boot == view.boot
+        else { return }
+        imports.begin(job, credentials, reportingTo: acting(for: .node))
+    }
+
+    /// Begins the uploads of this process until the task is cancelled. Their requests may not have
+    /// heard that the log has taken them, and they need no password.
+    package func beginUploads() async {
+        while !Task.isCancelled {
+            for job in view.state.jobs where job.importRequest?.upload != nil {
+                begin(job, ImportCredentials())
+            }
+            try? await Task.sleep(for: .milliseconds(500))
+        }
+    }
+
+    /// Commits an entry of a `CopyControl`, and returns when this node has applied it.
+    package func record(_ command: ClusterCommand) async throws(ClusterError) {
+        try await commit(command)
+    }
+}
+
+/// What the service does alike for imports and exports.
+protocol ServedCopy: ServedJob {}
+
+extension ServedCopy {
+    var cancellingRole: AccessRole { .admin }
+    var stoppingPhase: String? { CopyPhase.cancelling.rawValue }
+
+    func stop(_ id: JobID, by service: ClusterService) async throws(ClusterError) {
+        try await service.stopCopy(id)
+    }
+}

@@ -1,0 +1,73 @@
+import EmberCluster
+
+extension FindingRules {
+    /// The log may have forgotten the job.
+    func slotsClosed(_ closure: SlotClosure) -> Finding {
+        guard closure.mode == .all else { return writesClosed(closure) }
+        let job = state.jobs[closure.id]
+        let subject = "operation:\(closure.id)"
+        let closed = "\(state.name(of: closure.slots)) closed to clients"
+        let show = Finding.Command.request(method: "GET", path: "/v1/operations/\(closure.id)")
+        if let job, job.status == .running {
+            let advice = cancellation(of: job)
+            return Finding(
+                .slotsClosed, of: subject, since: job.createdAt,
+                "operation \(closure.id) keeps \(closed)",
+                remedy: advice?.remedy ?? "wait until the operation has finished",
+                .only(advice?.command ?? show))
+        }
+        let restore =
+            job?.restoreRequest?.isClusterRecovery == true
+            ? "fix the operation's error, and run 'emberctl recover cluster' again"
+            : job?.adviceToUploadAgain ?? "restore their keys with 'emberctl restore --close-slots'"
+        return Finding(
+            .slotsClosed, of: subject, since: job?.createdAt,
+            "operation \(closure.id) has ended, and has left \(closed)",
+            remedy: """
+                \(restore), which opens the slots afterwards; to accept that keys are missing, run \
+                'emberctl slots open'
+                """,
+            job == nil ? .empty : .only(show))
+    }
+
+    /// An import or an export has closed the slots. The clients write to another server meanwhile,
+    /// so this is never critical.
+    private func writesClosed(_ closure: SlotClosure) -> Finding {
+        let id = closure.id
+        let job = state.jobs[id]
+        let closed = "\(state.name(of: closure.slots)) closed to writes"
+        let show = Finding.Command.request(method: "GET", path: "/v1/operations/\(id)")
+        func finding(_ severity: Finding.Severity, _ evidence: String, remedy: String) -> Finding {
+            Finding(
+                .slotsClosed, of: "operation:\(id)", since: job?.endedAt, evidence, remedy: remedy,
+                job == nil ? .empty : .only(show)
+            ).lowered(to: severity, if: true)
+        }
+        let open = "run 'emberctl slots open'"
+        guard let job else {
+            return finding(
+                .warning, "an earlier import or export, operation \(id), has left \(closed)",
+                remedy: "if clients should write to this cluster, check its keys, and \(open)")
+        }
+        if let target = job.exportRequest?.target {
+            guard job.status.isEnded else {
+                return finding(
+                    .info, "the cutover of export \(id) keeps \(closed)",
+                    remedy: "wait until the operation has finished")
+            }
+            return finding(
+                .info, "export \(id) has succeeded, and has left \(closed), as intended",
+                remedy: "switch the clients to \(target); to write to this cluster again, \(open)")
+        }
+        guard job.status.isEnded else {
+            return finding(
+                .info, "import \(id) keeps \(closed) until it has succeeded",
+                remedy: "switch the clients to this cluster only after the import has succeeded")
+        }
+        let again =
+            job.importRequest?.source.isServer == true ? "import again to continue, or " : ""
+        return finding(
+            .warning, "import \(id) has not succeeded, and has left \(closed)",
+            remedy: "\(again)\(open) to use or delete the keys that were copied")
+    }
+}

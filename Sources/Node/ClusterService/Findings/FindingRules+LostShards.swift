@@ -1,0 +1,85 @@
+// What findings say about shards whose nodes are all down, and about their recovery.
+
+import ClusterEngine
+import EmberCluster
+import GossipProtocol
+
+extension FindingRules {
+    /// The end of a remedy for a shard that is lost. Without an archive, the command needs a backup
+    /// directory, which only the operator knows.
+    func recovery(ofLost shard: ShardID) -> (remedy: String, commands: Finding.Commands) {
+        let command = "emberctl recover shard \(shard.short)"
+        guard !state.archive.isOn else {
+            return (
+                "if the shard is permanently lost, run '\(command)'", .only(Self.recover(shard))
+            )
+        }
+        let remedy = """
+            if the shard is permanently lost, run '\(command)' with --from-backup DIRECTORY, or \
+            with --empty
+            """
+        return (remedy, .only(.request(method: "GET", path: "/v1/nodes")))
+    }
+
+    /// The finding for slots that a recovery has closed, if it needs the operator. Otherwise nil.
+    func unfinishedRecovery(closing closure: SlotClosure) -> Finding? {
+        let closer = state.jobs[closure.id]
+        guard closer?.status != .running || closer?.recoveryRequest?.source == .upload,
+            let part = state.jobs.flatMap({ $0.recoveryRequest?.parts ?? [] }).last(where: {
+                !state.unrecoveredSlots(of: $0.shard).intersection(closure.slots).isEmpty
+            }), let job = state.lastRecovery(of: part.shard)
+        else { return nil }
+        let isOfArchive = job.recoveryRequest?.source == .archive
+        let command = "emberctl recover shard \(part.shard.short)"
+        return Finding(
+            .slotsClosed, of: "operation:\(closure.id)", since: job.createdAt,
+            """
+            the recovery of shard \(part.shard.short) has not finished, and keeps \
+            \(state.name(of: closure.slots)) closed to clients
+            """,
+            remedy: isOfArchive
+                ? "fix the error of operation \(job.id), and run '\(command)' again"
+                : "run '\(command) --from-backup DIRECTORY', unless that command is still running",
+            .only(
+                isOfArchive
+                    ? Self.recover(part.shard)
+                    : .request(method: "GET", path: "/v1/operations/\(job.id)")))
+    }
+
+    /// The finding for unassigned slots that a running recovery is about to assign; nil if others
+    /// are unassigned too.
+    func fencedSlots(_ free: SlotSet) -> Finding? {
+        let recoveries = state.shardRecoveries
+        let others = recoveries.reduce(free) {
+            $0.subtracting($1.recoveryRequest?.movingSlots ?? $0)
+        }
+        guard others.isEmpty, let job = recoveries.last else { return nil }
+        let advice = recoveries.compactMap(cancellation).last
+        return Finding(
+            .slotsUnassigned, of: cluster, since: job.createdAt,
+            "\(free.count) slots have no owner",
+            remedy: advice?.remedy
+                ?? "wait until operation \(job.id) has recovered these slots of a lost shard",
+            .only(advice?.command ?? .request(method: "GET", path: "/v1/operations/\(job.id)")))
+    }
+
+    /// The advice for a recovery that has not given the slots away yet, if a lost node is back.
+    func cancellation(of job: Job) -> (remedy: String, command: Finding.Command)? {
+        let nodes = job.recoveryRequest?.parts.filter { !state.heldSlots(of: $0.shard).isEmpty }
+            .flatMap(\.nodes)
+        guard job.phase == ShardRecoveryRequest.fencingPhase,
+            let node = nodes?.first(where: { view.health(of: $0).isPresent })
+        else { return nil }
+        let remedy = """
+            the lost node \(node.short) is back; unless it has lost its data, cancel operation \
+            \(job.id), so that its shard keeps all its keys
+            """
+        return (remedy, .request(method: "POST", path: "/v1/operations/\(job.id)/cancel"))
+    }
+
+    private static func recover(_ shard: ShardID) -> Finding.Command {
+        .request(
+            method: "POST", path: "/v1/shard_recoveries?wait=60s",
+            body: #"{"shard_ids": ["\#(shard)"]}"#)
+    }
+}

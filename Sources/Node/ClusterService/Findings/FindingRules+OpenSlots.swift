@@ -1,0 +1,32 @@
+import EmberCluster
+
+extension FindingRules {
+    /// A move of one slot by hand takes less time, in milliseconds.
+    private static let openSlotGrace: Int64 = 600_000
+
+    func openSlot(_ open: OpenSlot) -> Finding {
+        let since = state.jobs[open.job]?.createdAt
+        let slot = open.slot.rawValue
+        let source = open.source.short
+        let target = open.target.short
+        let move = Finding.Command.request(
+            method: "POST", path: "/v1/migrations?wait=60s",
+            body: #"{"slots": ["\#(slot)"], "target_shard_id": "\#(open.target)"}"#)
+        return Finding(
+            .openSlot, of: "slot:\(slot)", since: since,
+            open.isReturning
+                ? "the keys of slot \(slot) are being moved back from shard \(target) to shard "
+                    + "\(source)"
+                : "slot \(slot) is open for a manual migration from shard \(source) to shard "
+                    + "\(target)",
+            remedy: open.isReturning
+                ? "wait for the keys to move back to the source shard; the source and target "
+                    + "primaries must both be up"
+                : "migrate the slot's remaining keys, or cancel operation \(open.job) to move "
+                    + "the migrated keys back",
+            .only(
+                open.isReturning
+                    ? .request(method: "GET", path: "/v1/operations/\(open.job)") : move)
+        ).lowered(to: .info, if: since ?? 0 > wallTime - Self.openSlotGrace)
+    }
+}
