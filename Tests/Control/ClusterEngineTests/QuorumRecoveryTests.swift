@@ -98,6 +98,22 @@ import WireCodec
         #expect(cluster.leaders.count == 1)
     }
 
+    @Test func `nodes that are following a recovery do not begin another one`() throws {
+        separate([0, 1], from: [2, 3, 4])
+        ask(.promise(first), of: [0, 1])
+        force(first, at: 0)
+        #expect(serves([0, 1], in: first), "\(cluster.trace)")
+        cluster.cuts = []
+        let isFollowing = cluster.run(for: .seconds(2)) {
+            [2, 3, 4].contains { cluster.view($0)?.condition.notFormed != nil }
+        }
+        #expect(isFollowing, "\(cluster.trace)")
+        let behind = [2, 3, 4].filter { cluster.state($0)?.timeline == .original }
+        try #require(!behind.isEmpty)
+        let plan = try plan(losing: [0, 1], asking: behind)
+        #expect(behind.contains { plan == .waitForLeaderSilence(then: cluster.id($0)) })
+    }
+
     @Test func `a promise outlasts a restart and the return of the lost voters`() throws {
         separate([0, 1], from: [2, 3, 4])
         ask(.promise(first), of: [0])

@@ -66,6 +66,7 @@ extension Draw {
             configuration: RaftConfiguration(voters: [RaftID(1)]), nodes: list(0...3) { $0.node() })
         report.boot = boot()
         report.hearsLeader = bool()
+        report.hearsSuccessor = bool()
         report.promise = optional { $0.timeline() }
         report.isPromiseDurable = bool()
         return report

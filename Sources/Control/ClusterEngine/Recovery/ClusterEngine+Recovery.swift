@@ -67,6 +67,7 @@ extension ClusterEngine {
             configuration: raft.configuration, nodes: last.nodes.map(\.id))
         report.boot = local.boot
         report.hearsLeader = raft.isLeader || !hasMissedLeader(for: Self.leaderSilence, at: now)
+        report.hearsSuccessor = local.survivor.hasHeardSuccessor(in: Self.leaderSilence, at: now)
         report.promise = local.survivor.bond(in: state.timeline)
         report.isPromiseDurable = local.survivor.isPromiseDurable
         return report
@@ -155,7 +156,7 @@ extension ClusterEngine {
 
     /// The peer's timeline has replaced that of this node.
     private mutating func follow(_ peer: PeerIdentity, _ message: BusMessage, at now: Instant) {
-        if local.survivor.hear(of: peer.timeline) { fence(at: now) }
+        if local.survivor.hear(of: peer.timeline, at: now) { fence(at: now) }
         // The snapshot may make a primary a replica. As in a failover, its lease must be over by
         // then, because a thread may have begun a command under it. The peers will call again.
         guard holder.deadline(for: leaseKey) <= now else { return }

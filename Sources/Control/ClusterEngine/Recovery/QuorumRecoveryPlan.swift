@@ -6,7 +6,7 @@ import RaftConsensus
 package enum QuorumRecoveryPlan: Equatable, Sendable {
     /// The survivor with the newest log becomes the only voter.
     case recover(by: NodeID)
-    /// The same, as soon as no survivor remembers a leader.
+    /// The same, as soon as no survivor remembers a leader or a node of a later timeline.
     case waitForLeaderSilence(then: NodeID)
     /// An earlier request for the same nodes has recovered the quorum.
     case done(Job)
@@ -24,8 +24,17 @@ package enum QuorumRecoveryPlan: Equatable, Sendable {
         var chosen = candidates.max { reports[$0]!.isOlder(than: reports[$1]!) }
         if Mutant.olderSurvivorChosen.isPlanted { chosen = candidates.first }
         guard let chosen, let newest = reports[chosen] else {
-            let message = "no running node has a Raft log; start a node whose disk is intact"
+            let message = """
+                no running node can offer its Raft log; start a node whose disk is intact, or \
+                wait ten seconds if one has just started
+                """
             self = .refuse([Blocker(code: .noCandidate, subject: cluster, message: message)])
+            return
+        }
+        // Lost nodes that have just returned are fenced, like those of an interrupted recovery. If
+        // they recovered too, their outdated log would replace that of the running cluster.
+        guard !reports.values.contains(where: \.hearsSuccessor) else {
+            self = .waitForLeaderSilence(then: chosen)
             return
         }
         let hasQuorum = newest.configuration.hasQuorum(of: reports.values.compactMap(\.member))

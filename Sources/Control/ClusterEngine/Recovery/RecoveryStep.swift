@@ -29,6 +29,8 @@ package struct SurvivorReport: Hashable, Sendable {
     package var boot = Boot.none
     /// Whether it leads, or has heard of a leader in the last seconds.
     package var hearsLeader = false
+    /// Whether it has heard from a node of a later timeline in the last seconds.
+    package var hearsSuccessor = false
     /// The attempt that binds it; nil if none does.
     package var promise: Timeline?
     /// Whether that promise would outlast a restart.
@@ -73,6 +75,7 @@ extension SurvivorReport: WireCodable {
         writer.list(nodes)
         writer.value(boot)
         writer.bool(hearsLeader)
+        writer.bool(hearsSuccessor)
         writer.optional(promise)
         writer.bool(isPromiseDurable)
     }
@@ -85,6 +88,7 @@ extension SurvivorReport: WireCodable {
                 "nodes", limit: ClusterState.nodeLimit, elementByteCountMin: NodeID.byteCount))
         boot = try reader.value()
         hearsLeader = try reader.bool("hears leader")
+        hearsSuccessor = try reader.bool("hears successor")
         promise = try reader.optional("promise")
         isPromiseDurable = try reader.bool("is promise durable")
     }

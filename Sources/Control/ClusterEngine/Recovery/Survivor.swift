@@ -18,6 +18,7 @@ struct Survivor: Sendable {
     private var durablePromise: Timeline?
     /// A later timeline that this node has heard of. Its snapshot is to replace this node's log.
     private(set) var successor: Timeline?
+    private var successorHeardAt = Instant.zero
     /// The members that have spoken in this node's timeline. Only kept after a recovery.
     private(set) var followers: Set<NodeID> = []
     private var lastCall = Instant.zero
@@ -65,10 +66,15 @@ struct Survivor: Sendable {
     }
 
     /// - Returns: Whether this is the first later timeline that the node hears of.
-    mutating func hear(of later: Timeline) -> Bool {
+    mutating func hear(of later: Timeline, at now: Instant) -> Bool {
+        successorHeardAt = now
         let known = successor
         if known.map(later.descends) ?? true { successor = later }
         return known == nil
+    }
+
+    func hasHeardSuccessor(in period: Duration, at now: Instant) -> Bool {
+        successor != nil && now < successorHeardAt.advanced(by: period)
     }
 
     mutating func entered(_ timeline: Timeline) {

@@ -387,7 +387,15 @@ final class KeyChecker: Checker {
     func forced(_ force: Force, by node: SimNode, in world: World) {
         guard let engine = node.process?.engine else { return }
         let generations = engine.state.generations
-        lastArrivals[force.timeline] = lastArrivals[force.parent]
+        lastArrivals[force.timeline] = lastArrivals[force.parent]?.reduce(into: [:]) { kept, last in
+            var id = last.value
+            while let arrival = arrivals[id],
+                !world.recovery.keeps(arrival.index, of: arrival.timeline, in: force.timeline)
+            {
+                id = arrival.former[last.key] ?? 0
+            }
+            kept[last.key] = id
+        }
         for pause in engine.state.pausedSlots { pauses[pause.id] = pauses[pause.id] ?? pause }
         for (id, pause) in pauses.sorted(by: { $0.key < $1.key })
         where arrivals[id] == nil
