@@ -133,9 +133,12 @@ extension RealProcesses {
         }
 
         /// Runs `emberctl rolling-restart`, and restarts the first `count` nodes that it names.
-        private func roll(_ nodes: [TestNode], count: Int, _ options: [String]) async throws
-            -> Output
-        {
+        ///
+        /// - Parameter faulty: A certificate that only the restarting node gets to see.
+        private func roll(
+            _ nodes: [TestNode], count: Int, loading faulty: CertificateAuthority.Pair? = nil,
+            _ options: [String]
+        ) async throws -> Output {
             let file = try ca.write("ports")
             let command =
                 [Tool.built("emberctl"), "rolling-restart", "--yes", "--insecure"]
@@ -148,7 +151,11 @@ extension RealProcesses {
                 let port = try Self.ports(in: file)[index]
                 let node = try #require(nodes.first { $0.client.port == port })
                 _ = try await node.terminate()
+                if let faulty { try ca.install(faulty) }
                 try node.launch()
+                guard faulty != nil else { continue }
+                try await expect(#"{check="certificate_accepted"} 0"#, in: "/metrics", of: node)
+                try ca.install(ca.issue("node"))
             }
             let result = try await output
             #expect(try Self.ports(in: file).count == count, "\(result)")
@@ -168,16 +175,15 @@ extension RealProcesses {
             try await Cluster.wait(at: url(nodes[0]), ["--healthy", "--ca-file", ca.file])
         }
 
-        @Test func `a node that has refused its files gets no maintenance window`() async throws {
+        @Test func `a node with faulty files gets no window, even before a reload`() async throws {
             try await withTLSNodes(3, showing: ca.issue("node")) { nodes in
                 try await createShard(of: nodes)
-                try renew(nodes, with: ca.issue("node", key: "rsa:1024"))
-                for node in nodes { try await expectLog("cannot reload", of: node) }
+                try ca.install(ca.issue("node", key: "rsa:1024"))
                 let address = nodes[2].client.address
                 let start =
                     "maintenance start \(address) --override stops_serving --owner a -y --timeout"
                 let blocked = try await emberctl(nodes[0], "maintenance check \(address)")
-                #expect(blocked.text.contains("TLS files that it has refused"), "\(blocked)")
+                #expect(blocked.text.contains("TLS files that it refuses"), "\(blocked)")
                 #expect(try await !emberctl(nodes[0], "\(start) 2s").succeeded)
 
                 try renew(nodes, with: ca.issue("node"))
@@ -189,14 +195,13 @@ extension RealProcesses {
         @Test func `a rolling restart stops at a node that has loaded bad files`() async throws {
             try await withTLSNodes(3, showing: ca.issue("node")) { nodes in
                 try await createShard(of: nodes)
-                // Without a reload, no node knows of these files before it restarts.
-                try ca.install(ca.issue("node", names: "DNS:other"))
-                let stopped = try await roll(nodes, count: 1, [])
+                let faulty = try ca.issue("node", names: "DNS:other")
+                let stopped = try await roll(nodes, count: 1, loading: faulty, [])
                 #expect(stopped.ending == .exited(3), "\(stopped)")
                 #expect(stopped.errors.contains("not valid for 127.0.0.1"), "\(stopped)")
 
                 // The first node fails already, so only the second one stops this run.
-                let again = try await roll(nodes, count: 2, ["--resume"])
+                let again = try await roll(nodes, count: 2, loading: faulty, ["--resume"])
                 #expect(again.ending == .exited(3), "\(again)")
 
                 try renew(nodes, with: ca.issue("node"))

@@ -162,7 +162,7 @@ extension ClusterService {
         case .boot:
             // A maintenance must not count on the vote of a fenced node.
             guard !view.condition.isFenced else { throw .notReady("the node is fenced") }
-            let risk = published.condition(.certificate)?.restartRisk
+            let risk = published.restartRisk()
             return .boot(localReading.view.boot, restartRisk: risk)
         case .hotKeys(let window, let database, let order):
             return .hotKeys(try await measureHotKeys(of: database, by: order, for: window))

@@ -36,9 +36,6 @@ package struct HostCondition: Hashable, Sendable {
     package let isWell: Bool
     /// One clause, as in "the disk has room".
     package let message: String
-    /// Why a restart would make things worse, as a clause; nil if it would not. Such a node gets
-    /// no maintenance window.
-    package var restartRisk: String?
 
     package init(_ name: Name, isWell: Bool, _ message: String) {
         self.name = name

@@ -11,7 +11,7 @@ package enum NodeQuestion: Hashable, Sendable {
     case usageHistory
     case latency
     case memory
-    /// The process of the node that runs now, and its ``HostCondition/restartRisk``.
+    /// The process of the node that runs now, and its ``PublishedState/restartRisk()``.
     case boot
     /// Sample the commands of the clients for so long, in all slots or in one database.
     case hotKeys(window: Duration, database: Database? = nil, order: HotKeyOrder = .requests)

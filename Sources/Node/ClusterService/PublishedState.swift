@@ -34,12 +34,17 @@ package final class PublishedState: Sendable {
         let parse: ParameterParser
     }
 
+    private struct RestartCheck {
+        let run: @Sendable () -> String?
+    }
+
     private let state: Mutex<State>
     private let memoryFull = Atomic<Bool>(false)
     private let symptoms = Atomic<UInt8>(0)
     private let lastLatency = Mutex(NodeLatency())
     private let loopbackOnly = Atomic<Bool>(false)
     private let parameterParser = Mutex<Parser?>(nil)
+    private let restartCheck = Mutex<RestartCheck?>(nil)
     private let host = Mutex<[HostCondition.Name: HostCondition]>([:])
     private let lastLookupFailure = Mutex<String?>(nil)
     private let localListener = Mutex<LocalListener?>(nil)
@@ -196,6 +201,19 @@ package final class PublishedState: Sendable {
             }
         }
         return normal
+    }
+
+    // MARK: Restarts
+
+    package func checkRestarts(with check: @escaping @Sendable () -> String?) {
+        restartCheck.withLock { $0 = RestartCheck(run: check) }
+    }
+
+    /// Why a restart would make things worse, as a clause; nil if it would not. Such a node gets
+    /// no maintenance window. The check may read files.
+    func restartRisk() -> String? {
+        let check = restartCheck.withLock { $0 }
+        return check?.run()
     }
 
     // MARK: Full coverage

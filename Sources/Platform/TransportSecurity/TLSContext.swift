@@ -19,6 +19,12 @@ package final class TLSContext: Sendable {
     /// called at most once a minute, on a thread that must not block.
     package typealias Observer = @Sendable (_ client: String, TLSError, _ count: Int) -> Void
 
+    private enum Reading {
+        case unchanged
+        case accepted(Credentials)
+        case refused(TLSError, until: Int64?)
+    }
+
     private struct Client {
         /// DER.
         let chain: [[UInt8]]
@@ -72,18 +78,33 @@ package final class TLSContext: Sendable {
     @discardableResult
     package func reload() -> Reload {
         reloading.withLock { _ in
-            do throws(TLSError) {
-                let files = try CredentialFiles(settings)
-                guard files.digest != credentials.digest else { return record(.unchanged) }
-                let new = try Credentials(files, settings)
-                guard let fault = new.regression(from: credentials, at: Self.now) else {
-                    return record(replace(by: new))
-                }
-                let error = TLSError("the new files would be rejected: \(fault)")
-                return record(.failed(error), retryAt: fault.end)
-            } catch {
-                return record(.failed(error))
+            switch readFiles() {
+            case .unchanged: return record(.unchanged)
+            case .accepted(let new): return record(replace(by: new))
+            case .refused(let error, let end): return record(.failed(error), retryAt: end)
             }
+        }
+    }
+
+    /// Why a reload would fail now; nil if it would not. It changes nothing, and blocks while it
+    /// reads.
+    package func checkFiles() -> TLSError? {
+        guard case .refused(let error, _) = readFiles() else { return nil }
+        return error
+    }
+
+    private func readFiles() -> Reading {
+        let current = credentials
+        do throws(TLSError) {
+            let files = try CredentialFiles(settings)
+            guard files.digest != current.digest else { return .unchanged }
+            let new = try Credentials(files, settings)
+            guard let fault = new.regression(from: current, at: Self.now) else {
+                return .accepted(new)
+            }
+            return .refused(TLSError("the new files would be rejected: \(fault)"), until: fault.end)
+        } catch {
+            return .refused(error, until: nil)
         }
     }
 

@@ -26,6 +26,12 @@ final class CertificateWatch: Sendable {
                 "TLS handshake failed",
                 metadata: ["client": "\(client)", "reason": "\(error)", "times": "\(count)"])
         }
+        // The last reload is no guide, because a deployment copies files and restarts at once.
+        published.checkRestarts {
+            context.checkFiles().map {
+                "would restart with TLS files that it refuses, so fix them first: \($0)"
+            }
+        }
         report()
     }
 
@@ -110,13 +116,9 @@ final class CertificateWatch: Sendable {
                 would load these files or fail: \(failure)
                 """)
         }
-        var condition = HostCondition(
+        return HostCondition(
             .certificate, isWell: troubles.isEmpty,
             troubles.isEmpty ? "no certificate expires soon" : troubles.joined(separator: "; "))
-        condition.restartRisk = status.reloadFailure.map {
-            "would restart with TLS files that it has refused, so fix them first: \($0)"
-        }
-        return condition
     }
 
     func write(to page: inout MetricsText) {

@@ -67,6 +67,15 @@ import TransportSecurity
         #expect(context.status.reloadFailure == nil)
     }
 
+    @Test func `a check of the files loads nothing and records nothing`() throws {
+        try ca.install(ca.issue("node", names: "DNS:other"))
+        #expect(context.checkFiles() != nil)
+        #expect(context.status.reloadFailure == nil)
+        try ca.install(ca.issue("node"))
+        #expect(context.checkFiles() == nil)
+        #expect(context.status.reloads == 0)
+    }
+
     @Test func `an expired certificate is refused`() throws {
         try ca.install(ca.issue("node", days: -1))
         expectRefusal("the certificate expired at 20")

@@ -260,7 +260,7 @@ final class RollingRestart {
         report.waves.append(wave.node_ids)
     }
 
-    /// A node that has not reloaded its files gets its window, and is ready with any certificate.
+    /// The restart command may install other files, and a node is ready with any certificate.
     /// The other nodes probably have the same files, so going on would lock clients out of all.
     private func checkCertificates(of restarted: [NodeDocument]) throws {
         let faults = try restarted.compactMap { try certificateFault(of: $0, isRetried: true) }
