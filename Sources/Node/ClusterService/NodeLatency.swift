@@ -55,7 +55,8 @@ package struct NodeLatency: Equatable, Sendable {
     package var median = Duration.zero
     package var p99 = Duration.zero
     package var longest = Duration.zero
-    /// Whether ``p99`` has kept exceeding ``ClusterSettings/slowLatency``.
+    /// Whether ``p99``, or the wait of pipelines for their next turn, has kept exceeding
+    /// ``ClusterSettings/slowLatency``.
     package var isSlow = false
     package var threads: [Thread] = []
     /// The one with the most execution time comes first.

@@ -45,6 +45,14 @@ import Testing
         #expect((.milliseconds(900) ... .milliseconds(1_020)) ~= window.percentile(permille: 990))
     }
 
+    @Test func `the wait for a turn counts only for pipelines, and a stall is not added to it`() {
+        var samples = LatencySamples()
+        samples.add(delay: .milliseconds(1), turnWait: .milliseconds(300))
+        samples.add(delay: .milliseconds(80), turnWait: .milliseconds(80))
+        #expect(samples.histogram.count(above: .milliseconds(100)) == 0)
+        #expect(samples.pipelined.count(above: .milliseconds(100)) == 1)
+    }
+
     @Test func `the culprit of a stall is named, and its victims are not`() {
         let stalled = window(stall: .seconds(8), commands: ["eval": 0.8, "get": 0.01])
         let workloads = [
@@ -145,6 +153,21 @@ import Testing
             effects.flush(through: 1)
             effects.release(through: 1)
             try await client.expectReply(is: "+OK\r\n")
+        }
+    }
+
+    @Test func `pipelines that wait for their turn are sampled`() async throws {
+        try await withNode { node, client in
+            var workers: [RESPClient] = []
+            for _ in 0..<100 { workers.append(try await node.client()) }
+            let script = client.request(["EVAL", "for i = 1, 3e5 do end return 1", "0"])
+            for worker in workers { worker.pour(String(repeating: script, count: 8)) }
+            for worker in workers {
+                for _ in 0..<8 { try await worker.expectReply(is: ":1\r\n") }
+            }
+            let samples = node.server.latencySamples
+            let limit = Duration.milliseconds(30)
+            #expect(samples.pipelined.count(above: limit) > samples.histogram.count(above: limit))
         }
     }
 

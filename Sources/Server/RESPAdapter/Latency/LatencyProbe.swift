@@ -68,8 +68,9 @@ final class LatencyProbe: Sendable {
         let delay = max(.zero, due.duration(to: now))
         let queues = [thread.held.oldestWait(at: now), thread.waits.longestWait(at: now)]
         let queue = queues.compactMap { $0 }.max { $0.time < $1.time }
+        let turnWait = thread.waits.turnWait(at: now)
         state.withLock { state in
-            state.samples.add(delay: delay, queue: queue)
+            state.samples.add(delay: delay, queue: queue, turnWait: turnWait)
             state.dueAt = nil
         }
         let readCount = thread.counters[.reads]

@@ -23,6 +23,9 @@ package struct LatencySamples: Sendable {
     private static let notableWait = Duration.milliseconds(5)
 
     package private(set) var histogram = LatencyHistogram()
+    /// The same samples for a pipeline, which must also wait for its next turn. Single requests
+    /// overtake that queue, so one histogram cannot describe both.
+    private(set) var pipelined = LatencyHistogram()
     /// For each kind of wait, its total nanoseconds and the samples in which it was notable.
     private var nanoseconds = [UInt64](repeating: 0, count: Wait.allCases.count)
     private var notableCounts = [UInt64](repeating: 0, count: Wait.allCases.count)
@@ -48,24 +51,32 @@ package struct LatencySamples: Sendable {
     /// - Parameters:
     ///   - delay: How long the probe has waited for its thread.
     ///   - queue: The longest wait of a real request or reply at that moment.
-    mutating func add(delay: Duration, queue: (wait: Wait, time: Duration)? = nil) {
+    ///   - turnWait: The longest wait of a pipeline for its next turn at that moment.
+    mutating func add(
+        delay: Duration, queue: (wait: Wait, time: Duration)? = nil, turnWait: Duration = .zero
+    ) {
         var delay = min(max(delay, .zero), Self.delayLimit)
+        let extra = max(.zero, turnWait - delay)
         repeat {
-            note(delay, for: .thread)
-            if let queue { note(queue.time, for: queue.wait) }
+            note(delay, for: .thread, isNotable: delay + extra >= Self.notableWait)
+            if let queue {
+                note(queue.time, for: queue.wait, isNotable: queue.time >= Self.notableWait)
+            }
             let latency = delay + (queue?.time ?? .zero)
             histogram.counts[LatencyHistogram.bucket(of: latency.wholeNanoseconds)] += 1
+            pipelined.counts[LatencyHistogram.bucket(of: (latency + extra).wholeNanoseconds)] += 1
             delay -= Self.interval
         } while delay >= .zero
     }
 
-    private mutating func note(_ time: Duration, for wait: Wait) {
+    private mutating func note(_ time: Duration, for wait: Wait, isNotable: Bool) {
         nanoseconds[wait.rawValue] &+= UInt64(clamping: time.wholeNanoseconds)
-        if time >= Self.notableWait { notableCounts[wait.rawValue] += 1 }
+        if isNotable { notableCounts[wait.rawValue] += 1 }
     }
 
     mutating func add(_ other: LatencySamples) {
         histogram.add(other.histogram)
+        pipelined.add(other.pipelined)
         nanoseconds = zip(nanoseconds, other.nanoseconds).map(&+)
         notableCounts = zip(notableCounts, other.notableCounts).map(+)
     }
@@ -74,6 +85,7 @@ package struct LatencySamples: Sendable {
     func since(_ earlier: LatencySamples) -> LatencySamples {
         var rest = self
         rest.histogram.counts = zip(histogram.counts, earlier.histogram.counts).map(-)
+        rest.pipelined.counts = zip(pipelined.counts, earlier.pipelined.counts).map(-)
         rest.nanoseconds = zip(nanoseconds, earlier.nanoseconds).map(&-)
         rest.notableCounts = zip(notableCounts, earlier.notableCounts).map(-)
         return rest

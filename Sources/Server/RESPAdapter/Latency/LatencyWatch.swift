@@ -84,7 +84,7 @@ struct LatencyWatch {
         // stand in for them.
         let stuckCount = Double(waiting.histogram.count(above: threshold))
         let slowCount =
-            Double(samples.histogram.count(above: threshold))
+            Double(samples.pipelined.count(above: threshold))
             + min(stuckCount, length / LatencySamples.interval)
         return judge.add(
             SlownessJudge.Interval(

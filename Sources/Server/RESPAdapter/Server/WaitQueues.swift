@@ -21,7 +21,7 @@ final class WaitQueues {
     private let server: ServerContext
     private let eventLoop: any EventLoop
     /// Connections with more requests than fit one turn, in the order in which they resume.
-    private var yielding: [RESPConnection] = []
+    private var yielding: [(connection: RESPConnection, since: Instant)] = []
     /// TLS handshakes whose hello waits for its answer, in the order of their arrival.
     private var handshakes: [(handler: TLSHandler, since: Instant)] = []
     /// Set from the request for a turn of ``yielding`` and ``handshakes`` until its end.
@@ -72,6 +72,9 @@ final class WaitQueues {
         return waits.max { $0.time < $1.time }
     }
 
+    /// The longest wait of a pipeline for its next turn. It does not depend on its own length.
+    func turnWait(at now: Instant) -> Duration { yielding.first?.since.duration(to: now) ?? .zero }
+
     /// A correct login has waited for the limit on wrong passwords.
     ///
     /// Only the end of the wait shows that the password was right, so the probes report the wait
@@ -93,7 +96,7 @@ final class WaitQueues {
 
     /// Resumes the connection after the loop has polled its sockets.
     func resumeLater(_ connection: RESPConnection) {
-        yielding.append(connection)
+        yielding.append((connection, NodeClock.now()))
         scheduleTurn()
     }
 
@@ -132,7 +135,7 @@ final class WaitQueues {
     private func continuePipelines(for time: Duration) {
         let end = NodeClock.now().advanced(by: time)
         for _ in 0..<yielding.count {
-            yielding.removeFirst().takeTurn()
+            yielding.removeFirst().connection.takeTurn()
             if NodeClock.now() >= end { return }
         }
     }
