@@ -36,8 +36,8 @@ struct Certificate {
         case Int32(GNUTLS_PK_RSA.rawValue), Int32(GNUTLS_PK_RSA_PSS.rawValue):
             return bitCount >= 2_048
         case Int32(GNUTLS_PK_ECDSA.rawValue): return bitCount >= 256
-        case Int32(GNUTLS_PK_EDDSA_ED25519.rawValue), Int32(GNUTLS_PK_EDDSA_ED448.rawValue):
-            return true
+        // Not Ed448: GnuTLS loads such a key, but then fails every handshake.
+        case Int32(GNUTLS_PK_EDDSA_ED25519.rawValue): return true
         default: return false
         }
     }

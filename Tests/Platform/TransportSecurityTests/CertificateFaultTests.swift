@@ -47,7 +47,7 @@ import TransportSecurity
 
     @Test(arguments: [
         ("rsa:1024", false), ("rsa:2048", true), ("ec -pkeyopt ec_paramgen_curve:P-224", false),
-        ("ec -pkeyopt ec_paramgen_curve:P-384", true), ("ed25519", true),
+        ("ec -pkeyopt ec_paramgen_curve:P-384", true), ("ed25519", true), ("ed448", false),
     ])
     func `a key must be one that clients accept`(key: String, isSo: Bool) throws {
         #expect(try faults(ca.issue("node", key: key)) == (isSo ? [] : [.key]))
