@@ -16,13 +16,12 @@ import WireSpecimens
             Set(values.map { $0.wireBytes[0] }).sorted()
         }
         #expect(
-            kinds(draw.commands()) == Array(0...17) + Array(22...24) + Array(31...55)
-                + [57, 59, 61, 68, 70, 71, 72, 73, 80, 81, 82, 90])
+            kinds(draw.commands()) == Array(0...17) + Array(22...24) + Array(31...44)
+                + Array(46...49) + Array(51...55)
+                + [57, 59, 61, 68, 70, 71, 72, 73, 74, 80, 81, 82, 90])
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...9))
         #expect(
-            kinds(draw.requests().map(\.1)) == Array(0...14) + Array(20...23) + [
-                28, 30, 31, 33, 38, 40,
-            ])
+            kinds(draw.requests().map(\.1)) == Array(0...14) + [22, 23, 28, 30, 31, 33, 38, 40])
         #expect(kinds(draw.replies().map(\.1)) == Array(0...16) + [22, 23, 28, 30, 38, 40])
         #expect(kinds(draw.questions()) == Array(0...8) + [20, 21, 22, 23, 30])
         #expect(kinds(draw.answers()) == Array(0...8) + [20, 21, 22, 23, 30])

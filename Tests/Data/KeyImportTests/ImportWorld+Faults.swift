@@ -194,7 +194,8 @@ extension ImportWorld {
         let wanted = slots ?? SlotSet(keySlot(pick(ModelCluster.tags)))
         let owner = own.owner(of: wanted.ranges[0].start)
         let other = own.shards.first { $0 !== owner }!
-        let (from, to) = (logged(owner), logged(other))
+        let from = logged(owner)
+        let to = logged(other)
         let move = SlotMove(wanted.intersection(owner.slots), from: from.id, to: to.id)
         let id = JobID(high: 2, low: index)
         let plan = MigrationPlan([move])

@@ -75,7 +75,7 @@ extension ImportWorld {
         keysAfterSuccess = target.keys
     }
 
-    /// A shard without slots may count or not, and an import deletes only what it has loaded itself.
+    /// A shard without slots may count or not. An import deletes only what it has loaded itself.
     private func checkLibrary() {
         let serving = model.shards.filter { !$0.slots.isEmpty }
         let mayLack = serving.allSatisfy(\.contents.library.isEmpty)

@@ -69,7 +69,7 @@ import Testing
             try await expect(Self.upload("tuesday"), blockedBy: "holds_keys", at: api)
             try await expect(
                 Self.upload(), blockedBy: merged ? "holds_keys" : nil,
-                warnings: merged ? [] : ["restore will run again"], at: api)
+                warnings: merged ? [] : ["will be loaded again"], at: api)
         }
     }
 
