@@ -125,6 +125,8 @@ private struct ValueDigest: Equatable {
         }
     }
 
+    /// A consumer counts only as the owner of pending entries. Servers do not replicate every
+    /// consumer that has read nothing, and this cluster adds one for the entries of `XNACK`.
     private mutating func add(_ group: StreamDecoder.Group) {
         addRow { row in
             row.add(group.name)
@@ -133,12 +135,6 @@ private struct ValueDigest: Equatable {
                 row.add(id: entry.id)
                 row.add(UInt64(truncatingIfNeeded: entry.deliveryCount))
                 row.add(entry.owner)
-            }
-        }
-        for consumer in group.consumers {
-            addRow { row in
-                row.add(group.name)
-                row.add(consumer.name)
             }
         }
     }

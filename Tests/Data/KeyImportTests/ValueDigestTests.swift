@@ -76,10 +76,8 @@ import Testing
             "HSET k a b;HPEXPIRE k 9000 FIELDS 1 a", "HSET k a b;HPEXPIRE k 90000 FIELDS 1 a",
             "XADD k 1-1 f v", "XADD k 1-2 f v", "XADD k 1-1 f w", "XADD k 1-1 g v",
             "XADD k 1-1 f v;XSETID k 5-5", "XADD k 1-1 f v;XDEL k 1-1", stream,
-            "XADD k 1-1 f v;XGROUP CREATE k h 0", "XADD k 1-1 f v;XGROUP CREATE k g $",
-            "\(stream);XGROUP CREATECONSUMER k g c", read, "\(read);XACK k g 1-1",
-            "\(read);XCLAIM k g c 0 1-1", "\(read);XGROUP CREATECONSUMER k g d",
-            "\(read);XCLAIM k g d 0 1-1 JUSTID",
+            "XADD k 1-1 f v;XGROUP CREATE k h 0", read, "\(read);XACK k g 1-1",
+            "\(read);XCLAIM k g c 0 1-1", "\(read);XCLAIM k g d 0 1-1 JUSTID",
         ]
         let keys = try scripts.map { try key($0) }
         for one in keys.indices {
@@ -87,6 +85,11 @@ import Testing
                 #expect(!match(keys[one], keys[other]), "\(scripts[one]) and \(scripts[other])")
             }
         }
+    }
+
+    @Test func `a consumer without pending entries is no difference`() throws {
+        let stream = "XADD k 1-1 f v;XGROUP CREATE k g 0"
+        #expect(try match(key(stream), key("\(stream);XGROUP CREATECONSUMER k g c")))
     }
 
     @Test func `expiry times may differ by two seconds, and what expires by then is gone`() throws {
