@@ -16,6 +16,17 @@ import Testing
         try world.cutOver()
     }
 
+    @Test func `a source that is back is not reported as silent while keys wait`() throws {
+        let world = try ImportWorld.following()
+        world.stallTargets()
+        world.model.set("{0}1", to: "new")
+        try world.run(until: { world.node.control.progress.waitingKeyCount > 0 })
+        world.cut { $0.purpose == .stream(0) }
+        #expect(world.node.control.progress.trouble?.contains("is not responding") == true)
+        try world.run(until: { world.node.control.progress.trouble == nil })
+        #expect(world.node.control.progress.waitingKeyCount > 0)
+    }
+
     @Test func `a file ends the import when its last key is taken`() throws {
         var sample = RDBSample()
         sample.addKey("k", sample.string("1"))

@@ -117,6 +117,8 @@ package final class ImportSession {
     /// Whether keys were written that the cluster has not taken.
     var awaitsTargets = false
     private var lastRetry = Instant.zero
+    /// Whether the trouble in ``progress`` is a source without a connection.
+    private var reportsSilence = false
     /// Of the latest input.
     private(set) var time = ImportTime(.zero, unixMilliseconds: 0)
     var actions: [ImportAction] = []
@@ -386,8 +388,10 @@ package final class ImportSession {
     private func checkEnd() {
         if let silence {
             progress.trouble = silence
+            reportsSilence = true
             lastTaken = time.instant
-        } else if progress.waitingKeyCount == 0 {
+        } else if reportsSilence || progress.waitingKeyCount == 0 {
+            reportsSilence = false
             progress.trouble = confirmationTrouble ?? targetSilence
         } else if progress.phase == .copying, awaitsTargets,
             lastTaken.duration(to: time.instant) > stallTimeout
