@@ -66,6 +66,14 @@ import Testing
         #expect(!feed.isDrained)
     }
 
+    @Test(arguments: ["NOPERM no permissions", "ERR command is not allowed"])
+    func `functions are left out however the source refuses them`(error: String) throws {
+        let feed = try tracking()
+        _ = feed.drain(to: nil, at: .zero)
+        let thing = try #require(LeftOut.functions(refusedWith: error))
+        #expect(try events(feed, Self.info() + "-\(error)|") == [.leftOut(thing)])
+    }
+
     @Test func `a key is named in every database that has had keys`() throws {
         let feed = try tracking(databaseCount: 3, "db0:keys=1")
         _ = feed.drain(to: nil, at: .zero)

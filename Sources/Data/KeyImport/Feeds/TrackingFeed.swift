@@ -144,10 +144,8 @@ final class TrackingFeed: ChangeFeed {
     private func take(_ reply: Reply, to request: Request) throws(ImportError) {
         switch (request, reply) {
         case (.login, .error(let text)): throw ImportError(text, isOfLogin: true)
-        // Redis 6.2 and some services have no functions.
-        case (.libraries, .error(let text)) where text.lowercased().hasPrefix("err unknown"): break
-        case (.libraries, .error(let text)) where text.hasPrefix("NOPERM"):
-            events.append(.leftOut(.unreadableFunctions))
+        case (.libraries, .error(let text)) where !ImportError(text).mayPass:
+            if let thing = LeftOut.functions(refusedWith: text) { events.append(.leftOut(thing)) }
         case (_, .error(let text)): throw ImportError(text)
         case (.login, _), (.setup, _): break
         case (.libraries, .bulk(let payload?)): take(libraries: payload)
@@ -201,8 +199,13 @@ final class TrackingFeed: ChangeFeed {
 }
 
 extension LeftOut {
-    /// A source without a snapshot refuses the only command that shows its function libraries.
-    package static var unreadableFunctions: LeftOut {
-        LeftOut(.functions("the source refuses FUNCTION DUMP, so any that it has are unknown"))
+    /// Without a snapshot, only `FUNCTION DUMP` shows the function libraries of a source. Managed
+    /// services refuse it in words of their own.
+    ///
+    /// - Returns: Nil if the source is only busy, or has no functions at all, like Redis 6.2.
+    package static func functions(refusedWith error: String) -> LeftOut? {
+        if error.lowercased().hasPrefix("err unknown") || ImportError(error).mayPass { return nil }
+        return LeftOut(
+            .functions("the source refuses FUNCTION DUMP, so any that it has are unknown"))
     }
 }

@@ -66,10 +66,10 @@ extension ForeignClient {
             request("FUNCTION", "DUMP"), request("MODULE", "LIST"),
         ])
         if case .bulk(let payload?) = replies[0] { survey.noteFunctions(payload) }
-        if case .error(let text) = replies[0], text.hasPrefix("NOPERM"),
-            survey.abilities?.feed != .replication
+        if case .error(let text) = replies[0], survey.abilities?.feed != .replication,
+            let thing = LeftOut.functions(refusedWith: text)
         {
-            survey.leftOut.note(.unreadableFunctions)
+            survey.leftOut.note(thing)
         }
         survey.noteModules(replies[1])
     }
