@@ -118,6 +118,7 @@ import Testing
         world.model.silentPort = world.model.shards[0].replica.port
         try world.attemptCutover(isWriting: true)
         #expect(world.blocker.contains("the cutover failed") && !world.blocker.contains("UNPAUSE"))
+        #expect(world.blocker.contains("cut over with writers_stopped"))
         world.model.silentPort = nil
         try cutOver(world, upTo: .catchUp, "draining")
         world.cut { $0.purpose == .stream(0) }

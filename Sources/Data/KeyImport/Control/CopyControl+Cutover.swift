@@ -195,9 +195,13 @@ extension CopyControl {
     private static func silentReplica(_ address: ImportAddress) -> String {
         """
         the replica \(address) is not responding, and could be promoted; make it reachable from \
-        this node, or stop it and wait until it is marked as down
+        this node, or stop it and wait until it is marked as down; \(adviceWithoutPause)
         """
     }
+
+    /// The operator of a managed service may have no way to make its replicas accept a pause.
+    private static let adviceWithoutPause =
+        "if the source cannot be paused, stop its writers and cut over with writers_stopped"
 
     private func finishRound(_ session: ImportSession) {
         guard let cutover else { return }
@@ -261,7 +265,7 @@ extension CopyControl {
         case (.pausingReplicas, .failure(.notReached(let address, _))):
             retry(Self.silentReplica(address))
         case (.pausingReplicas, .failure(let error)), (.pausingPrimaries, .failure(let error)):
-            retry("\(error)")
+            retry("\(error); \(Self.adviceWithoutPause)")
         case (.pausingReplicas, .success(let reports)):
             for report in reports { cutover?.paused[report.address] = report.runID }
             cutover?.step = .pausingPrimaries
