@@ -82,7 +82,7 @@ extension RealProcesses {
                 let origin = feed.origin
                 #expect(try await client.redis("SET", "key", "v") == "OK")
                 #expect(try await feed.drain(client) == ["key"])
-                _ = try await client.send("POST", "/v1/operations/\(id)/cancel?wait=30s")
+                #expect(try await client.send("POST", "/v1/operations/\(id)/cancel").status < 300)
                 try await eventually("it keeps none") { try await !answers() }
 
                 try await nodes[0].kill()
@@ -95,22 +95,30 @@ extension RealProcesses {
         }
 
         @Test func `only an admin who may read all keys gets names`() async throws {
-            try await withShard { nodes in
-                let client = nodes[0].client
-                for (name, role, keys, answer) in [
-                    ("a", "operator", "~*", "NOPERM "), ("b", "admin", "~b:*", "NOPERM "),
-                    ("c", "admin", "~*", "[\""),
-                ] {
-                    let body = """
-                        {"role":"\(role)","rules":["\(keys)","+@all"],"passwords":["secret"]}
-                        """
-                    let created = try await client.send("PUT", "/v1/users/\(name)", body)
-                    try #require(created.status < 300, "\(created.text)")
-                    let text = try await client.redis(
-                        "--json", "--user", name, "--pass", "secret",
-                        "--no-auth-warning", "CHANGEDKEYS", "-")
-                    #expect(text.contains(answer), "\(text)")
+            try await withSecret("a+secret+for+this+test+0123456789") { secret, _ in
+                try await withShard(options: secret) { nodes in
+                    try await checkRights(at: nodes[0].client)
                 }
+            }
+        }
+
+        private func checkRights(at client: NodeClient) async throws {
+            // The first user must be an admin, who then creates the others.
+            var headers: [String: String] = [:]
+            for (name, role, keys, answer) in [
+                ("a", "admin", "~*", "[\""), ("b", "admin", "~b:*", "NOPERM "),
+                ("c", "operator", "~*", "NOPERM "),
+            ] {
+                let body = """
+                    {"role":"\(role)","rules":["\(keys)","+@all"],"passwords":["secret"]}
+                    """
+                let created = try await client.send("PUT", "/v1/users/\(name)", body, headers)
+                try #require(created.status < 300, "\(created.text)")
+                headers = ["Authorization": "Basic " + Data("a:secret".utf8).base64EncodedString()]
+                let text = try await client.redis(
+                    "--json", "--user", name, "--pass", "secret", "--no-auth-warning",
+                    "CHANGEDKEYS", "-")
+                #expect(text.contains(answer), "\(text)")
             }
         }
     }
