@@ -4,8 +4,9 @@
 /// migration.
 public struct CutoverRequestDocument: Codable, Hashable, Sendable {
     /// For an import: states that you have stopped all clients that write to the source, so the
-    /// source is not paused. The result rests on this statement. The cutover is abandoned if a key
-    /// changes within two seconds, other than by expiring. Defaults to false.
+    /// source is not paused. The result rests on this statement. The cutover is abandoned if a
+    /// value changes within two seconds. A key that is created and deleted again at once looks like
+    /// one that has expired, and goes unnoticed. Defaults to false.
     public var writers_stopped: Bool?
     /// Compares all values of both sides while the writers wait. The cutover is abandoned if any
     /// differ. Defaults to false.
