@@ -21,7 +21,7 @@ import RDBFormat
 struct Frame {
     static let headByteCount = 22
     private static let magic = Array("EMBA".utf8)
-    private static let version: UInt8 = 2
+    private static let version: UInt8 = 3
     /// No writer makes larger frames, so a damaged length allocates little.
     private static let byteLimit = 4 << 20
 
