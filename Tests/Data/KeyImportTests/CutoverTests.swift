@@ -276,6 +276,16 @@ import Testing
         try world.cutOver()
     }
 
+    @Test func `an export does not follow its target to a primary with other data`() throws {
+        let world = try ImportWorld.following(.init(isExport: true))
+        let shard = world.model.shards[0]
+        world.model.promoteReplica(of: shard, downtime: nil)
+        shard.load(ModelShard.Contents(keys: ["{0}theirs": "kept"]), as: "another history")
+        try world.run(isWriting: true, until: { world.job.status.isEnded })
+        #expect(world.failure.contains("has become a replica"))
+        #expect(shard.keys == ["{0}theirs": "kept"])
+    }
+
     @Test(arguments: [false, true])
     func `an export leaves the target as it is when a shard restarts empty`(isCutOff: Bool) throws {
         let world = try ImportWorld.following(.init(isExport: true))

@@ -64,6 +64,29 @@ extension ImportSession {
         throw .cannotHold(.database(number))
     }
 
+    /// Whether the primary of a standalone target is the known one, or its promoted replica.
+    ///
+    /// An operator can make the target a replica of any server, for example to reuse its machine.
+    /// The export would delete all keys of that server, which nobody has agreed to.
+    ///
+    /// - Returns: False until another primary has reported.
+    /// - Throws: If that primary has data of its own.
+    func mayFollowTarget(_ topology: SourceTopology) throws(ImportError) -> Bool {
+        guard !topology.isCluster, let holder = export?.holders.first,
+            let address = topology.primaries.first?.address, address != holder.address
+        else { return true }
+        guard let report = topology.report(of: address), report.isPrimary else { return false }
+        guard report.continues(holder.history) else {
+            throw .interrupted(
+                """
+                the target \(holder.address) has become a replica of \(address), which may have \
+                other data, so the export has stopped; to overwrite that server, export to its \
+                address
+                """)
+        }
+        return true
+    }
+
     /// Takes the target as a round of reports has shown it.
     ///
     /// - Returns: The slots whose primary has restarted, has evicted keys, or is another one.

@@ -37,6 +37,7 @@ extension ImportSession {
             self.topology = topology
             defer { polledAt = start }
             guard export == nil else {
+                guard try mayFollowTarget(topology) else { return endDrain() }
                 let changed = followTarget(topology)
                 if !changed.isEmpty { endDrain() }
                 return recheck(changed, mayMissDeletions: false)
