@@ -282,6 +282,21 @@ def test_the_recovery_of_a_lost_shard_fails_the_export_and_leaves_the_target_as_
         assert all_contents(theirs) == before
 
 
+def test_a_start_from_damaged_files_fails_the_export_and_leaves_the_target_as_it_is():
+    with standalone() as target, Cluster(3) as cluster:
+        job = begin(cluster, target)
+        damaged = cluster.primaries()[2]
+        damaged.ask("SET", "{a}first", "intact")
+        await_copy(cluster, Side([target]), key="{a}last")
+        damaged.stop()
+        for path in damaged.data.glob("keys/keys-*"):
+            path.write_bytes(path.read_bytes().replace(b"intact", b"broken"))
+        damaged.settings["repair_keys"] = True
+        damaged.start()
+        await_failure(cluster, job, "its files were damaged")
+        assert target.ask("EXISTS", "{a}first", "{a}last") == 2
+
+
 def test_a_frozen_target_does_not_hold_the_writers_back():
     """The writes are many times the backlog and the export's buffers, and the target takes none."""
     with standalone() as target, Cluster(1, replication_backlog_size="1mb") as cluster:

@@ -12,6 +12,8 @@ struct LedStream: Hashable, Sendable {
     /// How often this store has stopped logging its effects. Its offset stands still meanwhile, so
     /// only this number shows that a position has missed writes.
     let gapCount: Int
+    /// ``ReplicatedStore/cutBefore``.
+    let cutBefore: Revision
 }
 
 /// A position as the client has it: numbers with hyphens between them.
@@ -71,9 +73,8 @@ extension BacklogAccess {
         guard let stream = led else { return nil }
         var changes = ChangedKeys()
         var cursor = ChangeCursor(offset: end)
-        if let position = ChangePosition(text, in: stream.histories.current.shard),
-            position.isPart(of: stream)
-        {
+        let position = ChangePosition(text, in: stream.histories.current.shard)
+        if let position, position.isPart(of: stream) {
             var reader = ChangeReader(at: position.cursor, budget: budget) { offset in
                 // A store that follows another one by now has other bytes at these offsets.
                 self.withBacklog { $0.led == stream ? $0.read(from: offset) : nil }
@@ -83,6 +84,8 @@ extension BacklogAccess {
                 changes = reader.changes
                 changes.state = cursor.offset == end ? .isAtEnd : .hasMore
             }
+        } else if let position, position.history.since < stream.cutBefore {
+            changes.state = .isCut
         }
         changes.origin = stream.histories.oldest.replicationID
         changes.position = ChangePosition(cursor, of: stream).text

@@ -148,10 +148,11 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         }
         keyspace.setSink(isAttached ? log : nil)
         // Clients get positions only when every partition has the sink.
-        log.withBacklog { [histories] backlog in
+        log.withBacklog { [histories, cutBefore] backlog in
             if !isAttached { backlog.gapCount += 1 }
             guard isKept, let histories else { return }
-            backlog.led = LedStream(histories: histories, gapCount: backlog.gapCount)
+            backlog.led = LedStream(
+                histories: histories, gapCount: backlog.gapCount, cutBefore: cutBefore)
         }
         return isAttached
     }

@@ -127,8 +127,14 @@ import Testing
         #expect("\(error as Any)".contains("has restarted empty") && !feed.isLive)
     }
 
+    @Test func `damage to the shard's files ends the feed before a comparison`() throws {
+        let feed = try backlog()
+        let error = #expect(throws: ImportError.self) { try events(feed, Self.changes(state: 3)) }
+        #expect("\(error as Any)".contains("its files were damaged"))
+    }
+
     @Test(arguments: [
-        "+OK|", "*0|", changes(state: 3), changes(databases: ":1|"), changes() + changes(),
+        "+OK|", "*0|", changes(state: 4), changes(databases: ":1|"), changes() + changes(),
         changes(keys: "*1|:0|"), changes(keys: "*1|*2|:-1|*0|"), changes(keys: "*1|*2|:0|*1|:1|"),
         changes(keys: "*1|*2|:9223372036854775807|*0|"), changes(slots: "9-99999"),
         changes(databases: "*1|:-9223372036854775808|"),

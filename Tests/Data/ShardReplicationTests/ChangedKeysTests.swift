@@ -289,6 +289,21 @@ extension TestNode {
         #expect([early.origin, late.origin] == [origin, origin])
     }
 
+    @Test func `only a position beyond the damage is reported as cut`() throws {
+        let world = shard(of: 2)
+        var early = try Follower(world.nodes[0])
+        world.nodes[0].send("SET", "gone", "v")
+        let late = try Follower(world.nodes[0])
+
+        world.cutAll()
+        world.nodes[1].replicator.store.cutBefore = .max
+        world.lead(1, since: 2, to: [1])
+        #expect(world.nodes[1].log.changedKeys(after: late.position)?.state == .isCut)
+        #expect(world.nodes[1].log.changedKeys(after: "-")?.state == .isLost)
+        world.nodes[1].send("SET", "kept", "v")
+        #expect(try early.drain(world.nodes[1]).texts == ["kept"])
+    }
+
     @Test func `the origin survives a copy, and not a primary without the keys`() throws {
         let world = shard(of: 2)
         world.nodes[0].send("SET", "key", "v")

@@ -7,7 +7,8 @@
 //
 //     origin       the same for as long as the shard has not begun again without its keys
 //     position     for the next request
-//     state        0: more changes follow; 1: none do; 2: the backlog lacks the earlier position
+//     state        0: more changes follow; 1: none do; 2: the backlog lacks the earlier position;
+//                  3: damaged files have lost the writes up to that position
 //     slots        ranges such as `0-5,9`, whose keys were all removed
 //     databases    the numbers of those that were flushed
 //     keys         for each database with changes: its number, and a list of names
@@ -18,7 +19,7 @@ import RDBFormat
 
 /// Names the changed keys of one shard of this cluster. It continues across failovers.
 final class BacklogFeed: ChangeFeed {
-    private enum State: Int64 { case hasMore, isAtEnd, isLost }
+    private enum State: Int64 { case hasMore, isAtEnd, isLost, isCut }
 
     private let shard: ShardID
     private var replies = ReplyReader()
@@ -104,6 +105,9 @@ final class BacklogFeed: ChangeFeed {
         else { throw .protocolBroken }
         guard origin == self.origin ?? origin else {
             throw .keysLost("shard \(shard.short) has restarted empty")
+        }
+        guard state != .isCut else {
+            throw .keysLost("shard \(shard.short) has lost writes because its files were damaged")
         }
         self.origin = origin
         self.position = position

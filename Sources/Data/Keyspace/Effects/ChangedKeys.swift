@@ -9,6 +9,8 @@ package struct ChangedKeys: Hashable, Sendable {
         case isAtEnd
         /// The backlog does not have the position of the request, so any key may have changed.
         case isLost
+        /// The same, because damage to the primary's files has cut the stream before that position.
+        case isCut
     }
 
     /// Changes only when the shard begins again without its keys.
