@@ -70,7 +70,7 @@ private struct ValueDigest: Equatable {
         kind = type.kind
         switch kind {
         case .string:
-            let bytes = try reader.encodedString().array()
+            let bytes = try Self.withoutCachedCount(reader.encodedString().array())
             addRow { $0.add(bytes) }
         case .stream: try addStream(type, &reader)
         default:
@@ -79,6 +79,15 @@ private struct ValueDigest: Equatable {
             }
         }
         if rowCount == 0 { return nil }
+    }
+
+    /// `PFCOUNT` stores its result in bytes 8 to 15 of a HyperLogLog. It is a read, so clients can
+    /// send it during a comparison.
+    private static func withoutCachedCount(_ bytes: [UInt8]) -> [UInt8] {
+        guard bytes.count >= 16, bytes.starts(with: "HYLL".utf8) else { return bytes }
+        var bytes = bytes
+        bytes.replaceSubrange(8..<16, with: [UInt8](repeating: 0, count: 8))
+        return bytes
     }
 
     /// The order of the rows does not count.

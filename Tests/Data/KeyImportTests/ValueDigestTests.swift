@@ -66,6 +66,12 @@ import Testing
         }
     }
 
+    @Test func `counting a HyperLogLog does not make it differ`() throws {
+        let counted = try key("PFADD k a;PFCOUNT k")
+        #expect(try match(counted, key("PFADD k a")))
+        #expect(try !match(counted, key("PFADD k b;PFCOUNT k")))
+    }
+
     @Test func `each kind of difference is seen`() throws {
         let stream = "XADD k 1-1 f v;XGROUP CREATE k g 0"
         let read = "\(stream);XREADGROUP GROUP g c STREAMS k >"
