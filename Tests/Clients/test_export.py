@@ -12,7 +12,7 @@ import pytest
 
 from Tests.Clients.moves import LARGE, SIZES, Application, Side, all_contents, expect_equal, fill
 from Tests.Harness.cluster import Cluster, PeerCluster
-from Tests.Harness.processes import wait_until
+from Tests.Harness.processes import Repeater, wait_until
 from Tests.Harness.resp import SLOTS, Client, load, slot_of
 from Tests.Harness.servers import Peer, Problem, credentials, with_archive, with_tls, with_token
 from Tests.Harness.tools import Unavailable, name_of, programs_in, report, run
@@ -322,6 +322,16 @@ def test_a_target_that_is_too_small_is_a_blocker_until_it_has_room():
         target.ask("CONFIG SET", "maxmemory", 0)
         cut_over(cluster, job)
         assert target.ask("DBSIZE") == 10_001
+
+
+def test_a_cutover_does_not_close_the_slots_while_the_target_refuses_keys():
+    with standalone() as target, Cluster(1) as cluster:
+        node, job = cluster.nodes[0], begin(cluster, target)
+        target.ask("CONFIG SET", "maxmemory", 1)
+        node.ask("SET", "refused", 1)
+        wait_until(lambda: "OOM" in str(cluster.operation(job)["blockers"]), "a blocker")
+        with Repeater(lambda: node.ask("SET", "accepted", 1), pause=0.05):
+            assert "the cutover failed" in str(request_cutover(cluster, job)["blockers"])
 
 
 def test_changes_that_have_left_the_backlog_are_found():

@@ -24,6 +24,8 @@ struct ExportState {
     var libraries: [[UInt8]] = []
     /// Positions in the targets of the session.
     var targetsWithoutLibraries: Set<Int> = []
+    /// When the target last failed to take a key.
+    var refusedAt: Instant?
 }
 
 extension ImportSession {
@@ -134,6 +136,12 @@ extension ImportSession {
             return "the primary of shard \(silent.short) is not serving"
         }
         if let targetSilence { return targetSilence }
+        // The target is full, for example. Closed slots would only keep the writers waiting.
+        if let refusedAt = export?.refusedAt, refusedAt.duration(to: time.instant) < .seconds(3),
+            progress.waitingKeyCount > 0, let trouble = progress.trouble
+        {
+            return trouble
+        }
         let isResharding = topology.primaries.contains { !$0.importing.isEmpty }
         return isResharding ? "the target is moving slots" : nil
     }

@@ -106,6 +106,7 @@ extension ImportSession {
             check(command, isConfirmed: isConfirmed)
         case .returned(let key, let reason):
             progress.trouble = "\(targets[number].node.name): \(reason)"
+            export?.refusedAt = time.instant
             retryLater(key)
         case .listed(_, let names?): for name in names { probe(KeyName(name)) }
         case .listed(let slot, nil): rechecks.refusedSlots.insert(slot)
