@@ -39,6 +39,8 @@ package enum ImportError: Error, Hashable, Sendable {
     case cannotHold(ExportBlocker)
     /// Slots of this cluster have lost their keys during an export, for this reason.
     case keysLost(String)
+    /// The target of an export cannot be used for this reason, and a retry does not help.
+    case targetUnusable(String)
     /// This server of an export's target holds writes back.
     case targetPaused(ImportAddress)
     /// The target of an export has so many keys and function libraries, which it would replace.
@@ -57,7 +59,7 @@ extension ImportError: CustomStringConvertible {
         case .notReached(let address, let reason): "\(address) cannot be reached: \(reason)"
         case .noFile(let name): "file '\(name)' not found in the node's data directory"
         case .refused(let reason): "cannot import from the source: \(reason)"
-        case .interrupted(let reason): reason
+        case .interrupted(let reason), .targetUnusable(let reason): reason
         case .busy(let reason): "the source is busy: \(reason)"
         case .emptied:
             """
@@ -108,12 +110,12 @@ extension ImportError: CustomStringConvertible {
     package var ofExport: ImportError {
         switch self {
         case .protocolBroken:
-            .interrupted(
+            .targetUnusable(
                 "the target does not respond like a Redis server; check its address and port")
-        case .refused(let reason): .interrupted("cannot export: \(reason)")
+        case .refused(let reason): .targetUnusable("cannot export: \(reason)")
         case .busy(let reason): .interrupted("the target is busy: \(reason)")
         case .notTaken(let reason): .interrupted("cannot write the keys to the target: \(reason)")
-        case .malformedValue: .interrupted("the target cannot decode a value of this cluster")
+        case .malformedValue: .targetUnusable("the target cannot decode a value of this cluster")
         default: self
         }
     }
@@ -184,7 +186,7 @@ extension ImportError {
         case .notTaken, .historyLost, .busy, .emptied, .interrupted: .notReady("\(self)")
         case .rdb, .malformedValue, .protocolBroken, .refused, .wrongKeyCount, .leavesOut,
             .lacksDatabase, .noMemory, .notEmpty, .noFile, .cannotHold, .keysLost, .targetNotEmpty,
-            .targetPaused:
+            .targetPaused, .targetUnusable:
             .unsupported("\(self)")
         }
     }

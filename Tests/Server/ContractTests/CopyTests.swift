@@ -61,7 +61,7 @@ import Testing
             let path = "/v1/exports?override=loses_keys"
             let plan = try await api.send(.post(path + "&dry_run", Exchanges.exportBody)).text
             #expect(plan.contains(#""code":"\#(code)""#) && !plan.contains("source"))
-            #expect(try await api.send(.post(path, Exchanges.exportBody)).status >= 400)
+            #expect(try await api.send(.post(path, Exchanges.exportBody)).status == 422)
             #expect(api.cluster.published.view.state.jobs.allSatisfy { $0.exportRequest == nil })
         }
     }

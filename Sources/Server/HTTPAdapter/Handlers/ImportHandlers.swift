@@ -246,7 +246,7 @@ extension BlockerDocument {
             .notTaken, .wrongKeyCount, .malformedValue:
             code = blocker.isOfExport ? .targetUnusable : .sourceUnreadable
         case .cannotHold: code = .unsupportedData
-        case .targetPaused: code = .targetUnusable
+        case .targetPaused, .targetUnusable: code = .targetUnusable
         case .keysLost: code = .notReady
         case .targetNotEmpty:
             code = .losesKeys
