@@ -95,30 +95,36 @@ extension RealProcesses {
         }
 
         @Test func `only an admin who may read all keys gets names`() async throws {
+            let token = "a+bootstrap+token+for+this+test+0123456789"
             try await withSecret("a+secret+for+this+test+0123456789") { secret, _ in
-                try await withShard(options: secret) { nodes in
-                    try await checkRights(at: nodes[0].client)
+                try await withSecret(token) { _, tokenFile in
+                    try await withFolder { folder in
+                        let node = TestNode(
+                            port: try Ports.base(for: 1), in: folder,
+                            options: secret + ["--bootstrap-token-file", tokenFile])
+                        defer { node.destroy() }
+                        try await node.start()
+                        try await checkRights(at: node.client, token: token)
+                    }
                 }
             }
         }
 
-        private func checkRights(at client: NodeClient) async throws {
-            // The first user must be an admin, who then creates the others.
-            var headers: [String: String] = [:]
+        private func checkRights(at client: NodeClient, token: String) async throws {
+            // An admin passes the check, and then learns that no export runs.
             for (name, role, keys, answer) in [
-                ("a", "admin", "~*", "[\""), ("b", "admin", "~b:*", "NOPERM "),
-                ("c", "operator", "~*", "NOPERM "),
+                ("a", "operator", "~*", "NOPERM "), ("b", "admin", "~b:*", "NOPERM "),
+                ("c", "admin", "~*", "TRYAGAIN "),
             ] {
                 let body = """
                     {"role":"\(role)","rules":["\(keys)","+@all"],"passwords":["secret"]}
                     """
-                let created = try await client.send("PUT", "/v1/users/\(name)", body, headers)
+                let created = try await client.send(
+                    "PUT", "/v1/users/\(name)", body, ["Authorization": "Bearer \(token)"])
                 try #require(created.status < 300, "\(created.text)")
-                headers = ["Authorization": "Basic " + Data("a:secret".utf8).base64EncodedString()]
                 let text = try await client.redis(
-                    "--json", "--user", name, "--pass", "secret", "--no-auth-warning",
-                    "CHANGEDKEYS", "-")
-                #expect(text.contains(answer), "\(text)")
+                    "--user", name, "--pass", "secret", "--no-auth-warning", "CHANGEDKEYS", "-")
+                #expect(text.hasPrefix(answer), "\(text)")
             }
         }
     }
