@@ -93,7 +93,7 @@ extension CopyControl {
         cutover = Cutover(
             method: method, verifies: verifies,
             round: method == .closure && !verifies ? .last : .catchUp,
-            deadline: now.instant.advanced(by: Self.timeLimit))
+            deadline: time.instant.advanced(by: Self.timeLimit))
         advanceCutover(session)
     }
 
@@ -101,16 +101,16 @@ extension CopyControl {
         guard let step = cutover?.step else { return }
         watchComparison(session)
         guard let deadline = cutover?.deadline else { return }
-        guard now.instant < deadline else {
+        guard time.instant < deadline else {
             let behind = "\(session.progress.waitingKeyCount) keys are not copied yet"
             let trouble = hasFreshLog ? session.progress.trouble ?? behind : "there is no quorum"
             return abandon("timed out after one minute: \(trouble)")
         }
         switch step {
-        case .waiting(let time) where time <= now.instant: beginRound(session)
+        case .waiting(let end) where end <= time.instant: beginRound(session)
         case .preparing where entries.isEmpty: stopWriters(session)
-        case .watching(let time) where time <= now.instant: pollAgain(Cutover.Step.polling)
-        case .polling(let time) where session.polledAt >= time:
+        case .watching(let end) where end <= time.instant: pollAgain(Cutover.Step.polling)
+        case .polling(let start) where session.polledAt >= start:
             if let blocker = drainBlocker(in: session) { return retry(blocker) }
             session.drain()
             cutover?.step = .draining
@@ -118,18 +118,18 @@ extension CopyControl {
             retry("a server has failed, restarted or closed its connection")
         case .draining where session.isDrained && areLibrariesWritten:
             pollAgain(Cutover.Step.checking)
-        case .checking(let time) where session.polledAt >= time:
+        case .checking(let start) where session.polledAt >= start:
             if let blocker = drainBlocker(in: session) { return retry(blocker) }
             if session.isDrained { finishRound(session) } else { cutover?.step = .draining }
         case .awaitingLastWrites where !session.isDrained: cutover?.step = .draining
         case .awaitingLastWrites where !session.isWriting:
-            succeed(at: cutover?.stoppedAt ?? now.unixMilliseconds)
+            succeed(at: cutover?.stoppedAt ?? time.unixMilliseconds)
             cutover?.step = .recording
         case .recording where !session.isDrained || job?.copyPhase != .finishing:
             abandon("a server or a connection has failed before the success was recorded")
         // The log may still take the first proposal, so the copy must not write again.
         case .recording where entries.isEmpty:
-            succeed(at: cutover?.stoppedAt ?? now.unixMilliseconds)
+            succeed(at: cutover?.stoppedAt ?? time.unixMilliseconds)
         default: break
         }
         renewPause(session)
@@ -164,7 +164,7 @@ extension CopyControl {
         case .statement: break
         case .pause: guard !isPausing, hasFreshLog else { return }
         }
-        if cutover.round == .last { self.cutover?.stoppedAt = now.unixMilliseconds }
+        if cutover.round == .last { self.cutover?.stoppedAt = time.unixMilliseconds }
         guard cutover.method == .pause else { return pollAgain(Cutover.Step.polling) }
         self.cutover?.paused = [:]
         self.cutover?.step = .pausingReplicas
@@ -173,7 +173,7 @@ extension CopyControl {
 
     private func pollAgain(_ step: (Instant) -> Cutover.Step) {
         poll.hurry()
-        cutover?.step = step(now.instant)
+        cutover?.step = step(time.instant)
     }
 
     /// Why a drain would not show that the target has everything; nil if it would.
@@ -209,16 +209,16 @@ extension CopyControl {
         switch cutover.round {
         case .catchUp where cutover.verifies || cutover.method == .statement:
             session.beginComparison(ofAllKeys: cutover.verifies)
-            let time = cutover.method == .statement ? Self.quietTime : .zero
+            let length = cutover.method == .statement ? Self.quietTime : .zero
             self.cutover?.round = .comparison
-            self.cutover?.step = .watching(until: now.instant.advanced(by: time))
+            self.cutover?.step = .watching(until: time.instant.advanced(by: length))
         case .comparison where session.comparisonSoFar?.differenceCount != 0:
             abandonComparison(session)
         case .catchUp, .comparison:
             if cutover.verifies, let result = session.comparisonSoFar { commit(.compared(result)) }
             session.endComparison()
             self.cutover?.round = .last
-            self.cutover?.step = .waiting(until: now.instant)
+            self.cutover?.step = .waiting(until: time.instant)
         case .last: self.cutover?.step = .awaitingLastWrites
         }
     }
@@ -226,14 +226,14 @@ extension CopyControl {
     /// The round begins again. The writers are not kept waiting meanwhile.
     private func retry(_ reason: String) {
         guard let cutover else { return }
-        let since = cutover.blockedSince ?? now.instant
-        guard since.duration(to: now.instant) < Self.blockerLimit else { return abandon(reason) }
+        let since = cutover.blockedSince ?? time.instant
+        guard since.duration(to: time.instant) < Self.blockerLimit else { return abandon(reason) }
         session?.endComparison()
         session?.endDrain()
         self.cutover?.blockedSince = since
         self.cutover?.renewalDueAt = .distantFuture
         if cutover.round == .comparison { self.cutover?.round = .catchUp }
-        self.cutover?.step = .waiting(until: now.instant.advanced(by: Self.roundRetryInterval))
+        self.cutover?.step = .waiting(until: time.instant.advanced(by: Self.roundRetryInterval))
     }
 
     /// The copy follows the source again, and an export opens the slots.
@@ -249,14 +249,14 @@ extension CopyControl {
     // MARK: The pause
 
     private var hasFreshLog: Bool {
-        confirmedAt.map { $0.duration(to: now.instant) < Self.confirmationAge } ?? false
+        confirmedAt.map { $0.duration(to: time.instant) < Self.confirmationAge } ?? false
     }
 
     private func pause(_ addresses: [ImportAddress]) {
         isPausing = true
-        let time = cutover?.round == .last ? ImportRequest.finalPause : Self.shortPause
-        if cutover?.round == .last { longPauseEnd = now.instant.advanced(by: time) }
-        actions.append(.call(.pause(addresses, time)))
+        let length = cutover?.round == .last ? ImportRequest.finalPause : Self.shortPause
+        if cutover?.round == .last { longPauseEnd = time.instant.advanced(by: length) }
+        actions.append(.call(.pause(addresses, length)))
     }
 
     func takePause(_ result: Result<[SourceReport], ImportError>) {
@@ -273,7 +273,7 @@ extension CopyControl {
         case (.pausingPrimaries, .success(let reports)):
             for report in reports { cutover?.paused[report.address] = report.runID }
             cutover?.wasPaused = true
-            cutover?.renewalDueAt = now.instant.advanced(by: Self.renewalInterval)
+            cutover?.renewalDueAt = time.instant.advanced(by: Self.renewalInterval)
             pollAgain(Cutover.Step.polling)
         // The result of a renewal does not matter.
         default: break
@@ -281,10 +281,10 @@ extension CopyControl {
     }
 
     private func renewPause(_ session: ImportSession) {
-        guard let cutover, cutover.round != .last, cutover.renewalDueAt <= now.instant, !isPausing,
+        guard let cutover, cutover.round != .last, cutover.renewalDueAt <= time.instant, !isPausing,
             hasFreshLog
         else { return }
-        self.cutover?.renewalDueAt = now.instant.advanced(by: Self.renewalInterval)
+        self.cutover?.renewalDueAt = time.instant.advanced(by: Self.renewalInterval)
         pause((session.topology?.candidates ?? []) + session.sourceAddresses)
     }
 
@@ -299,7 +299,7 @@ extension CopyControl {
         }
         guard session.isListing, result.keyCount != cutover.comparedKeyCount else { return }
         self.cutover?.comparedKeyCount = result.keyCount
-        self.cutover?.deadline = now.instant.advanced(by: Self.timeLimit)
+        self.cutover?.deadline = time.instant.advanced(by: Self.timeLimit)
     }
 
     private func abandonComparison(_ session: ImportSession) {

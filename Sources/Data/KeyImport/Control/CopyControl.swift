@@ -40,7 +40,8 @@ package final class CopyControl {
     private let routes: (ClusterState) -> ImportRoutes
 
     private(set) var state: ClusterState
-    private(set) var now: ImportTime
+    /// Of the latest input.
+    private(set) var time: ImportTime
     private var stage = Stage.inspecting(at: .zero)
     /// The present copy, or the last one.
     private(set) var session: ImportSession?
@@ -90,7 +91,7 @@ package final class CopyControl {
         kind = job.kind
         self.credentials = credentials
         self.state = state
-        self.now = now
+        time = now
         self.routes = routes
         topology = SourceTopology(of: job.kind)
     }
@@ -134,7 +135,7 @@ package final class CopyControl {
 
     private func step(at now: ImportTime, _ input: () -> Void) -> [CopyAction] {
         if case .ended = stage { return [] }
-        self.now = now
+        time = now
         input()
         advance()
         return exchange(&actions, with: [])
@@ -157,22 +158,22 @@ package final class CopyControl {
             guard case .inspecting(nil) = stage else { return }
             do throws(ImportError) { try accept(result.get()) } catch { retryInspection(error) }
         case .polled(let reports, let sentinels):
-            guard let start = poll.end(at: now.instant), start >= sessionStart, let session else {
+            guard let start = poll.end(at: time.instant), start >= sessionStart, let session else {
                 return
             }
-            take(session.observe(reports, sentinels: sentinels, since: start, at: now))
+            take(session.observe(reports, sentinels: sentinels, since: start, at: time))
         case .paused(let result):
             isPausing = false
             takePause(result)
         case .logRead(let isConfirmed):
-            if let start = logRead.end(at: now.instant), isConfirmed { confirmedAt = start }
+            if let start = logRead.end(at: time.instant), isConfirmed { confirmedAt = start }
         case .committed(let hasAnswered):
             // A success is proposed again only if its drain still holds.
             if hasAnswered || entries.first?.isSuccess == true { _ = entries.popFirst() }
-            commitDueAt = hasAnswered ? .zero : now.instant.advanced(by: Self.retryInterval)
+            commitDueAt = hasAnswered ? .zero : time.instant.advanced(by: Self.retryInterval)
         case .librariesWritten(let isComplete, let refused):
             isWritingLibraries = false
-            librariesDueAt = isComplete ? nil : now.instant.advanced(by: Self.retryInterval)
+            librariesDueAt = isComplete ? nil : time.instant.advanced(by: Self.retryInterval)
             do throws(ImportError) {
                 for thing in refused { try session?.leaveOut(thing) }
             } catch {
@@ -209,7 +210,7 @@ package final class CopyControl {
         guard let job, job.status == .running else { return exit() }
         if job.copyPhase == .cancelling { stop(.end(.cancelled)) }
         switch stage {
-        case .inspecting(let dueAt?) where dueAt <= now.instant && entries.isEmpty:
+        case .inspecting(let dueAt?) where dueAt <= time.instant && entries.isEmpty:
             guard !state.isClosingSlots(id) else { break }
             stage = .inspecting(at: nil)
             actions.append(.call(.inspect(topology, isFirst: session == nil)))
@@ -218,18 +219,18 @@ package final class CopyControl {
                 stop(.end(failure(.interrupted("another operation has closed slots meanwhile"))))
                 break
             }
-            stage = .inspecting(at: now.instant)
+            stage = .inspecting(at: time.instant)
         case .starting(let inspection) where entries.isEmpty: beginSession(inspection)
         case .copying: if let session { watch(session) }
         case .stopping(let deadline, let outcome):
-            guard session?.isWriting != true || deadline <= now.instant else { break }
+            guard session?.isWriting != true || deadline <= time.instant else { break }
             take(session?.close() ?? [])
             finishStop(outcome)
         case .ending(let status, isFenced: true) where entries.isEmpty:
-            entries.append(.endJob(id, status, at: now.unixMilliseconds))
+            entries.append(.endJob(id, status, at: time.unixMilliseconds))
         default: break
         }
-        if let entry = entries.first, let dueAt = commitDueAt, dueAt <= now.instant {
+        if let entry = entries.first, let dueAt = commitDueAt, dueAt <= time.instant {
             commitDueAt = nil
             actions.append(.call(.commit(entry)))
         }
@@ -247,7 +248,7 @@ package final class CopyControl {
     ///   cutover, also through restarts.
     func enter(_ phase: CopyPhase, blocker: String? = nil) {
         let address = importRequest.map { "\($0.source)" } ?? job?.exportRequest?.target ?? ""
-        let isPaused = phase != .finishing && now.instant < longPauseEnd
+        let isPaused = phase != .finishing && time.instant < longPauseEnd
         let text = [blocker, isPaused ? ImportRequest.unpauseAdvice : nil].compactMap { $0 }
             .joined(separator: "; ")
         let reason = text.isEmpty ? nil : JobBlocker(address: address, reason: .notReady(text))
@@ -276,7 +277,7 @@ package final class CopyControl {
         }
         if case .source(let found, let abilities) = inspection.subject {
             topology = found
-            let age = (now.unixMilliseconds - (job?.createdAt ?? 0)) / 1_000
+            let age = (time.unixMilliseconds - (job?.createdAt ?? 0)) / 1_000
             let hasLostKeys = found.primaryReports?.haveLostKeys(
                 of: inspection.keyCount, age: age, databaseCount: routes(state).databaseCount)
             if importRequest?.merges == false, hasLostKeys == true { throw .emptied }
@@ -290,7 +291,7 @@ package final class CopyControl {
     private func retryInspection(_ error: ImportError) {
         var mayPass = error.mayPass
         if case .notTaken = error { mayPass = true }
-        guard session != nil, mayPass, restarts.allowsWaiting(at: now.instant) else {
+        guard session != nil, mayPass, restarts.allowsWaiting(at: time.instant) else {
             return stop(.end(failure(error)))
         }
         report(restart: error)
@@ -324,29 +325,29 @@ package final class CopyControl {
         session.write(until: .zero)
         session.follow(routes(state))
         self.session = session
-        sessionStart = now.instant
+        sessionStart = time.instant
         stage = .copying
     }
 
     // MARK: Copying
 
     private func watch(_ session: ImportSession) {
-        if logRead.begin(at: now.instant) { actions.append(.call(.readLog)) }
-        if now.instant < writeDeadline { writeLibraries(of: session) }
+        if logRead.begin(at: time.instant) { actions.append(.call(.readLog)) }
+        if time.instant < writeDeadline { writeLibraries(of: session) }
         if session.isOfFiles {
             if session.isDrained, areLibrariesWritten, entries.isEmpty {
-                succeed(at: now.unixMilliseconds)
+                succeed(at: time.unixMilliseconds)
             }
         } else {
             followSource(session)
         }
         guard case .copying = stage else { return }
-        if let topology = session.topology, poll.begin(at: now.instant) {
+        if let topology = session.topology, poll.begin(at: time.instant) {
             actions.append(.call(.poll(topology)))
         }
         session.write(until: writeDeadline)
-        if countDueAt <= now.instant, entries.isEmpty, cutover == nil {
-            countDueAt = now.instant.advanced(by: Self.countInterval)
+        if countDueAt <= time.instant, entries.isEmpty, cutover == nil {
+            countDueAt = time.instant.advanced(by: Self.countInterval)
             commitCount(session.progress.keyCount)
         }
     }
@@ -362,7 +363,7 @@ package final class CopyControl {
         guard cutover == nil else { return advanceCutover(session) }
         guard entries.isEmpty, session.progress.phase == .following else { return }
         if job?.copyPhase == .copying {
-            restarts.noteFollowing(at: now.instant)
+            restarts.noteFollowing(at: time.instant)
             commitCount(session.progress.keyCount)
             enter(.following, blocker: notice.take())
         } else if job?.copyPhase == .cuttingOver {
@@ -372,11 +373,12 @@ package final class CopyControl {
 
     /// Whether the log has all function libraries that the source has reported.
     var areLibrariesWritten: Bool {
-        !isWritingLibraries && librariesDueAt == nil && session?.libraryCommands.isEmpty != false
+        !isWritingLibraries && librariesDueAt == nil
+            && session?.libraryChanges.commands.isEmpty != false
     }
 
     private func writeLibraries(of session: ImportSession) {
-        guard !isWritingLibraries, !areLibrariesWritten, librariesDueAt ?? .zero <= now.instant
+        guard !isWritingLibraries, !areLibrariesWritten, librariesDueAt ?? .zero <= time.instant
         else { return }
         isWritingLibraries = true
         actions.append(.call(.writeLibraries(session.takeLibraryCommands())))
@@ -388,17 +390,17 @@ package final class CopyControl {
         if count != record.keyCount { commit(.count(count)) }
     }
 
-    /// - Parameter time: In milliseconds since 1970.
-    func succeed(at time: Int64) {
+    /// - Parameter endedAt: In milliseconds since 1970.
+    func succeed(at endedAt: Int64) {
         guard let session else { return }
         if importRequest?.closesEmptyCluster == true {
-            commitCount(session.confirmedKeyCount)
+            commitCount(session.drainState.keyCount)
         } else if importRequest == nil || importRequest?.upload != nil {
             commit(.count(session.progress.keyCount))
         } else {
             commitCount(session.progress.copiedKeyCount)
         }
-        commit(.succeed(at: time))
+        commit(.succeed(at: endedAt))
     }
 
     /// A success that is being proposed may still be recorded. It was true when it was sent.
@@ -422,7 +424,7 @@ package final class CopyControl {
         default:
             noteInterruptedCutover()
             withdrawSuccess()
-            stage = .stopping(until: now.instant.advanced(by: Self.lastKeyLimit), outcome)
+            stage = .stopping(until: time.instant.advanced(by: Self.lastKeyLimit), outcome)
             take(session?.halt() ?? [])
         }
     }
@@ -442,7 +444,7 @@ package final class CopyControl {
             // Keys that the source has removed meanwhile would stay in a cluster with other keys.
             let mayRestart = importRequest.map { !$0.merges || $0.upload != nil } ?? false
             let hasCopied = progress.copiedKeyCount > 0
-            guard mayRestart, restarts.allowsRestart(hasCopied: hasCopied, at: now.instant) else {
+            guard mayRestart, restarts.allowsRestart(hasCopied: hasCopied, at: time.instant) else {
                 var advice = "start it again"
                 if mayRestart, record.abilities?.feed == .replication {
                     advice =
@@ -458,7 +460,7 @@ package final class CopyControl {
 
     /// A source that stays as it is fails again each second, and is reported once.
     private func report(restart reason: ImportError) {
-        stage = .inspecting(at: now.instant.advanced(by: Self.retryInterval))
+        stage = .inspecting(at: time.instant.advanced(by: Self.retryInterval))
         guard exchange(&restarts.lastReason, with: reason) != reason else { return }
         actions.append(.restart(reason))
         enter(.copying, blocker: "\(reason)" + (notice.map { "; \($0)" } ?? ""))
@@ -469,63 +471,6 @@ package final class CopyControl {
         let needsFence = importRequest != nil && session != nil
         stage = .ending(status, isFenced: !needsFence)
         if needsFence { actions.append(.call(.fence)) }
-    }
-}
-
-/// A call that is made about once a second, one at a time.
-struct RepeatedCall {
-    private var dueAt = Instant.zero
-    /// When the open call began; nil if none is open.
-    private var startedAt: Instant?
-    private var isWanted = false
-
-    /// - Returns: Whether to make the call now.
-    mutating func begin(at now: Instant) -> Bool {
-        guard startedAt == nil, isWanted || dueAt <= now else { return false }
-        startedAt = now
-        isWanted = false
-        return true
-    }
-
-    /// - Returns: When the call began.
-    mutating func end(at now: Instant) -> Instant? {
-        dueAt = now.advanced(by: .seconds(1))
-        return startedAt.take()
-    }
-
-    /// The next call does not wait for its time.
-    mutating func hurry() { isWanted = true }
-}
-
-/// Limits how often a copy starts over, and how long it waits for its source.
-private struct RestartBudget {
-    var lastReason: ImportError?
-    /// Copies that have broken one after the other.
-    private var failureCount = 0
-    private var followsSince: Instant?
-    /// Since when no copy has brought a key.
-    private var idleSince: Instant?
-
-    private static let failureLimit = 5
-    /// A source that no longer answers may be restarting. A copy that has followed its source for
-    /// so long makes up for earlier failures.
-    private static let patience = Duration.seconds(600)
-
-    mutating func noteFollowing(at now: Instant) { followsSince = followsSince ?? now }
-
-    mutating func allowsRestart(hasCopied: Bool, at now: Instant) -> Bool {
-        let isSteady = followsSince.take().map { $0.duration(to: now) >= Self.patience } ?? false
-        if hasCopied || isSteady {
-            failureCount = isSteady ? 1 : failureCount + 1
-            idleSince = nil
-        }
-        return failureCount < Self.failureLimit && allowsWaiting(at: now)
-    }
-
-    mutating func allowsWaiting(at now: Instant) -> Bool {
-        let since = idleSince ?? now
-        idleSince = since
-        return since.duration(to: now) < Self.patience
     }
 }
 

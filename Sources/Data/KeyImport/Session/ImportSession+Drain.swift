@@ -22,6 +22,19 @@ struct Confirmation {
     var keyCount: Int?
 }
 
+struct DrainState {
+    /// Nil unless the session is being drained.
+    var stage: DrainStage?
+    /// All streams that were read, if the feed misses the changes of their consumer groups.
+    var streams: Set<KeyName> = []
+    /// One for each primary of this cluster. New routes replace them.
+    var confirmations: [Confirmation] = []
+    /// The keys that this cluster had at the end of the last drain.
+    var keyCount = 0
+    /// Why the last confirmation has failed.
+    var trouble: String?
+}
+
 struct ComparisonState {
     var keyCount = 0
     /// A drain may read these a second time, and they count once.
@@ -36,54 +49,56 @@ extension ImportSession {
     /// Begins to wait for all changes that the sources have made before the latest round of
     /// reports, or before this call. The next input returns the actions.
     package func drain() {
-        drainStage = .reading
+        drainState.stage = .reading
         for source in sources where !source.isRetired {
             let report = export == nil ? source.address.flatMap { topology?.report(of: $0) } : nil
             send(source.streamLink.link, source.feed.drain(to: report, at: time.instant))
         }
-        for name in streams.sorted() { reread(name) }
+        for name in drainState.streams.sorted() { reread(name) }
         sendLibraries()
     }
 
     /// False after a connection to a source has broken, or the servers of one side have changed.
-    package var isDraining: Bool { drainStage != nil }
+    package var isDraining: Bool { drainState.stage != nil }
 
     /// Whether the drain is complete. Later changes of the source do not undo that.
-    package var isDrained: Bool { drainStage == .done }
+    package var isDrained: Bool { drainState.stage == .done }
 
     /// Clients may write to the sources again.
-    package func endDrain() { drainStage = nil }
+    package func endDrain() { drainState.stage = nil }
 
     /// The target turns out to lack keys that it should have by now.
     func repeatDrain() {
-        if drainStage != nil { drainStage = .reading }
+        if drainState.stage != nil { drainState.stage = .reading }
     }
 
     func advanceDrain() {
-        if drainStage == .reading, progress.waitingKeyCount == 0,
+        if drainState.stage == .reading, progress.waitingKeyCount == 0,
             sources.allSatisfy({ $0.isRetired || $0.feed.isDrained })
         {
-            drainStage = .confirming
+            drainState.stage = .confirming
             forgetConfirmations()
         }
-        guard drainStage == .confirming, newRoutes == nil,
-            confirmations.allSatisfy({ $0.keyCount != nil })
+        guard drainState.stage == .confirming, newRoutes == nil,
+            drainState.confirmations.allSatisfy({ $0.keyCount != nil })
         else { return }
-        confirmedKeyCount = confirmations.reduce(0) { $0 + ($1.keyCount ?? 0) }
+        drainState.keyCount = drainState.confirmations.reduce(0) { $0 + ($1.keyCount ?? 0) }
         guard hasUploadedKeys() else { return }
-        drainStage = .done
-        confirmationTrouble = nil
+        drainState.stage = .done
+        drainState.trouble = nil
     }
 
     func forgetConfirmations() {
-        for index in confirmations.indices { confirmations[index].keyCount = nil }
+        for index in drainState.confirmations.indices {
+            drainState.confirmations[index].keyCount = nil
+        }
     }
 
     func askForConfirmations() {
-        guard drainStage == .confirming, newRoutes == nil else { return }
-        for (index, open) in confirmations.enumerated() where open.keyCount == nil && !open.isAsked
-        {
-            confirmations[index].isAsked = true
+        guard drainState.stage == .confirming, newRoutes == nil else { return }
+        for (index, open) in drainState.confirmations.enumerated()
+        where open.keyCount == nil && !open.isAsked {
+            drainState.confirmations[index].isAsked = true
             targets[open.position].writer.confirm(
                 replicaCount: targets[open.position].node.replicaCount,
                 hasDatabases: databaseCount != nil)
@@ -92,10 +107,11 @@ extension ImportSession {
 
     /// - Parameter keyCount: Nil if the primary must be asked again.
     func noteConfirmation(of position: Int, keyCount: Int?) {
-        guard let index = confirmations.firstIndex(where: { $0.position == position }) else {
+        guard let index = drainState.confirmations.firstIndex(where: { $0.position == position })
+        else {
             return
         }
-        confirmations[index] = Confirmation(position: position, keyCount: keyCount)
+        drainState.confirmations[index] = Confirmation(position: position, keyCount: keyCount)
     }
 
     // MARK: Comparing

@@ -63,5 +63,5 @@ extension ImportSession {
     }
 
     /// Writers of the source wait during a cutover, so no read is deferred then.
-    var readTime: Instant { drainStage != nil ? .distantFuture : time.instant }
+    var readTime: Instant { drainState.stage != nil ? .distantFuture : time.instant }
 }

@@ -223,9 +223,9 @@ extension ImportSession {
     private func noteStream(_ key: ImportedKey) {
         if key.isStream {
             // A drain has not read this stream again, and the value may be older than the drain.
-            if streams.insert(key.fullName).inserted, isDraining { reread(key.fullName) }
-        } else if !streams.isEmpty {
-            streams.remove(key.fullName)
+            if drainState.streams.insert(key.fullName).inserted, isDraining { reread(key.fullName) }
+        } else if !drainState.streams.isEmpty {
+            drainState.streams.remove(key.fullName)
         }
     }
 
@@ -249,9 +249,9 @@ extension ImportSession {
     }
 
     private func keep(_ command: LibraryCommand, of source: Int) throws(ImportError) {
-        libraryCommands.append((command, source))
-        libraryByteCount += command.byteCount
-        guard libraryByteCount <= Self.libraryByteLimit else {
+        libraryChanges.commands.append((command, source))
+        libraryChanges.byteCount += command.byteCount
+        guard libraryChanges.byteCount <= Self.libraryByteLimit else {
             throw .interrupted(
                 """
                 the function libraries on the source change faster than this cluster can import \
@@ -262,17 +262,19 @@ extension ImportSession {
 
     /// Deletes the function libraries that only this source has reported.
     func forgetLibraries(of source: Int) {
-        if export == nil { libraryCommands.append((.load([], deletingOthers: true), source)) }
+        if export == nil {
+            libraryChanges.commands.append((.load([], deletingOthers: true), source))
+        }
     }
 
     /// Returns the changes of function libraries since the last call, in their order. The owner
     /// commits them, also after ``ImportEnd/finished``.
     package func takeLibraryCommands() -> [(command: LibraryCommand, source: Int)] {
         defer {
-            libraryCommands = []
-            libraryByteCount = 0
+            libraryChanges.commands = []
+            libraryChanges.byteCount = 0
         }
-        return libraryCommands
+        return libraryChanges.commands
     }
 
     /// Reads the key from the owner of its slot.

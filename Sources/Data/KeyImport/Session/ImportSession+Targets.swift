@@ -55,7 +55,7 @@ extension ImportSession {
         let former = exchange(&owners, with: routes.owners.map { $0.map { positions[$0] } })
         if former != owners { rechecks.targetScans.restart() }
         if export == nil {
-            confirmations = positions.map { Confirmation(position: $0) }
+            drainState.confirmations = positions.map { Confirmation(position: $0) }
         } else {
             export?.targetsWithoutLibraries = Set(positions)
         }
@@ -63,8 +63,8 @@ extension ImportSession {
 
     /// Whether to read no more values for now.
     var isFull: Bool {
-        newRoutes != nil || returned.count > Self.returnedKeyLimit
-            || targets.reduce(returnedByteCount) { $0 + $1.writer.pendingByteCount }
+        newRoutes != nil || writes.returned.count > Self.returnedKeyLimit
+            || targets.reduce(writes.returnedByteCount) { $0 + $1.writer.pendingByteCount }
                 > Self.pendingByteLimit
     }
 
@@ -77,9 +77,9 @@ extension ImportSession {
     }
 
     func write(_ key: ImportedKey) {
-        if !awaitsTargets {
-            awaitsTargets = true
-            lastTaken = time.instant
+        if !writes.awaitsTargets {
+            writes.awaitsTargets = true
+            writes.lastTaken = time.instant
         }
         guard let target = target(of: key.slot) else { return retryLater(key) }
         targets[target].writer.write(key)
@@ -98,9 +98,9 @@ extension ImportSession {
         switch answer {
         case .taken:
             progress.keyCount += 1
-            lastTaken = time.instant
-            awaitsTargets = !returned.isEmpty || !targets.allSatisfy(\.writer.isIdle)
-        case .advanced: lastTaken = time.instant
+            writes.lastTaken = time.instant
+            writes.awaitsTargets = !writes.returned.isEmpty || !targets.allSatisfy(\.writer.isIdle)
+        case .advanced: writes.lastTaken = time.instant
         case .forwarded(let command, let isConfirmed):
             if isConfirmed { take(.taken, of: number) }
             check(command, isConfirmed: isConfirmed)
@@ -119,7 +119,7 @@ extension ImportSession {
             for answer in targets[number].writer.reset(reason) { take(answer, of: number) }
         case .confirmed(let keyCount): noteConfirmation(of: number, keyCount: keyCount)
         case .unconfirmed(let reason):
-            confirmationTrouble = "\(targets[number].node.name): \(reason)"
+            drainState.trouble = "\(targets[number].node.name): \(reason)"
             noteConfirmation(of: number, keyCount: nil)
         case .found(let found, let expected): take(found, expected: expected)
         case .libraries(let refusal?):
@@ -133,15 +133,15 @@ extension ImportSession {
     func retryLater(_ key: ImportedKey) {
         repeatDrain()
         largeKeys.forgetCopy(of: key.fullName)
-        returned.append(key)
-        returnedByteCount += key.byteCount
+        writes.returned.append(key)
+        writes.returnedByteCount += key.byteCount
     }
 
     /// The value that was not taken may be outdated by now, so servers are asked for it again.
     func retryReturned() {
-        let keys = returned
-        returned = []
-        returnedByteCount = 0
+        let keys = writes.returned
+        writes.returned = []
+        writes.returnedByteCount = 0
         for key in keys {
             if isOfFiles { write(key) } else { reread(key.fullName) }
         }
@@ -150,7 +150,7 @@ extension ImportSession {
 
     func sendWrites() throws(ImportError) {
         sendListings()
-        guard time.instant < writeDeadline else { return }
+        guard time.instant < writes.deadline else { return }
         for number in targets.indices where targets[number].link.isOpen {
             send(targets[number].link.link, try targets[number].writer.takeRequests())
         }

@@ -44,10 +44,10 @@ extension ImportSession {
             }
             return
         }
-        if drainStage == nil { drain() }
-        let since = max(lastTaken, source.heardAt)
-        if drainStage == .confirming, since.duration(to: time.instant) > stallTimeout {
-            throw .notTaken(confirmationTrouble ?? "a primary is not responding")
+        if drainState.stage == nil { drain() }
+        let since = max(writes.lastTaken, source.heardAt)
+        if drainState.stage == .confirming, since.duration(to: time.instant) > stallTimeout {
+            throw .notTaken(drainState.trouble ?? "a primary is not responding")
         }
     }
 
@@ -56,10 +56,10 @@ extension ImportSession {
     func hasUploadedKeys() -> Bool {
         // Beside other keys the sum proves nothing, and a cache need not keep what it has taken.
         guard let upload, !merges, upload.request.slots.count == HashSlot.count, !upload.mayEvict,
-            confirmedKeyCount < upload.persistentKeyCount
+            drainState.keyCount < upload.persistentKeyCount
         else { return true }
-        confirmationTrouble = """
-            the cluster contains \(confirmedKeyCount) keys, but \(upload.persistentKeyCount) keys \
+        drainState.trouble = """
+            the cluster contains \(drainState.keyCount) keys, but \(upload.persistentKeyCount) keys \
             without an expiry time were uploaded; a client deleted some, or they were evicted \
             after maxmemory was lowered
             """

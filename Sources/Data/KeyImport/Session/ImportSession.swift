@@ -59,6 +59,25 @@ package final class ImportSession {
         var link: LinkState
     }
 
+    /// The changes of function libraries that the owner has not taken yet.
+    struct LibraryChanges {
+        var commands: [(command: LibraryCommand, source: Int)] = []
+        var byteCount = 0
+    }
+
+    /// How the writes to all targets are going.
+    struct WriteState {
+        /// Keys that no primary has taken yet. They are tried again at the next tick.
+        var returned: [ImportedKey] = []
+        var returnedByteCount = 0
+        /// No key is sent after this time.
+        var deadline = Instant.distantFuture
+        /// When a target last took a key.
+        var lastTaken = Instant.zero
+        /// Whether keys were written that no target has taken.
+        var awaitsTargets = false
+    }
+
     /// For the login at the sources.
     var credentials: SourceCredentials?
     let isPartial: Bool
@@ -81,20 +100,9 @@ package final class ImportSession {
     /// Keys that the source did not serve. They are read again within a second.
     var postponed: [KeyName] = []
     var largeKeys = LargeKeys()
-    /// The changes of function libraries that the owner has not taken yet.
-    var libraryCommands: [(command: LibraryCommand, source: Int)] = []
-    var libraryByteCount = 0
+    var libraryChanges = LibraryChanges()
 
-    /// All streams that were read, if the feed misses the changes of their consumer groups.
-    var streams: Set<KeyName> = []
-    /// Nil unless the session is being drained.
-    var drainStage: DrainStage?
-    /// One for each primary of this cluster. New routes replace them.
-    var confirmations: [Confirmation] = []
-    /// The keys that this cluster had at the end of the last drain.
-    var confirmedKeyCount = 0
-    /// Why the last confirmation has failed.
-    var confirmationTrouble: String?
+    var drainState = DrainState()
     /// Nil unless values are compared before they are written.
     var comparison: ComparisonState?
 
@@ -107,15 +115,9 @@ package final class ImportSession {
     /// Nil when ``owners`` are the present ones.
     var newRoutes: ImportRoutes?
     var targetCredentials: SourceCredentials?
-    /// Keys that no primary has taken yet. They are tried again at the next tick.
-    var returned: [ImportedKey] = []
-    var returnedByteCount = 0
-    var writeDeadline = Instant.distantFuture
+    var writes = WriteState()
 
     var firstKeyAt = Instant.zero
-    var lastTaken = Instant.zero
-    /// Whether keys were written that the cluster has not taken.
-    var awaitsTargets = false
     private var lastRetry = Instant.zero
     /// Whether the trouble in ``progress`` is a source without a connection.
     private var reportsSilence = false
@@ -199,7 +201,7 @@ package final class ImportSession {
 
     /// No key is sent to the target after the deadline, until a later one is set. The job may have
     /// ended by then.
-    package func write(until deadline: Instant) { writeDeadline = deadline }
+    package func write(until deadline: Instant) { writes.deadline = deadline }
 
     /// To be called several times a second.
     package func tick(at now: ImportTime) -> [ImportAction] {
@@ -389,12 +391,12 @@ package final class ImportSession {
         if let silence {
             progress.trouble = silence
             reportsSilence = true
-            lastTaken = time.instant
+            writes.lastTaken = time.instant
         } else if reportsSilence || progress.waitingKeyCount == 0 {
             reportsSilence = false
-            progress.trouble = confirmationTrouble ?? targetSilence
-        } else if progress.phase == .copying, awaitsTargets,
-            lastTaken.duration(to: time.instant) > stallTimeout
+            progress.trouble = drainState.trouble ?? targetSilence
+        } else if progress.phase == .copying, writes.awaitsTargets,
+            writes.lastTaken.duration(to: time.instant) > stallTimeout
         {
             return end(.failed(.notTaken(progress.trouble ?? "no response")))
         }
@@ -405,7 +407,7 @@ package final class ImportSession {
     private func noteProgress() {
         progress.byteCount = sources.reduce(0) { $0 + $1.feed.byteCount }
         progress.waitingKeyCount =
-            sources.reduce(returned.count + postponed.count + largeKeys.backlog) {
+            sources.reduce(writes.returned.count + postponed.count + largeKeys.backlog) {
                 $0 + $1.values.backlog
             } + targets.reduce(rechecks.backlog) { $0 + $1.writer.backlog }
         progress.waitingKeyCount += export?.targetsWithoutLibraries.count ?? 0
