@@ -185,6 +185,27 @@ import WireCodec
         #expect(cluster.state(0)?.nodes.count == 3)
     }
 
+    @Test func `a wiped primary stays a member while its recovery can be undone`() throws {
+        let cluster = formed(3, replicas: 0)
+        let former = try #require(cluster.state(1)?.nodes[cluster.id(0)])
+        cluster.wipe(0)
+        cluster.run(for: .seconds(20))
+        var state = try #require(cluster.state(1))
+        let spare = try #require(state.nodes[cluster.id(0)])
+        var part = ShardRecoveryRequest.Part(of: former.shard, after: state.revision, at: 1)
+        part.nodes = [former.id]
+        part.slots = state.lostSlots(of: former.shard)
+        part.receivers = [.init(spare.shard, of: part.slots)]
+        let job = Job(
+            id: JobID(high: 1, low: 1),
+            kind: .shardRecovery(ShardRecoveryRequest([part], from: .archive)), createdAt: 1,
+            createdBy: "test")
+        let outcome = state.apply(.createJob(job), at: state.revision + 1_000)
+        #expect(outcome == .job(job.id))
+        let alive = Set(state.nodes.map(\.id)).subtracting([former.id])
+        #expect(NewcomerPlan(state: state, alive: alive).commands.isEmpty)
+    }
+
     @Test func `a wiped primary without slots gets its replicas back, though none can take over`()
         throws
     {

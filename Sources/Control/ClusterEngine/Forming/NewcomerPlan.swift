@@ -14,12 +14,17 @@
 struct NewcomerPlan {
     let state: ClusterState
     let alive: Set<NodeID>
+    /// The shards with slots, and the lost shards whose recovery has not given their slots away.
+    /// Such a shard gets its slots back if the recovery ends early, so its members must stay: one
+    /// of their disks may be attached again.
     private let serving: Set<ShardID>
 
     init(state: ClusterState, alive: Set<NodeID>) {
         self.state = state
         self.alive = alive
-        serving = Set(state.slots.runs.map(\.shard))
+        let fenced = state.shardRecoveries.filter { $0.phase == ShardRecoveryRequest.fencingPhase }
+            .flatMap { $0.recoveryRequest?.parts ?? [] }
+        serving = Set(state.slots.runs.map(\.shard)).union(fenced.map(\.shard))
     }
 
     /// The entries that can be made now, the most urgent first. Each one changes the others.
