@@ -68,12 +68,7 @@ struct NewcomerPlan {
         return hasCopy
             ? "\(text); waiting for a replica to become the primary of shard \(shard.id)"
             : "\(text); no other node is known to have all keys of shard \(shard.id), so "
-                + (state.hasDatabases
-                    ? """
-                    reattach the disk, or make a spare the shard's replica and force an unsafe \
-                    failover
-                    """
-                    : "reattach the disk, force a failover, or run 'emberctl recover shard'")
+                + "reattach the disk, force a failover, or run 'emberctl recover shard'"
     }
 
     // MARK: Replacing
