@@ -234,7 +234,11 @@ extension ClusterState {
             part.replacesKeys =
                 earlier.replacesKeys || earlier.time != part.time || request.source == .upload
         } else if part.slots.isEmpty {
-            throw .unsupported("shard \(shard.short) has no slots, so there is nothing to recover")
+            throw .unsupported(
+                """
+                shard \(shard.short) has no slots, so there is nothing to recover; if a new node \
+                has taken the address of a lost node, name the lost shard by its ID
+                """)
         }
         return part
     }
@@ -247,10 +251,12 @@ extension ClusterView {
     }
 
     /// Nil if the shard is lost. It is also nil once the shard's slots have gone to their
-    /// receivers, because a node that returns after that cannot help any more.
+    /// receivers, because a node that returns after that cannot help any more. A shard without keys
+    /// is refused for that reason instead, because stopping its node would not help.
     fileprivate func refusal(ofRecovering shard: ShardID) -> ClusterError? {
+        let hasKeys = state.lastRecovery(of: shard) == nil && !state.lostSlots(of: shard).isEmpty
         guard let node = state.members(of: shard).first(where: { health(of: $0).isPresent }),
-            !state.heldSlots(of: shard).isEmpty || state.lastRecovery(of: shard) == nil
+            !state.heldSlots(of: shard).isEmpty || hasKeys
         else { return nil }
         let name = "node \(node.short)" + (state.address(of: node).map { " at \($0)" } ?? "")
         let advice =
