@@ -277,7 +277,7 @@ extension World {
     }
 
     /// A primary without a disk may have started empty while its replicas were lost.
-    /// `disasters.md`: "A replica that returns with the keys after the repair does not follow the
+    /// `backups.md`: "A replica that returns with the keys after the repair does not follow the
     /// empty primary", until an operator decides.
     private func discardReturnedKeys() {
         run(for: 2_000_000_000)
