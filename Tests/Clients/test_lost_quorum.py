@@ -99,4 +99,4 @@ def test_two_requests_serve_all_slots_after_the_loss_of_two_zones(tmp_path):
             wait_until(cluster.serves_all_slots, "all slots are served", 60)
             report(f"all slots are served {time.time() - loss:.1f} s after the loss")
         report(run(sys.executable, LEDGER, "check", tmp_path / "ledger", cluster.nodes[0].port,
-                   archived, loss))
+                   archived, loss, f"0-{SLOTS - 1}"))

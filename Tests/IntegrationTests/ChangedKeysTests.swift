@@ -104,6 +104,7 @@ extension RealProcesses {
                             options: secret + ["--bootstrap-token-file", tokenFile])
                         defer { node.destroy() }
                         try await node.start()
+                        try await Cluster.wait(at: node.client.url, ["--token-file", tokenFile])
                         try await checkRights(at: node.client, token: token)
                     }
                 }

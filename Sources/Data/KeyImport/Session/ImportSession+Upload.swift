@@ -59,8 +59,8 @@ extension ImportSession {
             drainState.keyCount < upload.persistentKeyCount
         else { return true }
         drainState.trouble = """
-            the cluster contains \(drainState.keyCount) keys, but \(upload.persistentKeyCount) keys \
-            without an expiry time were uploaded; a client deleted some, or they were evicted \
+            the cluster contains \(drainState.keyCount) keys, but \(upload.persistentKeyCount) \
+            keys without an expiry time were uploaded; a client deleted some, or they were evicted \
             after maxmemory was lowered
             """
         forgetConfirmations()

@@ -192,8 +192,8 @@ extension ChangePlan.Warning {
         case .repeatsRestore(let job, let count):
             """
             operation \(job) did not finish loading the same data, so the data will be loaded \
-            again although \(count) keys already exist; if memory fills up and an eviction policy is \
-            set, existing keys may be evicted
+            again although \(count) keys already exist; if memory fills up and an eviction \
+            policy is set, existing keys may be evicted
             """
         case .overwritesKeys(let count):
             """

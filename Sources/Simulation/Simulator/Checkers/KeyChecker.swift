@@ -367,7 +367,10 @@ final class KeyChecker: Checker {
             let former = lastArrivals[timeline] ?? [:]
             let given = recovered.note(command, at: index.rawValue, after: former, node, world)
             for slot in given.slots { lastArrivals[timeline, default: [:]][slot] = index.rawValue }
-        case .failOver(let failover): judge(failover, in: world)
+        case .failOver(let failover):
+            guard let part = parts[Origin(shard: failover.shard, since: failover.primarySince)]
+            else { return }
+            judge(failover, ofWritesFrom: part.base?.end ?? 0, to: part.end, in: world)
         default: break
         }
     }
@@ -442,63 +445,6 @@ final class KeyChecker: Checker {
         if arrivals[arrival]?.firstReplies[slot] == nil {
             arrivals[arrival]?.firstReplies[slot] = world.time
         }
-    }
-
-    // MARK: Failovers
-
-    /// Whether the record names the loss of a primary that did not answer. In `sync` a 0 only says
-    /// that no acknowledged write is lost.
-    private func namesLossOfDead(_ failover: Failover, in world: World) -> Bool {
-        let states = world.nodes.compactMap { $0.process?.engine.state }
-        let primary = states.compactMap { $0.shards[failover.shard] }.first {
-            $0.primarySince == failover.primarySince
-        }?.primary
-        let isSilent = failover.account.candidates.contains {
-            $0.node == primary && $0.verdict == .silent
-        }
-        guard isSilent, let lost = failover.account.lostBytes else { return false }
-        return lost > 0
-            || states.allSatisfy {
-                $0.settings.durability == .async && $0.settings.revision < failover.primarySince
-            }
-    }
-
-    /// Whether a later process of the primary hands the shard over. A power cut may have taken its
-    /// last writes before that.
-    private func hasRestarted(_ failover: Failover, in world: World) -> Bool {
-        let processes = world.nodes.compactMap { $0.process }
-        return processes.contains { process in
-            let state = process.engine.state
-            guard let shard = state.shards[failover.shard],
-                shard.primarySince == failover.primarySince
-            else { return false }
-            let named = state.processes[shard.primary]?.boot
-            return processes.contains {
-                $0.replicator.node == shard.primary && $0.replicator.boot != named
-            }
-        }
-    }
-
-    private func judge(_ failover: Failover, in world: World) {
-        let isRestarted = hasRestarted(failover, in: world)
-        // The manual: "With `sync`, `lost_bytes` is 0 if the new primary has every acknowledged
-        // write; a primary that died may have executed more". F7 checks the acknowledged ones.
-        let mayHaveMore =
-            isRestarted && world.storage.hasPromises && failover.account.lostBytes == 0
-        guard
-            failover.account.fence == .released && !mayHaveMore
-                || namesLossOfDead(failover, in: world),
-            let part = parts[Origin(shard: failover.shard, since: failover.primarySince)]
-        else { return }
-        let fork = failover.account.candidates.first?.position
-        let kept = fork?.history == failover.primarySince ? fork?.offset ?? 0 : part.base?.end ?? 0
-        let lost = part.end - min(part.end, kept)
-        let limit = failover.account.mode == .graceful ? 0 : failover.account.lostBytes ?? .max
-        guard lost > limit else { return }
-        world.fail(
-            "F3",
-            "\(lost) bytes of \(failover.shard) are lost by a failover that names "
-                + "\(failover.account.lostBytes.map { "\($0)" } ?? "no number")")
     }
 
     private static func text(_ bytes: some Collection<UInt8>) -> String {
