@@ -76,6 +76,21 @@ import WireCodec
         #expect(cluster.answers[next] == .success(.forwarded(.silent)))
     }
 
+    @Test func `a request reaches a member that has moved while there is no quorum`() {
+        let cluster = VirtualCluster.bootstrapped(5, seed: 4)
+        cluster.run(for: .seconds(5))
+        for node in 1..<5 { cluster.kill(node) }
+        cluster.run(for: .seconds(20))
+        cluster.move(1, to: "127.0.0.1", port: 7101)
+        cluster.run(for: .seconds(5))
+        cluster.deliver(.request(id: 1, .standing), to: 0, from: 1)
+        let call = ask(cluster, 1)
+        cluster.run(for: .milliseconds(500))
+        serve(cluster)
+        #expect(cluster.state(0)?.nodes[cluster.id(1)]?.address != cluster.nodes[1].address)
+        #expect(cluster.answers[call] == .success(.forwarded(.answered(Self.reply))))
+    }
+
     @Test func `a node works on a limited number of requests, and only on its own`() {
         let cluster = VirtualCluster.bootstrapped(3, seed: 5)
         func deliver(to node: Int) {

@@ -3,6 +3,7 @@
 
 package import EmberCluster
 import GossipProtocol
+import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
@@ -12,17 +13,23 @@ extension ClusterEngine {
         _ request: ServiceRequest, within timeout: Duration, for caller: CallID, at now: Instant
     ) {
         guard hasRoomForCalls else { return outbox.answer(caller, .failure(.overloaded)) }
-        guard let address = routableMembers[request.node]?.address else {
+        let members = routableMembers
+        guard let member = members[request.node] else {
             return outbox.answer(caller, .failure(.unknownNode(request.node)))
         }
-        guard gossip.health(of: request.node)?.isPresent != false else {
+        // Without a quorum, the log cannot record that a member has moved. Gossip then probes the
+        // old address, and takes the member for dead. A quorum recovery must reach it all the same.
+        let address = addresses.address(of: RaftID(member.raftID), in: members) ?? member.address
+        let hasMoved = address != member.address
+        guard hasMoved || gossip.health(of: request.node)?.isPresent != false else {
             return outbox.answer(caller, .success(.forwarded(.silent)))
         }
         let id = local.nextRequestID()
         forwards.add(
             ForwardBook.Forward(
                 id: id, caller: caller, request: request, address: address,
-                deadline: now.advanced(by: timeout), isLong: timeout > ForwardBook.shortTimeout))
+                deadline: now.advanced(by: timeout), isLong: timeout > ForwardBook.shortTimeout,
+                hasMoved: hasMoved))
         sendForwards(to: request.node)
         clock.wake(by: now.advanced(by: timeout))
     }
@@ -45,7 +52,8 @@ extension ClusterEngine {
         guard forwards.count > 0 else { return }
         let gossip = gossip
         let ended = forwards.take {
-            $0.deadline <= time || gossip.health(of: $0.request.node)?.isPresent == false
+            $0.deadline <= time
+                || !$0.hasMoved && gossip.health(of: $0.request.node)?.isPresent == false
         }
         end(ended, with: .success(.forwarded(.silent)))
     }

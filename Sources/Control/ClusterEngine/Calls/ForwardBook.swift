@@ -29,6 +29,8 @@ struct ForwardBook: Sendable {
         let address: NodeAddress
         let deadline: Instant
         let isLong: Bool
+        /// Whether the log lists another address, so that gossip says nothing about this one.
+        let hasMoved: Bool
         var isSent = false
     }
 
