@@ -114,6 +114,21 @@ import WireCodec
         #expect(behind.contains { plan == .waitForLeaderSilence(then: cluster.id($0)) })
     }
 
+    /// The simulator cannot see this rule, because it excuses all nodes that are named as lost.
+    @Test func `the new leader waits for a lease that lost entries may have raised`() throws {
+        separate([0, 1], from: [2, 3, 4])
+        let state = try #require(cluster.state(0))
+        let shard = try #require(state.nodes[cluster.id(2)]).shard
+        let longest = state.settings.leaseLengthMax
+        #expect(state.settings.longestLease != longest)
+        ask(.promise(first), of: [0, 1])
+        let start = cluster.now
+        force(first, at: 0)
+        #expect(serves([0], in: first), "\(cluster.trace)")
+        let engine = try #require(cluster.nodes[0].engine)
+        #expect(engine.granter.latestEnd(of: shard) >= start.advanced(by: longest))
+    }
+
     @Test func `a promise outlasts a restart and the return of the lost voters`() throws {
         separate([0, 1], from: [2, 3, 4])
         ask(.promise(first), of: [0])
