@@ -61,13 +61,16 @@ final class RecoveryChecker: Checker {
         }
         guard let request, let state = node.process?.engine.state else { return }
         let limit = Self.recoveryLimit + state.settings.leaseLengthMax.wholeNanoseconds
-        // A replica that has restarted is not in sync until its primary says so.
-        let survivors = world.nodes.filter { !force.lost.contains($0.index) }
-            .compactMap { $0.process?.replicator }.map {
-                InSyncMember(node: $0.node, boot: $0.boot)
-            }
+        let copies = world.nodes.filter { !force.lost.contains($0.index) }
+            .compactMap { $0.process?.replicator }
         let shards = state.shards.filter { shard in
-            state.holdsKeys(shard.id)
+            // `lost-quorum.md` leaves replicas to the operator if they "have restarted, or have
+            // data from a failover that only the lost nodes have made".
+            let survivors =
+                copies
+                .filter { ($0.store.position?.history.since ?? 0) <= shard.primarySince }
+                .map { InSyncMember(node: $0.node, boot: $0.boot) }
+            return state.holdsKeys(shard.id)
                 && survivors.contains {
                     shard.inSync.contains($0)
                         || $0.node == shard.primary && state.processes[$0.node]?.boot == $0.boot
