@@ -84,7 +84,11 @@ final class RestoreChecker: Checker {
             case .failed(let error)?:
                 // The manual: a backup stays until "you delete it", or until neither its schedule
                 // nor the window needs it. That may happen just after the operator has chosen it.
-                if case .verify(let reading) = former.request.action,
+                // A recovery meets that only if the window was turned off after the loss.
+                let isTurnedOff =
+                    former.job.isStepOfRecovery && !entry.after.settings.archivesContinuously
+                if let reading = former.request.reading,
+                    former.request.restore == nil || isTurnedOff,
                     world.checker(WindowChecker.self)?.droppedBackups.contains(reading.backup)
                         == true,
                     case .unsupported(let message) = error, message.contains("\(reading.backup)")
