@@ -24,6 +24,8 @@ package struct MaintenanceRecord: Identifiable, Hashable, Sendable {
     package var renewalRevision: Revision
     /// The time of that entry, in wall-clock milliseconds since 1970. It is only shown.
     package var renewedAt: Int64
+    /// The nodes of its scope at the request, each with the process that the log knew then.
+    package var requestedProcesses: [InSyncMember] = []
     /// Nil while it waits.
     package var grant: Grant?
 
@@ -79,6 +81,15 @@ extension ClusterState {
         else { return nil }
         let ids = record.grant?.processes.map(\.node) ?? members(in: request.scope)
         return Maintenance(job: job, request: request, record: record, nodes: ids)
+    }
+
+    /// Whether all nodes of a maintenance have restarted since it was requested.
+    package func hasRestarted(sinceRequestOf maintenance: Maintenance) -> Bool {
+        maintenance.nodes.allSatisfy { node in
+            let former = maintenance.record.requestedProcesses.first { $0.node == node }
+            guard let former, let present = processes[node] else { return false }
+            return present.boot > former.boot
+        }
     }
 
     /// Ascending.

@@ -56,7 +56,8 @@ public struct MaintenanceRequest: Hashable, Sendable {
     public var owner = ""
     /// It expires so long after its request, its grant or its last renewal. Default 15 min.
     public var timeToLive = Duration.seconds(900)
-    /// Whether it ends when all its nodes have restarted and are in sync. Default true.
+    /// Whether it ends when all its nodes have restarted and are in sync. If they restart while it
+    /// waits, it is cancelled. Default true.
     public var endsOnRestart = true
     /// Default: ``Tolerance/none``.
     public var tolerance = Tolerance.none
@@ -133,9 +134,13 @@ extension MaintenanceRequest: JobRequest {
 
     package func didStart(_ id: JobID, in state: inout ClusterState) {
         guard let job = state.jobs[id] else { preconditionFailure("job \(id) has not started") }
-        state.jobRecords.maintenances[id] = MaintenanceRecord(
+        var record = MaintenanceRecord(
             id: id, requestRevision: job.revision, renewalRevision: job.revision,
             renewedAt: job.createdAt)
+        record.requestedProcesses = state.members(in: scope).compactMap { node in
+            state.processes[node].map { InSyncMember(node: node, boot: $0.boot) }
+        }
+        state.jobRecords.maintenances[id] = record
         state.jobs.update(id) { $0.phase = "waiting" }
     }
 

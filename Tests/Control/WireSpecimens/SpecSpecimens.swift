@@ -99,6 +99,7 @@ extension Draw {
     private mutating func maintenanceRecord() -> MaintenanceRecord {
         var record = MaintenanceRecord(
             id: jobID(), requestRevision: counter(), renewalRevision: counter(), renewedAt: time())
+        record.requestedProcesses = inSyncMembers()
         record.grant = optional {
             MaintenanceRecord.Grant(
                 processes: $0.inSyncMembers(), time: $0.time(), revision: $0.counter())

@@ -4,7 +4,8 @@ import EmberCluster
 //                    u8 tolerance
 // Scope              0 list of nodes | 1 text host | 2 text zone
 // MaintenanceUpdate  0 list of processes, time | 1 time
-// MaintenanceRecord  job id, varint request, varint renewal, time, optional grant
+// MaintenanceRecord  job id, varint request, varint renewal, time, optional grant, list of
+//                    processes
 // Grant              list of processes, time, varint revision
 
 extension MaintenanceRequest: WireCodable {
@@ -75,6 +76,7 @@ extension MaintenanceRecord: WireCodable {
         writer.varint(renewalRevision)
         writer.signedVarint(renewedAt)
         writer.optional(grant)
+        writer.list(requestedProcesses)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -83,6 +85,7 @@ extension MaintenanceRecord: WireCodable {
             renewalRevision: try reader.counter("renewal"),
             renewedAt: try reader.signedVarint("renewed at"))
         grant = try reader.optional("grant")
+        requestedProcesses = try reader.processes()
     }
 }
 

@@ -152,8 +152,12 @@ extension ClusterService {
 extension ClusterView {
     /// Whether a maintenance has ended by itself, or has no nodes any more.
     fileprivate func isOver(_ maintenance: Maintenance) -> Bool {
-        guard let grant = maintenance.record.grant else { return maintenance.nodes.isEmpty }
-        return maintenance.request.endsOnRestart && hasRestarted(grant)
+        let endsOnRestart = maintenance.request.endsOnRestart
+        if let grant = maintenance.record.grant { return endsOnRestart && hasRestarted(grant) }
+        // Kubernetes stops a pod without waiting for its window. A grant after the restart would
+        // move primaries in vain, and keep other windows waiting until it expires.
+        return maintenance.nodes.isEmpty
+            || endsOnRestart && state.hasRestarted(sinceRequestOf: maintenance)
     }
 
     /// The last handover of the shard, if it has failed so few milliseconds ago.

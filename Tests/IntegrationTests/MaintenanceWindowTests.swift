@@ -1,0 +1,35 @@
+import TestKit
+import Testing
+
+extension RealProcesses {
+    @Suite struct MaintenanceWindows {
+        @Test func `a waiting window is cancelled when its node restarts`() async throws {
+            try await withShard { nodes in
+                let client = nodes[0].client
+                func request(for node: TestNode, endsOnRestart: Bool) async throws -> String {
+                    let body = """
+                        {"node_ids":["\(node.client.address)"],"end_on_restart":\(endsOnRestart)}
+                        """
+                    let reply = try await client.send("POST", "/v1/maintenance_windows", body)
+                    return try #require(reply.json["id"].string, "\(reply.text)")
+                }
+                func state(of id: String) async throws -> String? {
+                    try await client.get("/v1/maintenance_windows/\(id)").json["state"].string
+                }
+                // Only one of three voters may be away, so the later windows must wait.
+                let first = try await request(for: nodes[1], endsOnRestart: false)
+                try await eventually("it is granted") { try await state(of: first) == "granted" }
+                let kept = try await request(for: nodes[2], endsOnRestart: false)
+                let outdated = try await request(for: nodes[2], endsOnRestart: true)
+                #expect(try await state(of: outdated) == "waiting")
+
+                try await nodes[2].kill()
+                try await nodes[2].start()
+                try await eventually("it is cancelled") {
+                    try await state(of: outdated) == "cancelled"
+                }
+                #expect(try await state(of: kept) == "waiting")
+            }
+        }
+    }
+}
