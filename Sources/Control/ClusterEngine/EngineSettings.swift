@@ -29,6 +29,9 @@ package struct EngineSettings: Sendable {
     /// The ports at which clients of Sentinel reach this node. Default: none.
     package var sentinelPorts = SentinelPorts.closed
 
+    /// Where Redis clients reach this node. Default: where its peers do.
+    package var clientAddress = ClientAddress.same
+
     /// How long a call waits for its outcome. Default 5 s: some ten elections. Lower gives up
     /// during a plain change of leader; higher keeps scripts waiting for a cluster that has no
     /// quorum.

@@ -23,6 +23,7 @@ extension ClusterState {
             node.hostLabel = description.host ?? node.hostLabel
             node.isLeaving = description.isLeaving ?? node.isLeaving
             node.sentinelPorts = description.sentinelPorts ?? node.sentinelPorts
+            node.clientAddress = description.clientAddress ?? node.clientAddress
             node.promotion = description.promotion ?? node.promotion
             guard let zone = description.zone else { return }
             node.hasFixedZone = !zone.isEmpty

@@ -6,13 +6,15 @@ public typealias Revision = UInt64
 public struct ClusterNode: Identifiable, Hashable, Sendable {
     /// Stays the same across restarts and changes of address.
     public let id: NodeID
-    /// Where clients and peers reach it; ``NodeAddress/none`` after another node has taken its
-    /// address over.
+    /// Where peers reach it, and clients too unless it has a ``clientAddress``;
+    /// ``NodeAddress/none`` after another node has taken its address over.
     public var address: NodeAddress
     /// Nil if it speaks no TLS. The node reports them at each start.
     public var tls: TLSPorts?
     /// The node reports them at each start, in the keyspace `databases` only.
     public var sentinelPorts = SentinelPorts.closed
+    /// The node reports it at each start.
+    public var clientAddress = ClientAddress.same
     /// The shard it serves as primary or replica.
     public var shard: ShardID
     /// Its identity in the Raft group: the index of the entry that added it, so never used twice.
@@ -59,8 +61,29 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     /// The machine that it runs on: its ``hostLabel``, or else the host that it announces.
     public var host: String { hostLabel.isEmpty ? address.host : hostLabel }
 
-    /// Whether it has a ``hostLabel`` or ``sentinelPorts``, or is leaving.
-    package var hasExtraFields: Bool { !hostLabel.isEmpty || isLeaving || sentinelPorts != .closed }
+    /// Whether it has a ``hostLabel``, ``sentinelPorts`` or a ``clientAddress``, or is leaving.
+    package var hasExtraFields: Bool {
+        !hostLabel.isEmpty || isLeaving || sentinelPorts != .closed || clientAddress != .same
+    }
+
+    /// The record as Redis clients must see it, with its ``clientAddress`` in place of the address
+    /// and the TLS port that its peers use.
+    package var forClients: ClusterNode {
+        guard clientAddress != .same, address != .none else { return self }
+        var port = clientAddress.port ?? address.respPort
+        var tlsPort = clientAddress.tlsPort ?? tls?.resp
+        // A node with a single port has it in both fields.
+        if tls?.resp == address.respPort {
+            port = clientAddress.tlsPort ?? port
+            tlsPort = port
+        }
+        var node = self
+        node.address = NodeAddress(
+            host: clientAddress.host ?? address.host, respPort: port, httpPort: address.httpPort,
+            busPort: address.busPort)
+        node.tls = tls.map { TLSPorts(resp: tlsPort ?? $0.resp, http: $0.http) }
+        return node
+    }
 
     /// Its address for a client that speaks TLS, or for one that does not. A node that has only the
     /// other kind of port is named by that one.

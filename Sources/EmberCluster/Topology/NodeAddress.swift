@@ -47,6 +47,27 @@ public struct TLSPorts: Hashable, Sendable {
     }
 }
 
+/// Where Redis clients reach a node, if that differs from where its peers do, for example behind
+/// NAT. A nil field is the same as for the peers.
+public struct ClientAddress: Hashable, Sendable {
+    /// As ``NodeAddress/host``.
+    public var host: String?
+    /// In place of ``NodeAddress/respPort``.
+    public var port: UInt16?
+    /// In place of ``TLSPorts/resp``.
+    public var tlsPort: UInt16?
+
+    /// Clients use the same address as the peers.
+    public static let same = ClientAddress()
+
+    /// Takes an empty host and the port 0 for nil.
+    public init(host: String? = nil, port: UInt16? = nil, tlsPort: UInt16? = nil) {
+        self.host = host == "" ? nil : host
+        self.port = port == 0 ? nil : port
+        self.tlsPort = tlsPort == 0 ? nil : tlsPort
+    }
+}
+
 /// The ports at which a node answers the clients of Redis Sentinel.
 public struct SentinelPorts: Hashable, Sendable {
     /// Nil if it has no such port without TLS.

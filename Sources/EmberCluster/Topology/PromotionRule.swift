@@ -45,9 +45,13 @@ public struct NodeDescription: Hashable, Sendable {
     public var isLeaving: Bool?
     /// The new ``ClusterNode/sentinelPorts``.
     public var sentinelPorts: SentinelPorts?
+    /// The new ``ClusterNode/clientAddress``.
+    public var clientAddress: ClientAddress?
 
     /// Whether it has a field of the optional end of its wire form.
-    package var hasExtraFields: Bool { host != nil || isLeaving != nil || sentinelPorts != nil }
+    package var hasExtraFields: Bool {
+        host != nil || isLeaving != nil || sentinelPorts != nil || clientAddress != nil
+    }
 
     /// Creates the change for ``ClusterCommand/describeNode(_:_:)``.
     public init(promotion: PromotionRule? = nil, zone: String? = nil) {

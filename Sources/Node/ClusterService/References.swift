@@ -32,7 +32,7 @@ package enum NodeReference: Hashable, Sendable {
     /// `self`: the node that has the request.
     case thisNode
     case prefix(IdentifierPrefix)
-    /// `host:port` for Redis clients, as the node announces it.
+    /// `host:port` for Redis clients, as the node announces it to them or to its peers.
     case address(String)
 
     /// Nil if the text has none of the forms.
@@ -56,7 +56,11 @@ package enum NodeReference: Hashable, Sendable {
         case .thisNode: [view.selfID]
         case .prefix(let prefix): prefix.matches(among: view.state.nodes.map(\.id))
         case .address(let address):
-            view.state.nodes.filter { $0.address.respAuthority.lowercased() == address }.map(\.id)
+            view.state.nodes.filter { node in
+                [node, node.forClients].contains {
+                    $0.address.respAuthority.lowercased() == address
+                }
+            }.map(\.id)
         }
     }
 }

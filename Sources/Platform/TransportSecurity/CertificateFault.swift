@@ -35,7 +35,7 @@ package struct CertificateFault: Hashable, Sendable, CustomStringConvertible {
         do throws(TLSError) {
             let files = try [caFile].compactMap { $0 }.map(PEMFile.init)
             let cas = try files.map(Certificates.init)
-            if let fault = chain.faults(asServer: host, cas: cas, at: TLSContext.now).first {
+            if let fault = chain.faults(asServer: [host], cas: cas, at: TLSContext.now).first {
                 return fault
             }
             return try TrustList(files, withSystem: files.isEmpty)
@@ -78,12 +78,13 @@ extension Certificates {
     /// - Parameters:
     ///   - host: The name or address that clients connect to; nil if it is not known.
     ///   - cas: Certificates that may have issued the chain.
-    func faults(asServer host: String?, cas: [Certificates], at now: Int64) -> [CertificateFault] {
+    func faults(asServer hosts: [String], cas: [Certificates], at now: Int64) -> [CertificateFault]
+    {
         var faults = [
             CertificateFault.unlessValid([leaf], at: now) { _ in "the certificate" }
                 ?? faultOfIssuers(among: all + cas.flatMap(\.all), at: now)
         ].compactMap { $0 }
-        if let fault = faultOfName(host) { faults.append(fault) }
+        if let fault = faultOfNames(hosts) { faults.append(fault) }
         if !isForServers {
             faults.append(
                 CertificateFault(
@@ -105,8 +106,8 @@ extension Certificates {
         return faults
     }
 
-    func faultOfName(_ host: String?) -> CertificateFault? {
-        guard let host, !isFor(host: host) else { return nil }
+    func faultOfNames(_ hosts: [String]) -> CertificateFault? {
+        guard let host = hosts.first(where: { !isFor(host: $0) }) else { return nil }
         return CertificateFault(
             kind: .name, description: "the certificate is not valid for \(host)")
     }

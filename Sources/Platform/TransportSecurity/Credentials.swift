@@ -87,8 +87,8 @@ final class Credentials: Sendable {
     func faults(at now: Int64) -> [CertificateFault] {
         guard let chain = server?.chain else { return [] }
         // A certificate without alternative names is made for clients that do not check names.
-        let host = chain.hasAlternativeNames ? settings.announcedHost : nil
-        let faults = chain.faults(asServer: host, cas: caFiles, at: now)
+        let hosts = chain.hasAlternativeNames ? settings.announcedHosts : []
+        let faults = chain.faults(asServer: hosts, cas: caFiles, at: now)
         guard settings.clientAuthentication == .required, settings.caFile != nil else {
             return faults
         }
@@ -115,8 +115,10 @@ final class Credentials: Sendable {
 
     /// Clients may check a name that is covered now, so alternative names are not optional then.
     private func lostName(since current: Credentials) -> CertificateFault? {
-        guard current.server?.chain?.faultOfName(settings.announcedHost) == nil else { return nil }
-        return server?.chain?.faultOfName(settings.announcedHost)
+        let covered = settings.announcedHosts.filter {
+            current.server?.chain?.faultOfNames([$0]) == nil
+        }
+        return server?.chain?.faultOfNames(covered)
     }
 
     /// Needs no CA file, because the current chain shows that the issuer is no root.

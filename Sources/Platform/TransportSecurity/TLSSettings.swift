@@ -27,8 +27,8 @@ package struct TLSSettings: Sendable {
     package var clientKeyFile: String?
     /// More CAs for servers. They cannot certify clients, so they may be public ones.
     package var outgoingCAFile: String?
-    /// The host to which clients are sent, so ``certificateFile`` must cover it. Nil: not checked.
-    package var announcedHost: String?
+    /// The hosts to which clients and peers are sent, so ``certificateFile`` must cover them.
+    package var announcedHosts: [String] = []
     package var clientAuthentication = ClientAuthentication.off
     package var userField = UserField.off
     /// How long a handshake may take. Lower: clients on bad links fail. Higher: anonymous clients

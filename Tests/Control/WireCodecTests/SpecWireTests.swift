@@ -116,8 +116,10 @@ import WireSpecimens
         #expect(throws: WireError.self) { try NodeDescription(wireBytes: [0, 0, 0, 0]) }
         #expect(try NodeDescription(wireBytes: [0, 0, 1, 0, 0]).host == "")
         #expect(try NodeDescription(wireBytes: [0, 0, 0, 1, 0]).isLeaving == false)
-        let closing = try NodeDescription(wireBytes: [0, 0, 0, 0, 0, 0, 0, 0])
-        #expect(closing.sentinelPorts == .closed && closing.wireBytes == [0, 0, 0, 0, 0, 0, 0, 0])
+        let closing: [UInt8] = [0, 0, 0, 0, 1, 0, 0, 0, 0, 0]
+        #expect(try NodeDescription(wireBytes: closing).sentinelPorts == .closed)
+        #expect(try NodeDescription(wireBytes: closing).wireBytes == closing)
+        #expect(throws: WireError.self) { try NodeDescription(wireBytes: [0, 0, 0, 0, 0, 0]) }
     }
 
     @Test func `a snapshot has the revision of a spec that was removed`() throws {

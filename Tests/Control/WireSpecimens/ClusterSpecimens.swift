@@ -371,6 +371,7 @@ extension Draw {
         node.hasFixedZone = bool()
         if bool() { node.tls = TLSPorts(resp: 6_380, http: 443) }
         node.hostLabel = zone()
+        if bool() { node.clientAddress = ClientAddress(host: "db.example", port: 30_001) }
         node.isLeaving = bool()
         return node
     }

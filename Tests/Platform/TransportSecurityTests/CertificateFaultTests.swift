@@ -15,7 +15,7 @@ import TransportSecurity
         clients: TLSSettings.ClientAuthentication = .off, after seconds: Int64 = 0
     ) throws -> [CertificateFault.Kind] {
         var settings = TLSSettings(showing: pair, trusting: file, clients: clients)
-        settings.announcedHost = host
+        settings.announcedHosts = [host]
         return try TLSContext(settings).faults(at: TLSContext.now + seconds).map(\.kind)
     }
 
@@ -37,6 +37,13 @@ import TransportSecurity
         throws
     {
         #expect(try faults(ca.issue("node", names: names), host: host) == (isSo ? [] : [.name]))
+    }
+
+    @Test func `a certificate must also cover the host for clients`() throws {
+        var settings = TLSSettings(showing: try ca.issue("node", names: "DNS:inner"))
+        settings.announcedHosts = ["inner", "outer"]
+        let faults = try TLSContext(settings).faults(at: TLSContext.now)
+        #expect(faults.map(\.description) == ["the certificate is not valid for outer"])
     }
 
     @Test func `a certificate must allow a server to sign`() throws {

@@ -10,7 +10,7 @@ import TransportSecurity
     init() throws {
         ca = try CertificateAuthority()
         var settings = try ca.nodeSettings(clients: .required)
-        settings.announcedHost = "127.0.0.1"
+        settings.announcedHosts = ["127.0.0.1"]
         context = try TLSContext(settings)
     }
 

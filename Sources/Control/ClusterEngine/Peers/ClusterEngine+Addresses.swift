@@ -14,10 +14,10 @@ extension ClusterEngine {
         guard let node = state.nodes[local.id], state.seal == nil,
             !calls.hasEngineChange
         else { return }
-        // Zone and host come first: nodes are placed as soon as they have arrived.
+        // Zone, host and client address come first: nodes get work as soon as they have arrived.
         if !node.hasFixedZone, node.zone != settings.zone {
             proposeInternally(.labelNode(local.id, zone: settings.zone), at: now)
-        } else if let entry = hostLabelEntry(for: node) {
+        } else if let entry = descriptionEntry(for: node) {
             proposeInternally(entry, at: now)
         } else if let arrival = state.arrivals[node.id], node.raftID == local.raftID.rawValue {
             proposeInternally(.arriveNode(node.id, nonce: arrival.nonce), at: now)
@@ -39,12 +39,14 @@ extension ClusterEngine {
         return .describeNode(node.id, description)
     }
 
-    /// Nil if the log has this node's label.
-    private func hostLabelEntry(for node: ClusterNode) -> ClusterCommand? {
-        guard node.hostLabel != settings.hostLabel else { return nil }
+    /// Nil if the log has this node's label and its address for clients.
+    private func descriptionEntry(for node: ClusterNode) -> ClusterCommand? {
         var description = NodeDescription()
-        description.host = settings.hostLabel
-        return .describeNode(node.id, description)
+        if node.hostLabel != settings.hostLabel { description.host = settings.hostLabel }
+        if node.clientAddress != settings.clientAddress {
+            description.clientAddress = settings.clientAddress
+        }
+        return description.hasExtraFields ? .describeNode(node.id, description) : nil
     }
 
     /// Whether another member is alive at the address, so that this one was started with the wrong

@@ -269,6 +269,7 @@ package struct RedirectTarget: Sendable {
     private let tls: String
 
     package init(_ node: ClusterNode) {
+        let node = node.forClients
         plain = node.address.resp
         tls = node.address(forTLS: true).resp
     }

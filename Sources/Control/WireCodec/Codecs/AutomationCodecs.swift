@@ -1,7 +1,8 @@
 package import EmberCluster
 
 // NodeDescription    optional u8 promotion rule, optional text zone; then, if one of them is
-//                    there, optional text host, optional bool is leaving, and any sentinel ports
+//                    there, optional text host, optional bool is leaving; then in the same way
+//                    optional sentinel ports, optional client address
 // AutomationPause    u8 scope, text reason, text created by, signed varint created at, expires at
 // SkippedFailover    varint id, shard, primary, varint primary since, u8 reason, list of
 //                    candidates, signed varint time; then, if one of them is not the default,
@@ -22,7 +23,9 @@ extension NodeDescription: WireCodable {
         writer.optionalText(host)
         writer.bool(isLeaving != nil)
         if let isLeaving { writer.bool(isLeaving) }
-        if let sentinelPorts { writer.value(sentinelPorts) }
+        guard sentinelPorts != nil || clientAddress != nil else { return }
+        writer.optional(sentinelPorts)
+        writer.optional(clientAddress)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -33,7 +36,10 @@ extension NodeDescription: WireCodable {
         if try reader.bool("host label") { host = try reader.hostLabel() }
         if try reader.bool("is leaving") { isLeaving = try reader.bool("is leaving") }
         try reader.refuseDefaults("host label", !hasExtraFields)
-        if reader.remaining > 0 { sentinelPorts = try reader.value(as: SentinelPorts.self) }
+        guard reader.remaining > 0 else { return }
+        sentinelPorts = try reader.optional("sentinel ports")
+        clientAddress = try reader.optional("client address")
+        try reader.refuseDefaults("sentinel ports", sentinelPorts == nil && clientAddress == nil)
     }
 }
 

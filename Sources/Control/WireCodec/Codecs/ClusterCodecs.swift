@@ -4,13 +4,14 @@ package import EmberCluster
 // NodeAddress    text host, u16 resp, u16 http, u16 bus
 // TLSPorts       u16 resp, u16 http
 // SentinelPorts  u16 plain, u16 TLS; 0 for none
+// ClientAddress  text host, u16 port, u16 TLS port; empty and 0 for none
 // HashSlot       u16
 // SlotRange      u16 start, u16 end
 // SlotSet        list of SlotRange, canonical
 // ClusterNode    id, address, shard, varint raft id, u64 join nonce, text zone, u8 voting,
 //                varint revision; up to the last group that says something: u8 promotion rule, bool
 //                has fixed zone; optional TLS ports; text host label, bool is leaving; sentinel
-//                ports
+//                ports; client address
 // Shard          id, varint epoch, primary, list of replicas, varint config epoch, varint revision
 //                (its in-sync set stands elsewhere in a state)
 // FeatureLevel   varint number, text release
@@ -40,16 +41,36 @@ extension NodeAddress: WireCodable {
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
-        let start = reader.offset
-        let host = try reader.text("host", limit: NodeAddress.hostByteLimit)
+        self.init(
+            host: try reader.host(), respPort: try reader.uint16("resp port"),
+            httpPort: try reader.uint16("http port"), busPort: try reader.uint16("bus port"))
+    }
+}
+
+extension ClientAddress: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.text(host ?? "")
+        writer.uint16(port ?? 0)
+        writer.uint16(tlsPort ?? 0)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            host: try reader.host(), port: try reader.uint16("client port"),
+            tlsPort: try reader.uint16("TLS client port"))
+    }
+}
+
+extension WireReader {
+    fileprivate mutating func host() throws(WireError) -> String {
+        let start = offset
+        let host = try text("host", limit: NodeAddress.hostByteLimit)
         // Hosts are printed in replies whose fields are parted by spaces, commas, `@` and line
         // ends.
         for byte in host.utf8 where !Self.isHostByte(byte) {
-            throw reader.error("host", .malformed("invalid byte \(byte) in a host name"), at: start)
+            throw error("host", .malformed("invalid byte \(byte) in a host name"), at: start)
         }
-        self.init(
-            host: host, respPort: try reader.uint16("resp port"),
-            httpPort: try reader.uint16("http port"), busPort: try reader.uint16("bus port"))
+        return host
     }
 
     private static func isHostByte(_ byte: UInt8) -> Bool {
@@ -151,7 +172,9 @@ extension ClusterNode: WireCodable {
         guard hasExtraFields else { return }
         writer.text(hostLabel)
         writer.bool(isLeaving)
-        if sentinelPorts != .closed { writer.value(sentinelPorts) }
+        guard sentinelPorts != .closed || clientAddress != .same else { return }
+        writer.value(sentinelPorts)
+        if clientAddress != .same { writer.value(clientAddress) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -174,6 +197,9 @@ extension ClusterNode: WireCodable {
         guard reader.remaining > 0 else { return }
         sentinelPorts = try reader.value()
         try reader.refuseDefaults("sentinel ports", sentinelPorts == .closed)
+        guard reader.remaining > 0 else { return }
+        clientAddress = try reader.value()
+        try reader.refuseDefaults("client address", clientAddress == .same)
     }
 }
 

@@ -49,7 +49,7 @@ struct TopologyText {
         let isPrimary = shard?.primary == node.id
         let health = view.health(of: node.id)
         var fields = [
-            "\(node.id)", "\(node.address(forTLS: isTLS))",
+            "\(node.id)", "\(node.forClients.address(forTLS: isTLS))",
             flags(of: node.id, isPrimary: isPrimary, health),
             isPrimary ? "-" : shard.map { "\($0.primary)" } ?? "-",
             "0", "0", "\(shard?.configEpoch ?? 0)",
@@ -90,7 +90,7 @@ struct TopologyText {
             reply.array(2 + nodes.count)
             reply.integer(range.start.index)
             reply.integer(range.end.index)
-            for node in nodes { slotNode(node, into: &reply) }
+            for node in nodes { slotNode(node.forClients, into: &reply) }
         }
     }
 
@@ -132,7 +132,7 @@ struct TopologyText {
             let nodes = ([shard.primary] + shard.replicas).compactMap { view.state.nodes[$0] }
             reply.array(nodes.count)
             for node in nodes {
-                shardNode(node, isPrimary: node.id == shard.primary, into: &reply)
+                shardNode(node.forClients, isPrimary: node.id == shard.primary, into: &reply)
             }
         }
     }

@@ -106,8 +106,9 @@ extension MigrateRequest {
     /// The member that announces the address of the request.
     private func member(in service: ClusterService) -> NodeID? {
         let address = delivery.address
-        return service.view.state.nodes.first { $0.listens(at: address.host, port: address.port) }?
-            .id
+        return service.view.state.nodes.first { node in
+            [node, node.forClients].contains { $0.listens(at: address.host, port: address.port) }
+        }?.id
     }
 
     /// Why the keys of an open slot cannot go where the request says; nil if they can. Members
@@ -134,7 +135,7 @@ extension MigrateRequest {
         } else if receiver == source.id, let address = route.target {
             line = "ASK \(open.slot) \(address.text(forTLS: isTLS))"
         } else {
-            line = "MOVED \(open.slot) \(source.address(forTLS: isTLS).resp)"
+            line = "MOVED \(open.slot) \(source.forClients.address(forTLS: isTLS).resp)"
         }
         return KeyShipment.line(for: .refused(line))
     }

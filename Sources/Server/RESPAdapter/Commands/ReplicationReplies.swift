@@ -32,10 +32,10 @@ struct ReplicationPicture {
             role == nil
             ? shard.flatMap { view.state.nodes[$0.primary] }
             : view.state.primary(of: Database.zero.slot)
-        let other = leader?.id == view.selfID ? nil : leader?.address(forTLS: isTLS)
+        let other = leader?.id == view.selfID ? nil : leader?.forClients.address(forTLS: isTLS)
         primary = role?.isPrimary == false ? other ?? Self.unknownPrimary : other
         replicas = (status?.replicas ?? []).compactMap { link in
-            view.state.nodes[link.node].map { ($0.address(forTLS: isTLS), link) }
+            view.state.nodes[link.node].map { ($0.forClients.address(forTLS: isTLS), link) }
         }
     }
 

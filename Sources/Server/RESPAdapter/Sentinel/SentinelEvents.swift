@@ -90,7 +90,7 @@ struct SentinelEvents {
         }
         let sentinels = view.otherSentinels.filter { $0.node.address != .none }.map { node, port in
             Instance(
-                kind: "sentinel", identity: "\(node.id) \(node.address.host) \(port)",
+                kind: "sentinel", identity: "\(node.id) \(view.address(of: node).host) \(port)",
                 isDown: !view.isAlive(node))
         }
         return replicas + sentinels

@@ -77,7 +77,7 @@ struct SentinelView {
     /// The majority of the voters.
     var quorum: Int { view.raft.members.count(where: \.isVoter) / 2 + 1 }
 
-    func address(of node: ClusterNode) -> NodeAddress { node.address(forTLS: isTLS) }
+    func address(of node: ClusterNode) -> NodeAddress { node.forClients.address(forTLS: isTLS) }
 
     /// A suspected primary may well hold its lease, so only one that serves nothing is down.
     func isDown(_ primary: Primary) -> Bool { !view.service(of: primary.shard).isPresent }
@@ -166,7 +166,7 @@ struct SentinelView {
     /// so those times are 0.
     private func fields(of node: ClusterNode, name: String, port: UInt16, flags: String) -> Fields {
         var fields: Fields = [
-            ("name", name), ("ip", node.address.host), ("port", "\(port)"),
+            ("name", name), ("ip", address(of: node).host), ("port", "\(port)"),
             ("runid", "\(node.id)"), ("flags", flags), ("link-pending-commands", "0"),
             ("link-refcount", "1"), ("last-ping-sent", "0"), ("last-ok-ping-reply", "0"),
             ("last-ping-reply", "0"),

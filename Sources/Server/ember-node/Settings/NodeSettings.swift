@@ -34,6 +34,10 @@ struct NodeSettings {
     var announcePort: Int?
     var announceHTTPPort: Int?
     var announceBusPort: Int?
+    /// The reader hands these three to ``engine``.
+    var announceClientHost: String?
+    var announceClientPort: Int?
+    var announceClientTLSPort: Int?
     /// The reader completes their ports, and hands them to ``engine``.
     var founders: [FounderName] = []
     var tls = TLSSettings()
@@ -142,6 +146,13 @@ struct SettingsReader {
                 other nodes and clients cannot connect to; set --announce-host HOST
                 """)
         }
+        if let host = settings.announceClientHost, ["0.0.0.0", "::"].contains(host) {
+            problems.append(
+                """
+                \(origin("announce-client-host")): clients cannot connect to the wildcard address \
+                \(host); name the address at which they reach this node
+                """)
+        }
         if NodeSettings.isLoopback(settings.announceHost), !isLocal {
             warnings.append(
                 """
@@ -232,6 +243,9 @@ struct SettingsReader {
             into: "http-port", (\.httpPort, \.httpTLSPort),
             announced: (\.announceHTTPPort, \.announceHTTPTLSPort))
         derive("bus-port", \.busPort, offset: JoinTarget.busPortOffset)
+        settings.engine.clientAddress = ClientAddress(
+            host: settings.announceClientHost, port: settings.announceClientPort.map(UInt16.init),
+            tlsPort: settings.announceClientTLSPort.map(UInt16.init))
         let ports = [
             ("port", settings.port), ("http-port", settings.httpPort),
             ("bus-port", settings.busPort), ("tls-port", settings.tlsPort ?? 0),
@@ -286,7 +300,7 @@ struct SettingsReader {
         }
         let forListeners = [
             "tls-key-file", "tls-port", "http-tls-port", "announce-tls-port",
-            "announce-http-tls-port",
+            "announce-http-tls-port", "announce-client-tls-port",
         ]
         for name in forListeners { require("tls-cert-file", for: name) }
         require("tls-client-cert-file", for: "tls-client-key-file")
@@ -300,7 +314,8 @@ struct SettingsReader {
                 """)
         }
         guard problems.count == earlier else { return }
-        settings.tls.announcedHost = settings.announceHost
+        settings.tls.announcedHosts =
+            [settings.announceHost, settings.announceClientHost].compactMap { $0 }
         do throws(TLSError) {
             settings.tlsContext = try TLSContext(settings.tls)
         } catch {

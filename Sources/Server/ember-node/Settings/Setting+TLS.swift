@@ -71,6 +71,9 @@ extension Setting {
             Setting(
                 "announce-http-tls-port", \.announceHTTPTLSPort, .optional(.port(from: 1)),
                 default: "the port in use", help: "HTTPS port to advertise"),
+            Setting(
+                "announce-client-tls-port", \.announceClientTLSPort, .optional(.port(from: 1)),
+                default: "the announced port", help: "Redis TLS port to advertise only to clients"),
         ]
     }
 }

@@ -126,6 +126,13 @@ extension Setting {
             Setting(
                 "announce-bus-port", \.announceBusPort, .optional(.port(from: 1)),
                 default: "the port in use", help: "cluster bus port to advertise"),
+            Setting(
+                "announce-client-host", \.announceClientHost, .optional(.host),
+                default: "the announced host",
+                help: "host to advertise to Redis clients, if it differs from that for other nodes"),
+            Setting(
+                "announce-client-port", \.announceClientPort, .optional(.port(from: 1)),
+                default: "the announced port", help: "Redis port to advertise only to clients"),
         ]
     }
 
