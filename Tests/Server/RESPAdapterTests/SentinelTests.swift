@@ -303,14 +303,16 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
 
     @Test func `no command on keys or on the node is reachable at a Sentinel port`() async throws {
         let families = [
-            "acl|whoami", "auth", "client", "command", "hello", "info", "ping", "psubscribe",
+            "acl", "auth", "client", "command", "hello", "info", "ping", "psubscribe",
             "punsubscribe", "quit", "reset", "role", "sentinel", "subscribe", "unsubscribe",
         ]
         try await withSentinel { node, client in
             for spec in ServerCommand.table.all {
                 let name = spec.fullName.split(separator: "|").map(String.init)
                 guard !spec.id.isAtSentinelPort else {
-                    #expect(families.contains(name[0]) || families.contains(spec.fullName))
+                    #expect(families.contains(name[0]))
+                    let mayBeAdmin = spec.isOfSentinel || spec.fullName == "client|no-evict"
+                    #expect(mayBeAdmin || !spec.flags.contains(.admin), "\(spec.fullName)")
                     continue
                 }
                 let rest = repeatElement("1", count: max(0, abs(spec.arity) - name.count))
@@ -321,6 +323,20 @@ private func values(_ names: String..., of fields: SentinelView.Fields) -> [Stri
             let other = try await node.client()
             try await other.expectInline(question, begins: "-ERR unknown command 'SENTINEL'")
             #expect(try await !other.ask("INFO", "everything").contains("# Sentinel"))
+        }
+    }
+
+    @Test func `the options of a caching client are accepted, and have no effect`() async throws {
+        try await withSentinel { node, client in
+            try await client.expectInline("HELLO 3", shows: "sentinel")
+            for line in ["TRACKING ON BCAST", "CACHING YES", "NO-EVICT ON"] {
+                try await client.expectInline("CLIENT \(line)", is: "+OK\r\n")
+            }
+            try await client.expectInline("CLIENT TRACKING MAYBE", begins: "-ERR syntax error")
+            try await node.client().expectInline("SET secret 1", is: "+OK\r\n")
+            // An invalidation would arrive in place of one of these replies.
+            try await client.expectInline("CLIENT GETREDIR", is: ":-1\r\n")
+            try await client.expectInline("CLIENT INFO", shows: " flags=N ")
         }
     }
 

@@ -36,18 +36,27 @@ enum SentinelCommands {
 
     /// The commands that answer at once, and need nothing but the view and their connection.
     fileprivate static let queries = Set(
-        ["ping", "role", "client|getname", "client|id", "client|setinfo", "client|setname"]
-            .map(CommandID.named)
+        ids(
+            """
+            client|caching client|getname client|id client|no-evict client|setinfo client|setname
+            client|tracking ping role
+            """)
             + ServerCommand.table.all.filter { $0.isOfSentinel && !$0.flags.contains(.admin) }
             .map(\.id))
 
-    /// No command reads keys, publishes, begins a transaction, or acts on other clients.
+    /// No command reads keys, publishes, begins a transaction, or concerns other clients or users.
     fileprivate static let all = queries.union(
-        """
-        acl|whoami auth client client|help client|info command command|count command|docs
-        command|help command|info command|list hello info psubscribe punsubscribe quit reset
-        sentinel sentinel|failover subscribe unsubscribe
-        """.split(whereSeparator: \.isWhitespace).map { CommandID.named(String($0)) })
+        ids(
+            """
+            acl acl|cat acl|genpass acl|help acl|whoami auth client client|getredir client|help
+            client|info client|reply client|trackinginfo command command|count command|docs
+            command|getkeys command|getkeysandflags command|help command|info command|list hello
+            info psubscribe punsubscribe quit reset sentinel sentinel|failover subscribe unsubscribe
+            """))
+
+    private static func ids(_ names: String) -> [CommandID] {
+        names.split(whereSeparator: \.isWhitespace).map { CommandID.named(String($0)) }
+    }
 
     static func refusal(of id: CommandID) -> String {
         """
@@ -66,7 +75,22 @@ enum SentinelCommands {
         .named("command|info"): row("info", -2, .now(describe)),
         .named("command|list"): row("list", -2, .now(list)),
         .named("command|docs"): row("docs", -2, .now { $1.map(0) }),
+        .named("command|getkeys"): row("getkeys", -4, .now(findKeys)),
+        .named("command|getkeysandflags"): row("getkeysandflags", -4, .now(findKeys)),
+        .named("client|tracking"): row("tracking", -3, ignore("on", or: "off")),
+        .named("client|caching"): row("caching", 3, ignore("yes", or: "no")),
+        .named("client|no-evict"): row("no-evict", 3, ignore("on", or: "off")),
     ]
+
+    /// Accepts a switch of the connection, and changes nothing. Some clients send their options to
+    /// every server. Real tracking would show the names of changed keys at this port, or send them
+    /// to another client, and `NO-EVICT` would lift the connection's memory limit.
+    private static func ignore(_ on: StaticString, or off: StaticString) -> ServerCommand.Handler {
+        .now { request, reply throws(CommandError) in
+            guard request.has(on, at: 2) || request.has(off, at: 2) else { throw .syntax }
+            reply.ok()
+        }
+    }
 
     private static let specs = ServerCommand.table.all.filter { all.contains($0.id) }
     private static let topLevel = specs.filter { $0.container == nil }
@@ -104,6 +128,15 @@ enum SentinelCommands {
         }
         reply.array(specs.count)
         for spec in specs { reply.bulk(text: spec.fullName) }
+    }
+
+    /// `COMMAND GETKEYS` and `COMMAND GETKEYSANDFLAGS`. No command of this port has keys.
+    private static func findKeys(_ request: Request, into _: inout ReplyWriter) throws(CommandError)
+    {
+        guard let spec = ServerCommand.table.command(for: request.frame.dropFirst(2)),
+            all.contains(spec.id)
+        else { throw .line("ERR Invalid command specified") }
+        throw .line("ERR The command has no key arguments")
     }
 
     /// `ROLE`
