@@ -6,9 +6,8 @@
 import Foundation
 import PackageDescription
 
-/// The compiler as reviewer: language mode 6, every warning an error, imports spelled out.
+/// The compiler as reviewer: language mode 6, and imports spelled out.
 let strict: [SwiftSetting] = [
-    .treatAllWarnings(as: .error),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
     .enableUpcomingFeature("InternalImportsByDefault"),
@@ -119,7 +118,7 @@ let platform: [Target] = [
     Layer.platform.target("TransportSecurity", ["EmberCluster", "HostSystem", "CGnuTLS", nioCore]),
     Layer.platform.target(
         "HTTPServer", ["EmberCluster", "HostSystem", "TransportSecurity", "CMicrohttpd"]),
-    Layer.platform.target("CurlClient", ["EmberCluster", "CCurl"]),
+    Layer.platform.target("CurlClient", ["EmberCluster", "HostSystem", "CCurl"]),
     Layer.platform.target("JSONCoding", ["HostSystem", "CJansson", "CSodium"]),
 
     Layer.platform.tests("HostSystemTests", ["EmberCluster", "HostSystem", nioCore, nioPosix]),
@@ -470,6 +469,14 @@ let package = Package(
 
 extension Target {
     var isTestCode: Bool { isTest || path?.hasPrefix("Tests/") == true }
+}
+
+// A newer Swift brings new warnings, which must not stop a user's build. `deploy/lib/build.sh`
+// sets this variable for CI and contributors.
+if Context.environment["EMBER_WARNINGS_AS_ERRORS"] == "1" {
+    for target in package.targets {
+        target.swiftSettings?.insert(.treatAllWarnings(as: .error), at: 0)
+    }
 }
 
 // The first run, the tests and CI share one release build, for which `deploy/lib/build.sh` sets

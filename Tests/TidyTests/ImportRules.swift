@@ -73,7 +73,7 @@ enum ImportRules {
             "EmberCluster", "HostSystem", "TransportSecurity", "CMicrohttpd", "Glibc",
             "Synchronization",
         ],
-        "CurlClient": ["EmberCluster", "CCurl", "Glibc", "Synchronization"],
+        "CurlClient": ["EmberCluster", "HostSystem", "CCurl", "Glibc", "Synchronization"],
         "JSONCoding": ["HostSystem", "CJansson", "CSodium", "Glibc"],
         // Clients use the documents too, so these know neither a server nor a coder.
         "APIDocuments": ["EmberCluster", "HostSystem"],

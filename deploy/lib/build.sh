@@ -15,6 +15,15 @@ set -euo pipefail
 #   sanitized    debug, under AddressSanitizer
 #   mutants      shared, in a directory of its own; Tests/Mutants/run adds the planted bugs
 
+# Warnings are errors while this file exists. Changing that recompiles everything, so the choice is
+# kept with the build products, where all scripts and shells find the same answer.
+warnings_as_errors=$repository/.build/warnings-as-errors
+
+treat_warnings_as_errors() {
+    mkdir -p "${warnings_as_errors%/*}"
+    touch "$warnings_as_errors"
+}
+
 # One compiler per core, as long as each has about 1.5 GiB of memory.
 build_jobs() {
     local cores memory_kib jobs
@@ -62,9 +71,13 @@ choose_build() {
     local scratch=$repository/.build
     [[ $variant == shared ]] || scratch+=/variants/$variant
     binaries=$scratch/$configuration
+    local is_strict=0
+    [[ ! -e $warnings_as_errors ]] || is_strict=1
+    # Swift 6.4 has another default build system, whose files are not where our scripts look.
+    options+=(--build-system native)
     # The compiler allocates all the time, so it is faster with jemalloc and huge pages.
-    build_command=(env "EMBER_SHARED_BUILD=$is_shared" MALLOC_CONF=thp:always
-        "LD_PRELOAD=$(pkg-config --variable=libdir jemalloc)/libjemalloc.so"
+    build_command=(env "EMBER_SHARED_BUILD=$is_shared" "EMBER_WARNINGS_AS_ERRORS=$is_strict"
+        MALLOC_CONF=thp:always "LD_PRELOAD=$(pkg-config --variable=libdir jemalloc)/libjemalloc.so"
         swift build --package-path "$repository" --scratch-path "$scratch"
         --configuration "$configuration" --jobs "$(build_jobs)" "${options[@]}")
 }

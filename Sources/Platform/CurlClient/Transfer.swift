@@ -1,6 +1,7 @@
 import CCurl
 import EmberCluster
 import Glibc
+import HostSystem
 
 /// One attempt of a request: its options, and the state that the callbacks of libcurl share.
 final class Transfer {
@@ -119,9 +120,9 @@ final class Transfer {
             ember_curl_set_long(curl, CURLOPT_SSL_VERIFYHOST, 0)
         }
         if request.recordsServerChain { ember_curl_set_long(curl, CURLOPT_CERTINFO, 1) }
-        if let file = request.caFile {
+        if let file = request.caFile ?? SystemCAs.file {
             ember_curl_set_string(curl, CURLOPT_CAINFO, file)
-            // The system's CAs must not be trusted as well, and reading them takes long.
+            // libcurl would also trust the system's directory of CAs, and reading that takes long.
             ember_curl_set_pointer(curl, CURLOPT_CAPATH, nil)
         }
         if let file = request.certFile {

@@ -1,4 +1,5 @@
 internal import CGnuTLS
+internal import HostSystem
 
 /// One certificate of a list, which it keeps alive.
 struct Certificate {
@@ -201,7 +202,9 @@ final class TrustList: @unchecked Sendable {
             try TLSError.check(code, file.path)
         }
         // A system without CAs trusts nobody, and each verification says so.
-        if withSystem { gnutls_x509_trust_list_add_system_trust(handle, 0, 0) }
+        if withSystem, let path = SystemCAs.file {
+            gnutls_x509_trust_list_add_trust_file(handle, path, nil, GNUTLS_X509_FMT_PEM, 0, 0)
+        }
     }
 
     deinit { gnutls_x509_trust_list_deinit(handle, 1) }
