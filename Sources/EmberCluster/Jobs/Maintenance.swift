@@ -24,7 +24,7 @@ package struct MaintenanceRecord: Identifiable, Hashable, Sendable {
     package var renewalRevision: Revision
     /// The time of that entry, in wall-clock milliseconds since 1970. It is only shown.
     package var renewedAt: Int64
-    /// The nodes of its scope at the request, each with the process that the log knew then.
+    /// The processes of its nodes at the request, as far as the log knew them.
     package var requestedProcesses: [InSyncMember] = []
     /// Nil while it waits.
     package var grant: Grant?
@@ -83,13 +83,12 @@ extension ClusterState {
         return Maintenance(job: job, request: request, record: record, nodes: ids)
     }
 
-    /// Whether all nodes of a maintenance have restarted since it was requested.
-    package func hasRestarted(sinceRequestOf maintenance: Maintenance) -> Bool {
-        maintenance.nodes.allSatisfy { node in
-            let former = maintenance.record.requestedProcesses.first { $0.node == node }
-            guard let former, let present = processes[node] else { return false }
-            return present.boot > former.boot
-        }
+    /// The process of a primary or of a replica in sync; nil for other members, because the log
+    /// does not follow their restarts.
+    func loggedProcess(of node: NodeID) -> InSyncMember? {
+        guard let shard = nodes[node].flatMap({ shards[$0.shard] }) else { return nil }
+        guard shard.primary == node else { return shard.inSync.first { $0.node == node } }
+        return processes[node].map { InSyncMember(node: node, boot: $0.boot) }
     }
 
     /// Ascending.

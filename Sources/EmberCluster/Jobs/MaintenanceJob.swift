@@ -137,9 +137,7 @@ extension MaintenanceRequest: JobRequest {
         var record = MaintenanceRecord(
             id: id, requestRevision: job.revision, renewalRevision: job.revision,
             renewedAt: job.createdAt)
-        record.requestedProcesses = state.members(in: scope).compactMap { node in
-            state.processes[node].map { InSyncMember(node: node, boot: $0.boot) }
-        }
+        record.requestedProcesses = state.members(in: scope).compactMap(state.loggedProcess)
         state.jobRecords.maintenances[id] = record
         state.jobs.update(id) { $0.phase = "waiting" }
     }

@@ -63,7 +63,7 @@ import WireSpecimens
         #expect(throws: WireError.self) { try ClusterNode(wireBytes: node + [1, 0, 0]) }
         #expect(try ClusterNode(wireBytes: node + [1, 0]).promotion == .prefer)
         // It must stand before the fields of a later version.
-        let defaults = [UInt8](repeating: 0, count: 9)
+        let defaults = [UInt8](repeating: 0, count: 14)
         let later = try WireReader.read(node + defaults + [9]) { (reader) throws(WireError) in
             defer { reader.skipRest() }
             return try reader.value(as: ClusterNode.self)

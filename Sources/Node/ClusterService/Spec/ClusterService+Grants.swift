@@ -156,8 +156,10 @@ extension ClusterView {
         if let grant = maintenance.record.grant { return endsOnRestart && hasRestarted(grant) }
         // Kubernetes stops a pod without waiting for its window. A grant after the restart would
         // move primaries in vain, and keep other windows waiting until it expires.
-        return maintenance.nodes.isEmpty
-            || endsOnRestart && state.hasRestarted(sinceRequestOf: maintenance)
+        return maintenance.nodes.allSatisfy { node in
+            let former = maintenance.record.requestedProcesses.first { $0.node == node }
+            return endsOnRestart && former.map { boot(of: node) > $0.boot } == true
+        }
     }
 
     /// The last handover of the shard, if it has failed so few milliseconds ago.
