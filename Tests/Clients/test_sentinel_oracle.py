@@ -52,6 +52,13 @@ QUESTIONS = [
     *(f"SENTINEL {word} unknown" for word in (
         "GET-MASTER-ADDR-BY-NAME", "MASTER", "REPLICAS", "SENTINELS", "CKQUORUM", "FAILOVER")),
 ]
+# These share one connection.
+SESSION = [
+    "CLIENT GETREDIR", "CLIENT TRACKINGINFO", "CLIENT TRACKING ON OPTIN", "CLIENT CACHING YES",
+    "CLIENT TRACKING OFF", "CLIENT TRACKING MAYBE", "CLIENT NO-EVICT ON", "CLIENT REPLY ON",
+    "COMMAND GETKEYS GET key", "COMMAND GETKEYSANDFLAGS PING text", "ACL WHOAMI", "ACL GENPASS 0",
+    "ACL CAT nonsense",
+]
 
 
 # --- The two systems ----------------------------------------------------------------------------
@@ -197,6 +204,9 @@ class Observation:
         while subscriber.can_read(timeout=0.5):
             self.events.append(" ".join(system.anonymous(decoded(subscriber.read_response()))[2:]))
         self.replies = {question: ask(question) for question in QUESTIONS}
+        self.commands = {name.upper() for name in ask("COMMAND LIST")}
+        with Connection(system.ports[OBSERVED]) as connection:
+            self.session = [decoded(connection.attempt(*line.split())) for line in SESSION]
         self.hello = fields(ask("HELLO"))
         self.info = dict(re.findall(r"(\w+):(.*)\r", ask("INFO sentinel")))
         lists = {"MASTER": [ask(f"SENTINEL MASTER {NAME}")], "MASTERS": ask("SENTINEL MASTERS")}
@@ -254,6 +264,16 @@ MISSING_EVENTS = {
 # The beginning of the reply that must be equal. An explanation follows it.
 OWN_WORDING = {"GET key": "-ERR unknown command",
                f"SENTINEL CKQUORUM {NAME}": r"OK \d+ usable Sentinels\."}
+# The commands of Sentinel that the port refuses, and those that only the port has.
+REFUSED_SUBCOMMANDS = {
+    "SENTINEL": "CONFIG DEBUG FLUSHCONFIG INFO-CACHE IS-MASTER-DOWN-BY-ADDR MONITOR PENDING-SCRIPTS"
+                " REMOVE RESET SET SIMULATE-FAILURE".split(),
+    "ACL": "DELUSER DRYRUN GETUSER LIST LOAD LOG SAVE SETUSER USERS".split(),
+    "CLIENT": "KILL LIST PAUSE UNBLOCK UNPAUSE".split(),
+}
+REFUSED_COMMANDS = {"PUBLISH", "SHUTDOWN"}
+ADDED_COMMANDS = {"QUIT", "RESET"}
+VALKEY_SPELLINGS = {"SENTINEL|GET-PRIMARY-ADDR-BY-NAME", "SENTINEL|PRIMARY", "SENTINEL|PRIMARIES"}
 
 
 def comparable_fields(record, step):
@@ -293,8 +313,17 @@ def test_the_manual_names_each_allowed_difference():
     page = (REPOSITORY / "deploy/docs/sentinel.md").read_text()
     section = page.partition("# Differences from Redis Sentinel\n")[2].partition("\n#")[0]
     allowed = (OWN_VALUES | OWN_VALUES_OF_DEAD_REPLICA | MEMBER_COUNTS | MISSING_FLAGS
-               | MISSING_EVENTS)
+               | MISSING_EVENTS | REFUSED_COMMANDS | ADDED_COMMANDS)
     assert not allowed - set(re.findall(r"`([^`]+)`", section))
+    for command, subcommands in REFUSED_SUBCOMMANDS.items():
+        assert f"| `{command}` | `{'`, `'.join(subcommands)}` |" in section
+
+
+def test_commands_are_those_of_sentinel(real_story, our_story):
+    real, ours = real_story["start"].commands, our_story["start"].commands
+    assert real - ours == REFUSED_COMMANDS | {
+        f"{command}|{name}" for command, names in REFUSED_SUBCOMMANDS.items() for name in names}
+    assert ours - real == ADDED_COMMANDS | VALKEY_SPELLINGS
 
 
 @pytest.mark.parametrize("title", STORY)
@@ -305,6 +334,7 @@ def test_replies_are_those_of_sentinel(real_story, our_story, title):
             assert ours.replies[question].startswith(re.match(pattern, reply)[0])
         else:
             assert ours.replies[question] == reply, question
+    assert ours.session == real.session
     assert ours.hello == real.hello | {name: ours.hello[name] for name in ("id", "version")}
     info = dict(real.info)
     if STORY[title].action == "remove":
