@@ -1,5 +1,5 @@
 <?php
-// Drives Predis or phpredis. test_sentinel_clients.py describes the arguments and the output.
+// Drives Predis or phpredis. drivers.py describes the arguments and the output.
 
 require '/usr/share/php/Predis/autoload.php';
 

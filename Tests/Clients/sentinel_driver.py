@@ -1,4 +1,4 @@
-"""Drives redis-py or valkey-py. test_sentinel_clients.py describes the arguments and the output."""
+"""Drives redis-py or valkey-py. drivers.py describes the arguments and the output."""
 
 import importlib
 import sys

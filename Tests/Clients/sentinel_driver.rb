@@ -1,4 +1,4 @@
-# Drives redis-rb. test_sentinel_clients.py describes the arguments and the output.
+# Drives redis-rb. drivers.py describes the arguments and the output.
 
 require "redis"
 

@@ -3,27 +3,13 @@
 With `-s` it prints the longest outage of each, for "Tested clients" in deploy/docs/sentinel.md.
 `--against-redis` runs the same faults on Redis with a real Sentinel beside each server.
 
-A driver is a program that runs one client until it is terminated:
-
-    COMMAND ROLE SETTINGS HOST:PORT...
-
-It asks those Sentinels for `mymaster`, and pauses for 50 ms after each request. The ROLE `writer`
-sets the key `written`, `newcomer` does so with a new client each time, and `reader` gets the key
-`read` from a replica. SETTINGS is `defaults`, or `recipe` for those of the manual. The driver
-prints these lines without buffering, where TIME is the end of a request in Unix seconds:
-
-    version TEXT       once
-    unsupported        if the client has no such role; the driver then waits
-    TIME ok
-    TIME error TEXT
-
+The addresses of a driver (see drivers.py) are Sentinels, which it asks for `mymaster`.
 SENTINEL_DRIVERS adds drivers from outside the repository, with absolute paths:
 
     SENTINEL_DRIVERS='Jedis=java -jar /path/jedis.jar;ioredis=node /path/ioredis.js'
 """
 
 import contextlib
-import itertools
 import os
 import pathlib
 import re
@@ -32,19 +18,16 @@ import time
 
 import pytest
 
+from Tests.Clients.drivers import Driver, names, observe
 from Tests.Harness.cluster import Cluster, Group
 from Tests.Harness.network import network
-from Tests.Harness.processes import Process, entered, free_ports, wait_until
+from Tests.Harness.processes import entered, free_ports, wait_until
 from Tests.Harness.resp import Connection
 from Tests.Harness.servers import DEFAULT_TIMINGS, Peer, PeerSentinel
-from Tests.Harness.tools import Failure, prepared, redis_server, require
+from Tests.Harness.tools import prepared, redis_server, require
 
 HERE = pathlib.Path(__file__).parent
 NAME = "mymaster"
-# A client works if so many requests in a row succeed. They take 3 s, which outlasts a lease.
-SUCCESSES_MIN = 60
-# Longer than two default timeouts of 5 s: one at the primary, and one at its Sentinel.
-RECOVERY_SECONDS = 20
 # A node needs an election timeout and a lease to notice that it is cut off.
 CUT_SECONDS_MIN = 5
 # With their defaults, other clients may wait for a stopped machine, as they do with Redis.
@@ -65,45 +48,6 @@ def commands():
         "Predis": ["php", HERE / "sentinel_driver.php", "predis"],
         "phpredis": ["php", HERE / "sentinel_driver.php", "phpredis"],
     } | {name.strip(): shlex.split(command) for name, command in added}
-
-
-class Driver(Process):
-    def __init__(self, client, command, role, settings, addresses):
-        super().__init__(f"{client}, {settings}, {role}", *command, role, settings, *addresses)
-        self.has_timeouts = settings == "recipe" or client in CLIENTS_WITH_DEFAULT_TIMEOUTS
-        self.was_stuck = False
-
-    def is_supported(self):
-        return "unsupported" not in self.log_text().splitlines()
-
-    def results(self, since):
-        lines = re.findall(r"^([\d.]+) (ok|error.*)\n", self.log_text(), re.M)
-        return [(float(moment), result) for moment, result in lines if float(moment) > since]
-
-    def works(self, since, count=SUCCESSES_MIN):
-        self.check()
-        return [result for _, result in self.results(since)[-count:]] == ["ok"] * count
-
-    def summary(self, start):
-        results = self.results(start)
-        moments = [start, *(moment for moment, result in results if result == "ok"), time.time()]
-        outage = max(later - earlier for earlier, later in itertools.pairwise(moments))
-        errors = [result for _, result in results if result != "ok"]
-        version = re.search(r"^version (.*)", self.log_text(), re.M)[1]
-        return (f"{self.name:30} {version:7} {outage:5.1f} s {'stuck' if self.was_stuck else '':5} "
-                f"{len(errors):3} errors{errors[-1].removeprefix('error') if errors else '':.80}")
-
-
-def observe(drivers):
-    """Waits until all clients work, and marks those that do not."""
-    start = time.time()
-    with contextlib.suppress(Failure):
-        wait_until(lambda: all(driver.works(start) for driver in drivers), "all clients work",
-                   RECOVERY_SECONDS, interval=0.5)
-    stuck = [driver for driver in drivers if not driver.works(start)]
-    for driver in stuck:
-        driver.was_stuck = True
-    return stuck
 
 
 @contextlib.contextmanager
@@ -163,10 +107,6 @@ def node_with_role(cluster, role):
     return next(node for node in cluster.nodes if node.is_linked() == (role == "replica"))
 
 
-def names(drivers):
-    return [driver.name for driver in drivers]
-
-
 def test_clients_follow_a_handover(commands, cluster):
     primary = cluster.primary_of("key")
     with running(commands, cluster, primary):
@@ -202,7 +142,8 @@ def test_clients_with_timeouts_leave_a_stopped_machine(commands, cluster):
     with (running(commands, cluster, primary) as drivers,
           entered(process.suspended() for process in machine)):
         stuck = observe(drivers)
-    assert not names(driver for driver in stuck if driver.has_timeouts)
+    assert not names(driver for driver in stuck if driver.settings == "recipe"
+                     or driver.client in CLIENTS_WITH_DEFAULT_TIMEOUTS)
 
 
 @pytest.mark.parametrize("role", ["replica", "primary"])
