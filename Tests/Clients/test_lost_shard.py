@@ -59,7 +59,8 @@ class Application:
             assert killed - restored < MISSING_BAR
             slots = ",".join(f"{each['start']}-{each['end']}" for each in shard["slots"])
             losses += [str(restored), str(killed), slots]
-        result = subprocess.run([sys.executable, LEDGER, "check", self.path, str(node.port), *losses],
+        command = [sys.executable, LEDGER, "check", self.path, str(node.port), *losses]
+        result = subprocess.run(command,
                                 capture_output=True, text=True, check=False)
         report(result.stdout.strip())
         assert result.returncode == 0, result.stderr

@@ -47,9 +47,9 @@ class Recording:
                       "console": "main.js", "docs": "docs.css"}
 
     def run(self):
-        for step in (self.form, self.import_keys, self.configure, self.analyze_keys,
-                     self.close_clients, self.back_up_and_restore, self.fail_over,
-                     self.rebalance_and_drain,
+        for step in (self.form, self.import_keys, self.export_keys, self.configure,
+                     self.analyze_keys, self.close_clients, self.back_up_and_restore,
+                     self.fail_over, self.rebalance_and_drain,
                      self.begin_long_operations, self.log_a_script, self.read_everything,
                      self.end_long_operations, self.provoke_errors, self.reassign_a_slot):
             step()
@@ -114,6 +114,14 @@ class Recording:
                        "the import follows the source", 60)
             self.ask("GET", f"/v1/imports/{job['id']}")
             self.operate(f"/v1/operations/{job['id']}/cutover", {})
+
+    def export_keys(self):
+        with Peer(cluster_enabled="no") as target:
+            job = self.change("POST", "/v1/exports", {"target": target.address})
+            wait_until(lambda: self.cluster.operation(job)["phase"] == "following",
+                       "the export follows the cluster", 60)
+            self.operate(f"/v1/operations/{job['id']}/cutover", {"verify": True})
+        self.change("DELETE", "/v1/slots/closures")
 
     def configure(self):
         self.change("PUT", "/v1/users/ann", {"role": "operator", "passwords": ["a long text"]})
