@@ -1,5 +1,5 @@
-"""While an application increments, appends and reads keys of all shards, whole shards are killed and
-recovered by one request. The result is compared with the application's ledger."""
+"""While an application increments, appends and reads keys of all shards, whole shards are killed
+and recovered by one request. The result is compared with the application's ledger."""
 
 import contextlib
 import datetime
@@ -60,8 +60,7 @@ class Application:
             slots = ",".join(f"{each['start']}-{each['end']}" for each in shard["slots"])
             losses += [str(restored), str(killed), slots]
         command = [sys.executable, LEDGER, "check", self.path, str(node.port), *losses]
-        result = subprocess.run(command,
-                                capture_output=True, text=True, check=False)
+        result = subprocess.run(command, capture_output=True, text=True, check=False)
         report(result.stdout.strip())
         assert result.returncode == 0, result.stderr
 
@@ -105,7 +104,8 @@ def await_writing(cluster):
     def restore():
         return next(iter(cluster.list("/v1/restores", "operations")), {})
 
-    wait_until(lambda: restore().get("phase") in ("writing", "done"), "the restore", 60, interval=0.01)
+    wait_until(lambda: restore().get("phase") in ("writing", "done"), "the restore", 60,
+               interval=0.01)
     assert restore()["phase"] == "writing"
 
 
@@ -170,7 +170,7 @@ def test_the_request_waits_for_a_bucket_that_has_failed_before_it(bucket, tmp_pa
         application.check(cluster.nodes[0], cluster.finish(job), {shard: lost_at})
 
 
-def test_two_requests_recover_a_quorum_and_shards_that_were_lost_at_different_times(bucket, tmp_path):
+def test_two_requests_recover_a_quorum_and_shards_lost_at_different_times(bucket, tmp_path):
     with BucketCluster(bucket, 3) as cluster, contextlib.ExitStack() as stack:
         application = stack.enter_context(Application(cluster, tmp_path))
         cluster.await_window()
