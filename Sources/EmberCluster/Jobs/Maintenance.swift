@@ -85,7 +85,7 @@ extension ClusterState {
 
     /// The process of a primary or of a replica in sync; nil for other members, because the log
     /// does not follow their restarts.
-    func loggedProcess(of node: NodeID) -> InSyncMember? {
+    package func loggedProcess(of node: NodeID) -> InSyncMember? {
         guard let shard = nodes[node].flatMap({ shards[$0.shard] }) else { return nil }
         guard shard.primary == node else { return shard.inSync.first { $0.node == node } }
         return processes[node].map { InSyncMember(node: node, boot: $0.boot) }

@@ -242,6 +242,16 @@ final class MaintenanceSession {
     private static func loss(of maintenance: MaintenanceWindowDocument) -> CommandError {
         guard maintenance.state == MaintenanceState.expired.rawValue else {
             let id = maintenance.shortID
+            if maintenance.state == MaintenanceState.cancelled.rawValue, maintenance.end_on_restart,
+                !maintenance.node_ids.isEmpty
+            {
+                return CommandError(
+                    """
+                    maintenance window \(id) was cancelled, because its nodes have restarted or \
+                    someone has withdrawn it
+                    """,
+                    hint: "if you still need the window, request it again")
+            }
             return CommandError(
                 maintenance.node_ids.isEmpty
                     ? "maintenance window \(id) ended because its nodes have left the cluster"
