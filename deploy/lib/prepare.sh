@@ -6,6 +6,7 @@ set -euo pipefail
 #
 #   require_swift                  a toolchain of at least `swift_minimum` is first in PATH
 #   ensure_packages PROBE=PACKAGE  Debian packages whose probe is missing (see `is_present`)
+#   ensure_build_packages          all that compiling takes; it fails on an unsuitable system
 #   ensure_python_tools FILE [DIR] a private environment in .build/DIR (venv), first in PATH
 #   ensure_conda_tools DIR PACKAGE programs that Debian lacks, in .build/DIR/bin; needs micromamba
 #
@@ -147,25 +148,51 @@ ensure_conda_tools() {
     echo "${packages[*]}" >"$prefix/installed.txt"
 }
 
+# The C libraries: the name for pkg-config, the oldest version that we have tested, and the package.
+libraries=(
+    "libmicrohttpd 0.9.75 libmicrohttpd-dev"
+    "jansson 2.14 libjansson-dev"
+    "libsodium 1.0.18 libsodium-dev"
+    "gnutls 3.7 libgnutls28-dev"
+    "libcurl 7.88 libcurl4-gnutls-dev"
+    "libzstd 1.5 libzstd-dev"
+    "libxxhash 0.8 libxxhash-dev"
+    "yaml-0.1 0.2.5 libyaml-dev"
+    "libisal 2.30 libisal-dev"
+    "lua5.1 5.1.5 liblua5.1-0-dev"
+    "lua5.1-bitop 1.0.2 lua-bitop-dev"
+    "jemalloc 5.3 libjemalloc-dev"
+)
+
+refuse_system() {
+    fail "cannot compile on this system, because $1. Compile on Debian 12 or 13, or on Ubuntu" \
+        "24.04. For other Linux systems, use the tarball; see deploy/docs/install.md"
+}
+
+require_library_versions() {
+    local library name minimum found outdated=''
+    for library in "${libraries[@]}"; do
+        read -r name minimum _ <<<"$library"
+        found=$(pkg-config --modversion "$name")
+        version_at_least "$found" "$minimum" || outdated+=", $name $found (needs $minimum)"
+    done
+    [[ -z $outdated ]] || refuse_system "these libraries are too old: ${outdated#, }"
+}
+
 # What compiling takes, for every script that compiles.
 ensure_build_packages() {
+    # Installing the libraries by hand would not help, because we use Debian's names for Lua's.
+    is_present apt-get || refuse_system "it is not based on Debian"
     require_swift
-    ensure_packages \
-        /etc/ssl/certs/ca-certificates.crt=ca-certificates \
-        git=git \
-        pkg-config=pkg-config \
-        pc:libmicrohttpd=libmicrohttpd-dev \
-        pc:jansson=libjansson-dev \
-        pc:libsodium=libsodium-dev \
-        pc:gnutls=libgnutls28-dev \
-        pc:libcurl=libcurl4-gnutls-dev \
-        pc:libzstd=libzstd-dev \
-        pc:libxxhash=libxxhash-dev \
-        pc:yaml-0.1=libyaml-dev \
-        pc:libisal=libisal-dev \
-        pc:lua5.1=liblua5.1-0-dev \
-        pc:lua5.1-bitop=lua-bitop-dev \
-        pc:jemalloc=libjemalloc-dev
+    local library name package probes=()
+    for library in "${libraries[@]}"; do
+        read -r name _ package <<<"$library"
+        probes+=("pc:$name=$package")
+    done
+    # Swift links with gold, which Debian 13 has moved out of binutils.
+    ensure_packages /etc/ssl/certs/ca-certificates.crt=ca-certificates git=git \
+        ld.gold=binutils-gold pkg-config=pkg-config "${probes[@]}"
+    require_library_versions
 }
 
 # shellcheck source-path=SCRIPTDIR source=build.sh
