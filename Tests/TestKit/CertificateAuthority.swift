@@ -62,7 +62,9 @@ package final class CertificateAuthority: Sendable {
         try openssl(
             "req -new -nodes -newkey \(key)".split(separator: " ").map(String.init)
                 + ["-subj", "/CN=\(name)", "-keyout", pair.key, "-out", stem + ".csr"])
-        if let seconds {
+        // A newer `openssl x509` refuses a negative number of days.
+        let expired: Range<Int>? = days < 0 ? (days - 1) * 86_400..<days * 86_400 : nil
+        if let seconds = seconds ?? expired {
             try sign(stem, by: issuer, seconds: seconds)
             return pair
         }

@@ -61,6 +61,14 @@ package final class RedisServer {
     /// Ends the server as a crash does.
     package func crash() { Self.end(process) }
 
+    /// Whether the `redis-server` in `PATH` is 7.0, as in Debian 12 and Ubuntu 24.04. Some tests
+    /// expect the exact replies of that version. Without a server they run too, and say what to do.
+    package static let isVersion70: Bool = {
+        guard Tool.installed("redis-server") != nil else { return true }
+        let output = try? Tool(["redis-server", "--version"]).finish()
+        return output?.text.contains(" v=7.0.") ?? true
+    }()
+
     /// The servers that `EMBER_TEST_SERVERS` names, separated by colons.
     package static var otherPrograms: [String] {
         ProcessInfo.processInfo.environment["EMBER_TEST_SERVERS"]?.split(separator: ":")

@@ -12,18 +12,27 @@ import Testing
 /// `Tests/Clients/test_differential.py` does the same with a real node.
 @Suite struct DifferentialTests {
     @Test func keys() throws { try expectSameReplies(.keys) }
-    @Test func strings() throws { try expectSameReplies(.strings) }
     @Test func bits() throws { try expectSameReplies(.bits) }
     @Test func hyperLogLogs() throws { try expectSameReplies(.hyperLogLogs) }
-    @Test func hashes() throws { try expectSameReplies(.hashes) }
     @Test func sets() throws { try expectSameReplies(.sets) }
     @Test func lists() throws { try expectSameReplies(.lists) }
-    @Test func sortedSets() throws { try expectSameReplies(.sortedSets) }
     @Test func geo() throws { try expectSameReplies(.geo) }
     @Test func streams() throws { try expectSameReplies(.streams) }
-    @Test func sort() throws { try expectSameReplies(.sort) }
 
-    @Test func `sort with patterns in a database`() throws {
+    @Test(.enabled(if: RedisServer.isVersion70, "it needs Redis 7.0"))
+    func strings() throws { try expectSameReplies(.strings) }
+
+    @Test(.enabled(if: RedisServer.isVersion70, "it needs Redis 7.0"))
+    func hashes() throws { try expectSameReplies(.hashes) }
+
+    @Test(.enabled(if: RedisServer.isVersion70, "it needs Redis 7.0"))
+    func sortedSets() throws { try expectSameReplies(.sortedSets) }
+
+    @Test(.enabled(if: RedisServer.isVersion70, "it needs Redis 7.0"))
+    func sort() throws { try expectSameReplies(.sort) }
+
+    @Test(.enabled(if: RedisServer.isVersion70, "it needs Redis 7.0"))
+    func `sort with patterns in a database`() throws {
         try expectSameReplies(.sort, isCluster: false)
     }
 
@@ -61,7 +70,8 @@ import Testing
         #expect(missing.sorted().filter { !$0.hasSuffix("|help") } == [])
     }
 
-    @Test func `COMMAND INFO is that of redis-server`() throws {
+    @Test(.enabled(if: RedisServer.isVersion70, "it needs Redis 7.0"))
+    func `COMMAND INFO is that of redis-server`() throws {
         let redis = try RedisServer()
         defer { redis.crash() }
         let requests = Self.commands.map { Request(words: "COMMAND", "INFO", $0.fullName) }

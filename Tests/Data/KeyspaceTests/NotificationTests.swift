@@ -28,7 +28,8 @@ private final class NotificationTape: KeyEventSink, @unchecked Sendable {
     // MARK: Beside Redis
 
     /// `EMBER_TEST_ROUNDS` makes the run longer, and `EMBER_TEST_SEED` makes another one.
-    @Test func `random requests make the events of redis-server, in its order`() throws {
+    @Test(.enabled(if: RedisServer.isVersion70, "it needs Redis 7.0"))
+    func `random requests make the events of redis-server, in its order`() throws {
         let ours = StoreServer()
         let tape = NotificationTape(ours.keyspace)
         let clock = try FrozenClock(milliseconds: ours.store.now - 9_000)

@@ -4,7 +4,7 @@ import Testing
 @Suite struct ACLCommandTests {
     private let ok = "+OK\r\n"
 
-    @Test(arguments: ["2", "3"])
+    @Test(.enabled(if: RedisServer.isVersion70, "it needs Redis 7.0"), arguments: ["2", "3"])
     func `the replies are those of redis-server`(version: String) async throws {
         let lines = [
             "ACL LIST", "ACL GETUSER default", "ACL GETUSER none", "ACL WHOAMI", "ACL SETUSER new",

@@ -11,7 +11,8 @@ import Testing
 @Suite struct AdminCommandTests {
     private let ok = "+OK\r\n"
 
-    @Test func `the table has every command of redis-server`() throws {
+    @Test(.enabled(if: RedisServer.isVersion70, "it needs Redis 7.0"))
+    func `the table has every command of redis-server`() throws {
         let request = ["COMMAND", "LIST"].map { Array($0.utf8) }
         let reply = String(decoding: try RedisServer().replies(to: [request]), as: UTF8.self)
         let names = reply.split(separator: "\r\n").filter { $0.first?.isLetter == true }

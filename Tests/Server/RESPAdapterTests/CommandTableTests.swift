@@ -259,7 +259,8 @@ import Testing
         "hpersist", "hpexpire", "hpexpireat", "hpexpiretime", "hpttl", "hsetex", "httl",
     ]
 
-    @Test func `redis-server describes every command with the same bytes`() throws {
+    @Test(.enabled(if: RedisServer.isVersion70, "it needs Redis 7.0"))
+    func `redis-server describes every command with the same bytes`() throws {
         let redis = try RedisServer()
         // Not: those whose tips or flags Redis lists in another order, and containers, which show
         // their subcommands.
@@ -275,7 +276,8 @@ import Testing
         }
     }
 
-    @Test func `redis-server describes keys that move with the same bytes`() throws {
+    @Test(.enabled(if: RedisServer.isVersion70, "it needs Redis 7.0"))
+    func `redis-server describes keys that move with the same bytes`() throws {
         let redis = try RedisServer()
         for (name, keys) in [("xread", [Self.streams]), ("migrate", Self.migrated)] {
             let request = ["COMMAND", "INFO", name].map { Array($0.utf8) }

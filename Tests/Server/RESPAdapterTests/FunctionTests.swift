@@ -35,7 +35,7 @@ import Testing
         return try await client.reply()
     }
 
-    @Test(arguments: ["2", "3"])
+    @Test(.enabled(if: RedisServer.isVersion70, "it needs Redis 7.0"), arguments: ["2", "3"])
     func `the replies are those of redis-server`(version: String) async throws {
         let described = """
             #!LUA name="Two"

@@ -25,7 +25,7 @@ import Testing
 
     // MARK: Replies
 
-    @Test(arguments: ["2", "3"])
+    @Test(.enabled(if: RedisServer.isVersion70, "it needs Redis 7.0"), arguments: ["2", "3"])
     func `the replies are those of redis-server`(version: String) async throws {
         let known = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
         let calls = [
