@@ -14,21 +14,46 @@ concurrency:
 
 jobs:
   ci:
-    runs-on: ubuntu-24.04
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: debian-12
+            runner: ubuntu-24.04
+            image: swift:6.3-bookworm
+            command: .ci/run
+          # The other systems only build and run the Swift tests.
+          - name: ubuntu-24.04
+            runner: ubuntu-24.04
+            image: swift:6.3-noble
+            command: deploy/test
+          - name: debian-12-arm64
+            runner: ubuntu-24.04-arm
+            image: swift:6.3-bookworm
+            command: deploy/test
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 90
     container:
-      image: swift:6.3-bookworm
+      image: ${{ matrix.image }}
       # The tests create network namespaces and mounts, and need killed nodes to be reaped.
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
-      - run: .ci/run
+      - uses: actions/cache@v4
+        with:
+          path: |
+            .build/repositories
+            .build/venv*
+          key: ${{ matrix.name }}-${{ hashFiles('Package.swift', 'deploy/*/*.txt', '.ci/*.txt') }}
+      - run: mkdir -p .build && touch .build/warnings-as-errors
+      - run: ${{ matrix.command }}
       - uses: actions/upload-artifact@v5
         if: failure()
         with:
-          name: logs
+          name: logs-${{ matrix.name }}
           include-hidden-files: true
           path: |
             .build/build.log

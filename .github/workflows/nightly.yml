@@ -37,6 +37,13 @@ jobs:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/cache@v4
+        with:
+          path: |
+            .build/repositories
+            .build/variants/*/repositories
+            .build/venv*
+          key: ${{ matrix.part }}-${{ hashFiles('Package.swift', 'deploy/*/*.txt', '.ci/*.txt') }}
       - run: .ci/nightly "$PART"
       - name: Show this part's row of the ledger
         if: ${{ !cancelled() }}

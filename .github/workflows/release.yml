@@ -1,15 +1,19 @@
-# Builds the files of a tag, and attaches them to a draft release. See ../RELEASING.md.
+# Builds the files of a tag, and attaches them to a draft release. When a maintainer publishes that
+# release, it pushes the image and the chart to a registry. See ../RELEASING.md.
 name: Release
 
 on:
   push:
     tags: ["v*"]
+  release:
+    types: [published]
 
 permissions:
   contents: read
 
 jobs:
   build:
+    if: github.event_name == 'push'
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
@@ -25,6 +29,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: deploy/release --tag "$GITHUB_REF_NAME"
       - run: Tests/Packaging/tarball .build/dist/*.tar.gz
+      - run: Tests/Packaging/systems .build/dist/*.tar.gz
       - uses: actions/upload-artifact@v5
         with:
           name: release
@@ -55,3 +60,46 @@ jobs:
           gh release create "$GITHUB_REF_NAME" ./* --draft --verify-tag \
             --title "ember-cluster ${GITHUB_REF_NAME#v}" \
             --notes "Read the [changelog]($changelog) before you upgrade."
+
+  publish:
+    if: github.event_name == 'release'
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: read
+      packages: write
+    defaults:
+      run:
+        shell: bash
+    env:
+      REGISTRY: ${{ vars.RELEASE_REGISTRY }}
+    steps:
+      - uses: actions/checkout@v5
+      - name: Log in
+        env:
+          LOGIN: ${{ vars.RELEASE_REGISTRY_USER || github.actor }}
+          PASSWORD: ${{ secrets.RELEASE_REGISTRY_PASSWORD || github.token }}
+        run: |
+          : "${REGISTRY:?set the repository variable RELEASE_REGISTRY to HOST/NAMESPACE}"
+          docker login "${REGISTRY%%/*}" --username "$LOGIN" --password-stdin <<<"$PASSWORD"
+          helm registry login "${REGISTRY%%/*}" --username "$LOGIN" --password-stdin <<<"$PASSWORD"
+      - name: Download the files of the release
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          gh release download "$GITHUB_REF_NAME" --dir .build/dist
+          cd .build/dist && sha256sum --check SHA256SUMS
+      - name: Push the image, made from the Debian package
+        run: |
+          image=$REGISTRY/ember-cluster:${GITHUB_REF_NAME#v}
+          docker build --tag "$image" --build-context package=.build/dist \
+            --file deploy/container/Dockerfile .
+          docker run --rm "$image" --version
+          docker push "$image"
+      - name: Push the chart, with that image as its default
+        run: |
+          chart=ember-cluster-${GITHUB_REF_NAME#v}.tgz
+          tar --extract --file ".build/dist/$chart"
+          yq --inplace '.image.repository = strenv(REGISTRY) + "/ember-cluster"' \
+            ember-cluster/values.yaml
+          helm package ember-cluster
+          helm push "$chart" "oci://$REGISTRY/charts"
