@@ -37,14 +37,17 @@ finish() {
 }
 trap finish EXIT
 
-# Prints the directory of a minimal Debian 12. Its apt has the proxy and the date rules of ours.
-fresh_debian() {
+# Prints the directory of a minimal Debian 12, or of the named release. Its apt has the proxy and
+# the date rules of ours.
+# shellcheck disable=SC2120 # Most callers name no release.
+fresh_debian() { # [codename]
+    local debian_root=$debian_root${1:+-$1}
     if [[ ! -d $debian_root ]]; then
         note "making a fresh Debian in $debian_root"
         apt-config dump | { grep -Ei '^Acquire::(check-|https?::)' || true; } >"$folder/apt.conf"
         mkdir -p "${debian_root%/*}"
         rm -rf --one-file-system "$debian_root.new"
-        mmdebstrap --quiet --variant=minbase --aptopt="$folder/apt.conf" bookworm \
+        mmdebstrap --quiet --variant=minbase --aptopt="$folder/apt.conf" "${1:-bookworm}" \
             "$debian_root.new" >&2 || fail "mmdebstrap has failed"
         mv "$debian_root.new" "$debian_root"
     fi

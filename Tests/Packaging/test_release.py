@@ -4,12 +4,14 @@ import hashlib
 import json
 import pathlib
 import re
+import shutil
 import tarfile
 
 import pytest
 import yaml
 
-from Tests.Harness.tools import REPOSITORY, attempt, prepared, product, run, run_visibly
+from Tests.Harness.tools import (
+    REPOSITORY, attempt, prepared, product, require_swift, run, run_visibly)
 
 HERE = pathlib.Path(__file__).parent
 RELEASE = REPOSITORY / "deploy/release"
@@ -109,7 +111,7 @@ def test_every_library_is_in_the_sbom_and_has_its_notice(files, tree):
     listed = {}
     for component in json.loads(sbom.read_text())["components"]:
         notices = {path.name for path in (tree / "third-party" / component["name"]).iterdir()}
-        assert notices & {"copyright", "LICENSE.txt"}
+        assert notices & {"copyright", "LICENSE.txt", "GPL-3"}
         listed |= {file["name"]: file["hashes"][0]["content"] for file in component["components"]}
     assert listed == {f"lib/{path.name}": hashlib.sha256(path.read_bytes()).hexdigest()
                       for path in tree.glob("lib/*")}
@@ -117,6 +119,23 @@ def test_every_library_is_in_the_sbom_and_has_its_notice(files, tree):
 
 def test_the_tarball_runs_on_a_bare_debian(namespaces, files):
     assert run_visibly(HERE / "tarball", *files.glob("*.tar.gz"))
+
+
+def test_the_tarball_runs_with_each_glibc(namespaces, files):
+    assert run_visibly(HERE / "systems", *files.glob("*.tar.gz"))
+
+
+def test_a_binary_that_needs_a_newer_glibc_is_refused(tree, version, tmp_path):
+    require_swift()
+    shutil.copytree(tree / "bin", tmp_path / "bin")
+    (tmp_path / "lib").mkdir()
+    for path in re.findall(r"/\S*/swift/linux/\S*", run("ldd", product("emberctl"))):
+        shutil.copy(path, tmp_path / "lib")
+    # Debian's own build asks for arc4random.
+    shutil.copy(run("gcc", "-print-file-name=libstdc++.so.6").strip(), tmp_path / "lib/libnew.so")
+    result = attempt(REPOSITORY / "deploy/tarball/bundle", tmp_path, version,
+                     REPOSITORY / ".build/gcc-runtime")
+    assert result.returncode != 0 and "lib/libnew.so needs GLIBC_2.36" in result.stderr
 
 
 def test_a_tag_of_another_version_is_refused(version):

@@ -165,8 +165,8 @@ libraries=(
 )
 
 refuse_system() {
-    fail "cannot compile on this system, because $1. Compile on Debian 12 or 13, or on Ubuntu" \
-        "24.04. For other Linux systems, use the tarball; see deploy/docs/install.md"
+    fail "cannot compile on this system, because $1. Compile on Debian 12 or 13." \
+        "For other Linux systems, use the tarball; see deploy/docs/install.md"
 }
 
 require_library_versions() {
