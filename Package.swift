@@ -6,8 +6,13 @@
 import Foundation
 import PackageDescription
 
+/// A newer Swift brings new warnings, which must not stop a user's build. `deploy/lib/build.sh`
+/// sets this variable for CI and contributors.
+let warningsAreErrors = Context.environment["EMBER_WARNINGS_AS_ERRORS"] == "1"
+
 /// The compiler as reviewer: language mode 6, and imports spelled out.
 let strict: [SwiftSetting] = [
+    .treatAllWarnings(as: warningsAreErrors ? .error : .warning),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
     .enableUpcomingFeature("InternalImportsByDefault"),
@@ -444,6 +449,7 @@ let checks: [Target] = [
         name: "bare-commit", path: "Tests/Benchmarks/bare", swiftSettings: strict),
 ]
 
+let layers = [core, platform, control, data, node, server, simulation, tools, checks]
 let package = Package(
     name: "ember-cluster",
     products: libraries.map { .library(name: $0, targets: [$0]) } + [
@@ -461,22 +467,12 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-atomics", exact: "1.3.0"),
         .package(url: "https://github.com/apple/swift-system", exact: "1.8.1"),
     ],
-    targets: [core, platform, control, data, node, server, simulation, tools, checks].flatMap {
-        $0
-    },
+    targets: layers.flatMap(\.self),
     swiftLanguageModes: [.v6]
 )
 
 extension Target {
     var isTestCode: Bool { isTest || path?.hasPrefix("Tests/") == true }
-}
-
-// A newer Swift brings new warnings, which must not stop a user's build. `deploy/lib/build.sh`
-// sets this variable for CI and contributors.
-if Context.environment["EMBER_WARNINGS_AS_ERRORS"] == "1" {
-    for target in package.targets {
-        target.swiftSettings?.insert(.treatAllWarnings(as: .error), at: 0)
-    }
 }
 
 // The first run, the tests and CI share one release build, for which `deploy/lib/build.sh` sets

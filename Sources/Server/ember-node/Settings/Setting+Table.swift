@@ -129,7 +129,7 @@ extension Setting {
             Setting(
                 "announce-client-host", \.announceClientHost, .optional(.host),
                 default: "the announced host",
-                help: "host to advertise to Redis clients, if it differs from that for other nodes"),
+                help: "host to advertise only to Redis clients"),
             Setting(
                 "announce-client-port", \.announceClientPort, .optional(.port(from: 1)),
                 default: "the announced port", help: "Redis port to advertise only to clients"),
