@@ -175,6 +175,7 @@ def test_rules_for_egress_keep_the_bus_and_dns_open(render):
     ({"archive": BUCKET | {"existingClaim": "shared"}}, "not both"),
     ({"sentinel": {"enabled": True}}, "need `keyspace: databases`"),
     ({"haproxy": {"enabled": True}}, "need `keyspace: databases`"),
+    ({"external": {"firstNodePort": 30000}}, "need external.domain"),
     ({"archive": {"url": "file:///tmp"}}, "/archive/url"),
     ({"archive": {"credentialsSecret": "access"}}, "set archive.url"),
     ({"archive": {"schedules": {"a": {"cron": "@daily"}}}}, "need archive.url"),
@@ -207,7 +208,9 @@ def test_the_hook_sets_the_schedules_of_the_manual_and_can_be_repeated(render, t
 
 def test_the_sentinel_port_is_open_on_the_pods_the_service_and_the_policy(render):
     assert "sentinel" not in json.dumps(render(keyspace="databases")).lower()
-    objects = render(keyspace="databases", sentinel={"enabled": True, "name": "jobs"})
+    objects = render(keyspace="databases", sentinel={"enabled": True, "name": "jobs"},
+                     haproxy={"enabled": False})
+    assert "Deployment" not in objects
     found = variables(objects)
     assert (found["EMBER_SENTINEL_PORT"], found["EMBER_SENTINEL_NAME"]) == ("26379", "jobs")
     assert {"name": "sentinel", "containerPort": 26379} in pod(objects)["containers"][0]["ports"]
@@ -215,8 +218,27 @@ def test_the_sentinel_port_is_open_on_the_pods_the_service_and_the_policy(render
     assert {"port": 26379} in objects["NetworkPolicy"]["spec"]["ingress"][1]["ports"]
 
 
+def test_each_node_announces_the_node_ports_of_its_own_service(helm, render):
+    values = {"keyspace": "databases", "sentinel": {"enabled": True}, "external": {
+        "domain": "example.com", "firstNodePort": 30000, "annotations": {"name": "{pod}.x"}}}
+    (service,) = [one for one in yaml.safe_load_all(helm(values).stdout)
+                  if one and one["metadata"]["name"] == "ember-2"]
+    assert service["metadata"]["annotations"] == {"name": "ember-2.x"}
+    assert [port["nodePort"] for port in service["spec"]["ports"]] == [30002, 31002]
+    *shell, script = pod(render(**values))["containers"][0]["command"]
+    started = run(*shell, script.replace("ember-init ember-node", "env"), POD_NAME="ember-2")
+    assert {"EMBER_ANNOUNCE_CLIENT_PORT=30002", "EMBER_ANNOUNCE_SENTINEL_PORT=31002"} <= set(
+        started.splitlines())
+
+
+def test_a_certificate_from_cert_manager_covers_the_external_names(render):
+    objects = render(external={"domain": "example.com"}, tls={"issuerRef": {"name": "own"}})
+    assert "*.example.com" in objects["Certificate"]["spec"]["dnsNames"]
+    assert variables(objects)["EMBER_ANNOUNCE_CLIENT_HOST"] == "$(POD_NAME).example.com"
+
+
 def proxy_objects(helm, **values):
-    result = helm({"keyspace": "databases", "haproxy": {"enabled": True}} | values)
+    result = helm({"keyspace": "databases"} | values)
     assert result.returncode == 0, result.stderr
     return {one["kind"]: one for one in yaml.safe_load_all(result.stdout)
             if one and one["metadata"]["name"] == "ember-primary"}

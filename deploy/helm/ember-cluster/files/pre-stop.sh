@@ -1,10 +1,10 @@
 # shellcheck shell=bash
 set -euo pipefail
 #
-# The `preStop` of a node: pre-stop.sh TTL
+# The `preStop` of a node: pre-stop.sh TTL LOG
 #
 # Requests a maintenance window and returns within 20 s. Kubernetes stops the pod even if the window
-# is not granted.
+# is not granted. Its event then says only "PreStopHook failed", so the reason is appended to LOG.
 
 owner=pod/$POD_NAME
 
@@ -21,10 +21,13 @@ export -f withdraw
 # The Service stops sending new clients before the node stops taking them.
 sleep 3 &
 status=0
-timeout --signal KILL 17 emberctl maintenance start self --owner "$owner" --ttl "$1" \
-    --timeout 16s --yes || status=$?
-# shellcheck disable=SC2016 # The inner shell expands $0.
-((status == 0)) || timeout --signal KILL 3 bash -c 'withdraw "$0"' "$owner" || true
+output=$(timeout --signal KILL 17 emberctl maintenance start self --owner "$owner" --ttl "$1" \
+    --timeout 16s --yes 2>&1) || status=$?
+if ((status != 0)); then
+    printf 'preStop: %s stops without a maintenance window, because:\n%s\n' \
+        "$POD_NAME" "${output:-the node has not responded}" >>"$2" || true
+    # shellcheck disable=SC2016 # The inner shell expands $0.
+    timeout --signal KILL 3 bash -c 'withdraw "$0"' "$owner" || true
+fi
 wait
-# Kubernetes shows a failure and its output as an event of the pod.
 exit "$status"

@@ -36,7 +36,20 @@
 {{- $proxy := print $name "-primary." .Release.Namespace }}
 {{- $names = concat $names (list (print $proxy ".svc." .Values.clusterDomain) (print $proxy ".svc") $proxy (print $name "-primary")) }}
 {{- end }}
+{{- with .Values.external.domain }}
+{{- $names = append $names (print "*." .) }}
+{{- end }}
 {{- toYaml $names }}
+{{- end }}
+
+{{- /* The node ports of pod 0, as a JSON object. Each further pod has the next ones. */}}
+{{- define "ember.firstNodePorts" -}}
+{{- $ports := dict }}
+{{- with .Values.external.firstNodePort }}
+{{- $_ := set $ports "redis" . }}
+{{- if include "ember.hasSentinel" $ }}{{ $_ := set $ports "sentinel" (add . 1000) }}{{ end }}
+{{- end }}
+{{- toJson $ports }}
 {{- end }}
 
 {{- /* These two are empty unless enabled. */}}
@@ -45,7 +58,8 @@
 {{- end }}
 
 {{- define "ember.hasProxy" -}}
-{{ if .Values.haproxy.enabled }}true{{ end }}
+{{- $given := .Values.haproxy.enabled }}
+{{- if kindIs "invalid" $given }}{{ include "ember.hasDatabases" . }}{{ else if $given }}true{{ end }}
 {{- end }}
 
 {{- /* Labels. */}}

@@ -47,6 +47,9 @@
 {{- if include "ember.hasSentinel" . }}
 {{- $_ := merge $fixed (dict "sentinel-port" 26379 "sentinel-name" .Values.sentinel.name) }}
 {{- end }}
+{{- with .Values.external.domain }}
+{{- $_ := set $fixed "announce-client-host" (print "$(POD_NAME)." .) }}
+{{- end }}
 {{- if .Values.tls.enabled }}
 {{- $_ := merge $fixed (dict
   "tls-cert-file" "/etc/ember/tls/tls.crt"
@@ -57,7 +60,7 @@
 
 {{- $_ := merge $fixed (include "ember.archiveSettings" . | fromJson) }}
 
-{{- $hosts := without (include "ember.dnsNames" . | fromYamlArray | rest) "localhost" }}
+{{- $hosts := without (include "ember.dnsNames" . | fromYamlArray | rest) "localhost" (print "*." .Values.external.domain) }}
 {{- $settings := dict "bind" "0.0.0.0" "http-hosts" (join "," $hosts) }}
 {{- with dig "limits" "memory" "" (.Values.resources | default dict) }}
 {{- $limit := include "ember.bytes" . | int64 }}

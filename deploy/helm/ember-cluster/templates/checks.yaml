@@ -33,11 +33,17 @@ only in `helm install` and `helm upgrade`.
 {{- end }}
 {{- end }}
 
+{{- with .Values.external }}
+{{- if and (not .domain) (or .firstNodePort .annotations) }}
+{{- fail "external.firstNodePort and external.annotations need external.domain" }}
+{{- end }}
+{{- end }}
+
 {{- if and (or (include "ember.hasSentinel" .) (include "ember.hasProxy" .)) (not (include "ember.hasDatabases" .)) }}
 {{- fail "sentinel.enabled and haproxy.enabled need `keyspace: databases`; with slots, no single primary has all keys" }}
 {{- end }}
 {{- if and (include "ember.hasProxy" .) (gt $nodes 32) }}
-{{- fail "haproxy.enabled supports at most 32 pods; lower replicasPerShard or spares" }}
+{{- fail "the proxies support at most 32 pods; lower replicasPerShard or spares, or set haproxy.enabled=false" }}
 {{- end }}
 
 {{- if and (include "ember.hasDatabases" .) (ne (print (include "ember.foundingShards" .) "," (include "ember.shards" .)) "1,1") }}

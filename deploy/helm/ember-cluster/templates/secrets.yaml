@@ -39,14 +39,24 @@ spec:
   dnsNames:
     {{- include "ember.dnsNames" . | nindent 4 }}
 {{- else }}
+{{- $kept := lookup "v1" "Secret" .Release.Namespace $name }}
+{{- $covered := .Values.external.domain }}
+{{- with $kept }}
+{{- $covered = dig "annotations" "ember-cluster/external-domain" "" .metadata }}
+{{- end }}
+{{- if not (has .Values.external.domain (list "" $covered)) }}
+{{- fail (printf "the certificate in the Secret %s was not generated for *.%s, so the nodes would not start; supply one that covers this name, with tls.existingSecret or tls.issuerRef" $name .Values.external.domain) }}
+{{- end }}
 apiVersion: v1
 kind: Secret
 type: kubernetes.io/tls
 metadata:
   {{- include "ember.metadata" (list . $name) | nindent 2 }}
-  annotations: {helm.sh/resource-policy: keep}
+  annotations:
+    helm.sh/resource-policy: keep
+    ember-cluster/external-domain: {{ quote $covered }}
 data:
-  {{- with (lookup "v1" "Secret" .Release.Namespace $name).data }}
+  {{- with $kept.data }}
   {{- toYaml . | nindent 2 }}
   {{- else }}
   {{- /* The key of the authority is not kept, so nobody can get another certificate from it. */}}

@@ -70,12 +70,19 @@ spec:
             {{- if $archive.existingClaim }}
             - {name: archive, mountPath: /var/lib/ember-archive}
             {{- end }}
-          # Kubernetes variables have no fallback values, so a shell chooses the zone.
+          # Kubernetes variables have no fallback values and no sums, so a shell sets these.
           command:
             - bash
             - -c
             - >-
               export EMBER_HOST_LABEL=${POD_HOST:0:63};
+              {{- $nodePorts := include "ember.firstNodePorts" . | fromJson }}
+              {{- with $nodePorts.redis }}
+              export EMBER_ANNOUNCE_CLIENT_PORT=$(({{ . }} + ${POD_NAME##*-}));
+              {{- end }}
+              {{- with $nodePorts.sentinel }}
+              export EMBER_ANNOUNCE_SENTINEL_PORT=$(({{ . }} + ${POD_NAME##*-}));
+              {{- end }}
               EMBER_ZONE=${POD_ZONE:-$EMBER_HOST_LABEL} exec ember-init ember-node
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
@@ -126,6 +133,7 @@ spec:
                   - {{ .Files.Get "files/pre-stop.sh" | toYaml | indent 18 | trim }}
                   - pre-stop.sh
                   - {{ .Values.maintenance.ttl }}
+                  - /proc/1/fd/2
           resources: {{ .Values.resources | default dict | toJson }}
   volumeClaimTemplates:
     - apiVersion: v1
