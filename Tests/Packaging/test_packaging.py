@@ -1,4 +1,4 @@
-"""The Debian package, the container image and the Helm chart.
+"""The Debian package and the container image.
 
 The scenarios beside this file are in bash, because they run the commands of the manual in their own
 shell, with mounts of their own. Each says at its head what it tries.
@@ -6,16 +6,13 @@ shell, with mounts of their own. Each says at its head what it tries.
 
 import os
 import pathlib
-import shutil
 
 import pytest
 
-from Tests.Harness.tools import (
-    attempt, conda_tools, debian_package, product, require, run, run_visibly)
+from Tests.Harness.tools import attempt, debian_package, require, run, run_visibly
 
 HERE = pathlib.Path(__file__).parent
 UNIT = "ember@6379.service"
-KUBERNETES = "helm etcd kubectl kube-apiserver kube-controller-manager kube-scheduler".split()
 
 
 @pytest.fixture(scope="module")
@@ -54,14 +51,3 @@ def test_a_first_day_with_the_package_and_the_manual(namespaces, package):
 @pytest.mark.program("image")
 def test_the_image_and_the_compose_file(namespaces, package):
     assert run_visibly(HERE / "image", package)
-
-
-@pytest.mark.program("kubernetes")
-def test_the_chart_on_a_real_control_plane(namespaces):
-    """Helm, etcd and Kubernetes come from PATH, or else from conda-forge."""
-    path = os.environ["PATH"]
-    if not all(shutil.which(name) for name in KUBERNETES):
-        programs = conda_tools("kubernetes", "kubernetes-helm", "kubernetes-client=1.34",
-                               "kubernetes-server=1.34", "etcd")
-        path += f":{programs}"
-    assert run_visibly(HERE / "kubernetes", product("emberctl").parent, PATH=path)

@@ -114,9 +114,8 @@ def command(kind, account, entry=None):
     }[kind]
 
 
-def run(path, ports):
+def run(path, client):
     """A second run continues the ledger of the first, for example on the ports of a new cluster."""
-    client = Client(ports)
     if not path.exists():
         for account in range(ACCOUNT_COUNT):
             client.insist(account, *command("open", account))
@@ -180,9 +179,8 @@ def may_be_lost(request, start, end, slots):
             and float(start) <= request.get("at", float(end)))
 
 
-def check(path, port, losses):
+def check(path, client, losses):
     """Prints the figures of the run, and returns what is wrong."""
-    client = Client([port])
     requests = requests_in(path)
     faults = []
     for account in range(ACCOUNT_COUNT):
@@ -204,8 +202,8 @@ def check(path, port, losses):
 if __name__ == "__main__":
     action, name, *rest = sys.argv[1:]
     if action == "run":
-        run(Path(name), [int(port) for port in rest])
+        run(Path(name), Client([int(port) for port in rest]))
     else:
         triples = [rest[index:index + 3] for index in range(1, len(rest), 3)]
-        wrong = check(Path(name), int(rest[0]), triples)
+        wrong = check(Path(name), Client([int(rest[0])]), triples)
         sys.exit("\n".join(wrong[:10]) or 0)
