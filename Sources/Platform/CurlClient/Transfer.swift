@@ -122,9 +122,9 @@ final class Transfer {
         if request.recordsServerChain { ember_curl_set_long(curl, CURLOPT_CERTINFO, 1) }
         if let file = request.caFile ?? SystemCAs.file {
             ember_curl_set_string(curl, CURLOPT_CAINFO, file)
-            // libcurl would also trust the system's directory of CAs, and reading that takes long.
-            ember_curl_set_pointer(curl, CURLOPT_CAPATH, nil)
         }
+        // Otherwise libcurl would trust the system's directory of CAs as well as the given file.
+        if request.caFile != nil { ember_curl_set_pointer(curl, CURLOPT_CAPATH, nil) }
         if let file = request.certFile {
             ember_curl_set_string(curl, CURLOPT_SSLCERT, file)
             ember_curl_set_string(curl, CURLOPT_SSLKEY, request.keyFile ?? file)

@@ -76,7 +76,7 @@ extension Certificates {
     /// The faults of this chain that do not depend on whom a client trusts.
     ///
     /// - Parameters:
-    ///   - host: The name or address that clients connect to; nil if it is not known.
+    ///   - hosts: The names or addresses that clients connect to; empty if none is known.
     ///   - cas: Certificates that may have issued the chain.
     func faults(asServer hosts: [String], cas: [Certificates], at now: Int64) -> [CertificateFault]
     {
