@@ -58,7 +58,12 @@ api() { # path [jq options] filter
         jq --exit-status "${@:2}" "$folder/reply"
 }
 
-is_sync() { [[ $(api /v1/cluster/config -r .durability) == sync ]]; }
+is_sync() {
+    local durability
+    durability=$(api /v1/cluster/config -r .durability) || fail "cannot read the durability"
+    [[ $durability == sync ]]
+}
+
 pod_ids() { kubectl get pod ember-{0..5} -o jsonpath='{.items[*].metadata.uid}' | tr ' ' '\n'; }
 
 # Prints the pod of the first primary that meets the condition.

@@ -176,6 +176,7 @@ def test_rules_for_egress_keep_the_bus_and_dns_open(render):
     ({"sentinel": {"enabled": True}}, "need `keyspace: databases`"),
     ({"haproxy": {"enabled": True}}, "need `keyspace: databases`"),
     ({"external": {"firstNodePort": 30000}}, "need external.domain"),
+    ({"settings": {"announce-client-host": "one"}}, "sets this itself"),
     ({"archive": {"url": "file:///tmp"}}, "/archive/url"),
     ({"archive": {"credentialsSecret": "access"}}, "set archive.url"),
     ({"archive": {"schedules": {"a": {"cron": "@daily"}}}}, "need archive.url"),
@@ -254,6 +255,14 @@ def test_proxies_have_their_own_service_and_policy_and_no_secret(helm):
     _, authority = pod(objects, "Deployment")["volumes"]
     assert authority["secret"]["items"] == [{"key": "ca.crt", "path": "ca.crt"}]
     assert proxy_objects(helm, spares=2)["Deployment"] == objects["Deployment"]
+
+
+def test_the_proxies_are_exposed_together_with_the_pods(helm):
+    assert "type" not in proxy_objects(helm)["Service"]["spec"]
+    external = {"domain": "example.com", "firstNodePort": 30000, "annotations": {"name": "{pod}"}}
+    service = proxy_objects(helm, external=external)["Service"]
+    assert service["metadata"]["annotations"] == {"name": "ember-primary"}
+    assert (service["spec"]["type"], service["spec"]["ports"][0]["nodePort"]) == ("NodePort", 32000)
 
 
 def test_the_configuration_of_the_proxies_leads_to_a_node_with_tls(helm):

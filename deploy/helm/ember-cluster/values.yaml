@@ -128,15 +128,15 @@ haproxy:
     limits:
       memory: 512Mi
 
-# A Service for each pod, for clients outside Kubernetes.
+# For clients outside Kubernetes: a Service for each pod. The Service of HAProxy is exposed too.
 external:
-  # Nodes send all Redis clients to POD.DOMAIN, so your DNS must lead these names to the Services.
+  # Nodes send all Redis clients to POD.DOMAIN, so your DNS must resolve these names to the Services.
   # Set it at installation, because the generated certificate cannot get more names later.
   domain: ""
-  # If set, pod N has the node port firstNodePort + N, and its Sentinel port is 1000 higher.
-  # Otherwise, each Service is a load balancer with the usual ports.
+  # If set, pod N has the node port firstNodePort + N, its Sentinel port is 1000 higher, and HAProxy
+  # has firstNodePort + 2000. Otherwise, each Service is a load balancer with the usual ports.
   firstNodePort: null
-  # Annotations of each Service, in which {pod} stands for the name of its pod.
+  # Annotations of each Service, in which {pod} stands for its name, such as ember-0.
   annotations: {}
 
 # The failure domain across which replicas and voters are spread.

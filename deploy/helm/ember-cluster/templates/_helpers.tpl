@@ -42,6 +42,11 @@
 {{- toYaml $names }}
 {{- end }}
 
+{{- /* The type of the Services for clients outside Kubernetes. */}}
+{{- define "ember.externalType" -}}
+{{ empty .Values.external.firstNodePort | ternary "LoadBalancer" "NodePort" }}
+{{- end }}
+
 {{- /* The node ports of pod 0, as a JSON object. Each further pod has the next ones. */}}
 {{- define "ember.firstNodePorts" -}}
 {{- $ports := dict }}

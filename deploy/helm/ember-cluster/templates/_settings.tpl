@@ -87,7 +87,7 @@
 {{- end }}
 
 {{- range $key, $value := .Values.settings }}
-{{- if or (hasKey $fixed $key) (hasSuffix "-port" $key) (has $key (list "zone" "host-label" "keyspace")) }}
+{{- if or (hasKey $fixed $key) (hasSuffix "-port" $key) (has $key (list "zone" "host-label" "keyspace" "announce-client-host")) }}
 {{- fail (printf "settings.%s: the chart sets this itself; see values.yaml" $key) }}
 {{- end }}
 {{- $_ := set $settings $key $value }}

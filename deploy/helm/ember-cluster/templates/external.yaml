@@ -13,7 +13,7 @@ metadata:
   {{- include "ember.metadata" (list $ $pod (dict "app.kubernetes.io/component" "external")) | nindent 2 }}
   annotations: {{ toJson $.Values.external.annotations | replace "{pod}" $pod }}
 spec:
-  type: {{ empty $nodePorts | ternary "LoadBalancer" "NodePort" }}
+  type: {{ include "ember.externalType" $ }}
   # The cluster decides where clients go, and does so sooner than a readiness probe.
   publishNotReadyAddresses: true
   selector:

@@ -92,10 +92,19 @@ apiVersion: v1
 kind: Service
 metadata:
   {{- $metadata | nindent 2 }}
+  annotations: {{ toJson .Values.external.annotations | replace "{pod}" $name }}
 spec:
+  {{- if .Values.external.domain }}
+  type: {{ include "ember.externalType" . }}
+  {{- end }}
   selector: {{ toJson $selector }}
   ports:
-    - {name: redis, port: 6379, targetPort: redis}
+    - name: redis
+      port: 6379
+      targetPort: redis
+      {{- with .Values.external.firstNodePort }}
+      nodePort: {{ add . 2000 }}
+      {{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
