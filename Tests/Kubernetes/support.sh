@@ -4,8 +4,8 @@ set -euo pipefail
 #
 # What the stages share: the manual, the release, and the application. Source namespaces.sh first.
 
-: "${folder:?}" "${repository:?}"
-page=deploy/docs/kubernetes.md chart=deploy/helm/ember-cluster
+: "${folder:?}" "${repository:?}" "${page:?}"
+chart=deploy/helm/ember-cluster
 service=ember.ember.svc.cluster.local
 # `kubectl exec -i` must not wait for a terminal.
 exec </dev/null
@@ -43,11 +43,6 @@ delete_release() {
 new_namespace() {
     delete_release
     follow Install '/^kubectl/!d'
-}
-
-log_in() {
-    follow "Create a user"
-    kubectl get secret ember-auth -o jsonpath='{.data.bootstrap-token}' | base64 -d >token
 }
 
 change() { helm upgrade ember "$chart" --reuse-values "$@" >/dev/null; }

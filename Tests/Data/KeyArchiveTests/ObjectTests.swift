@@ -52,8 +52,8 @@ let tinySizes = {
     }
 
     @Test func `a frame keeps its bytes`() async throws {
-        let head: [UInt8] = [69, 77, 66, 65, 2, 1, 9, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 2, 0, 0, 0]
-        let rest: [UInt8] = [0, 1, 85, 219, 29, 165, 134, 137, 10, 222]
+        let head: [UInt8] = [69, 77, 66, 65, 3, 1, 9, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 2, 0, 0, 0]
+        let rest: [UInt8] = [0, 1, 115, 32, 33, 98, 39, 59, 127, 190]
         #expect(try await write(2, key: 9) == head + rest)
     }
 

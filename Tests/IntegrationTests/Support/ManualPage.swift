@@ -241,7 +241,7 @@ struct ManualPage {
     /// The headings with commands that a script of `Tests/Packaging` leaves out. Such a script runs
     /// the commands under a heading with a line `follow [$PAGE] HEADING [MACHINE…]`.
     func headings(notFollowedBy script: String) -> [String] {
-        let call = #/ *follow (?:"?\$\w+"? )?['"]?(.+?)['"]?(?: \d+)*/#
+        let call = #/ *follow (?:"?\$\w+"? )?['"]?(.+?)['"]?(?: \d+)*(?: "s/.*)?/#
         let followed = script.components(separatedBy: "\n")
             .compactMap { $0.wholeMatch(of: call) }.map { String($0.1) }
         return steps.map(\.heading).filter { !followed.contains($0) }
