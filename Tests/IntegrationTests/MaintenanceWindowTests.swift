@@ -3,14 +3,17 @@ import Testing
 
 extension RealProcesses {
     @Suite struct MaintenanceWindows {
-        @Test func `a waiting window is cancelled when its node restarts`() async throws {
+        @Test func `a waiting window is cancelled only by a later restart`() async throws {
             try await withShard { nodes in
                 let client = nodes[0].client
-                func request(for node: TestNode, endsOnRestart: Bool) async throws -> String {
+                func request(
+                    for node: TestNode, endsOnRestart: Bool, at contact: TestNode? = nil
+                ) async throws -> String {
                     let body = """
                         {"node_ids":["\(node.client.address)"],"end_on_restart":\(endsOnRestart)}
                         """
-                    let reply = try await client.send("POST", "/v1/maintenance_windows", body)
+                    let reply = try await (contact?.client ?? client)
+                        .send("POST", "/v1/maintenance_windows", body)
                     return try #require(reply.json["id"].string, "\(reply.text)")
                 }
                 func state(of id: String) async throws -> String? {
@@ -29,6 +32,15 @@ extension RealProcesses {
                     try await state(of: outdated) == "cancelled"
                 }
                 #expect(try await state(of: kept) == "waiting")
+
+                // The node may not be in sync yet, and then the log still has its former process.
+                try await nodes[2].kill()
+                try await nodes[2].start()
+                let own = try await request(for: nodes[2], endsOnRestart: true, at: nodes[2])
+                for id in [kept, first] {
+                    _ = try await client.send("DELETE", "/v1/maintenance_windows/\(id)")
+                }
+                try await eventually("it is granted") { try await state(of: own) == "granted" }
             }
         }
     }

@@ -24,8 +24,6 @@ package struct MaintenanceRecord: Identifiable, Hashable, Sendable {
     package var renewalRevision: Revision
     /// The time of that entry, in wall-clock milliseconds since 1970. It is only shown.
     package var renewedAt: Int64
-    /// The processes of its nodes at the request, as far as the log knew them.
-    package var requestedProcesses: [InSyncMember] = []
     /// Nil while it waits.
     package var grant: Grant?
 
@@ -81,14 +79,6 @@ extension ClusterState {
         else { return nil }
         let ids = record.grant?.processes.map(\.node) ?? members(in: request.scope)
         return Maintenance(job: job, request: request, record: record, nodes: ids)
-    }
-
-    /// The process of a primary or of a replica in sync; nil for other members, because the log
-    /// does not follow their restarts.
-    package func loggedProcess(of node: NodeID) -> InSyncMember? {
-        guard let shard = nodes[node].flatMap({ shards[$0.shard] }) else { return nil }
-        guard shard.primary == node else { return shard.inSync.first { $0.node == node } }
-        return processes[node].map { InSyncMember(node: node, boot: $0.boot) }
     }
 
     /// Ascending.

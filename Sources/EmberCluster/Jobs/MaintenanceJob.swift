@@ -63,6 +63,8 @@ public struct MaintenanceRequest: Hashable, Sendable {
     public var tolerance = Tolerance.none
     /// Whether an admin has asked for it. See ``openLimit``.
     public var isOfAdmin = false
+    /// The processes that ran on the nodes of the scope when the request arrived.
+    package var processes: [InSyncMember] = []
 
     /// In milliseconds: a second to a day.
     public static let timeToLiveRange: ClosedRange<Int64> = 1_000...86_400_000
@@ -134,11 +136,9 @@ extension MaintenanceRequest: JobRequest {
 
     package func didStart(_ id: JobID, in state: inout ClusterState) {
         guard let job = state.jobs[id] else { preconditionFailure("job \(id) has not started") }
-        var record = MaintenanceRecord(
+        state.jobRecords.maintenances[id] = MaintenanceRecord(
             id: id, requestRevision: job.revision, renewalRevision: job.revision,
             renewedAt: job.createdAt)
-        record.requestedProcesses = state.members(in: scope).compactMap(state.loggedProcess)
-        state.jobRecords.maintenances[id] = record
         state.jobs.update(id) { $0.phase = "waiting" }
     }
 

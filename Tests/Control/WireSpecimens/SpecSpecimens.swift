@@ -93,13 +93,13 @@ extension Draw {
         request.endsOnRestart = bool()
         request.tolerance = anyCase()
         request.isOfAdmin = request.owner.isEmpty
+        request.processes = inSyncMembers()
         return request
     }
 
     private mutating func maintenanceRecord() -> MaintenanceRecord {
         var record = MaintenanceRecord(
             id: jobID(), requestRevision: counter(), renewalRevision: counter(), renewedAt: time())
-        record.requestedProcesses = inSyncMembers()
         record.grant = optional {
             MaintenanceRecord.Grant(
                 processes: $0.inSyncMembers(), time: $0.time(), revision: $0.counter())

@@ -1,11 +1,10 @@
 import EmberCluster
 
 // MaintenanceRequest   scope, text owner, varint time to live in ms, bool ends on restart,
-//                    u8 tolerance
+//                    u8 tolerance, bool is of admin, list of processes
 // Scope              0 list of nodes | 1 text host | 2 text zone
 // MaintenanceUpdate  0 list of processes, time | 1 time
-// MaintenanceRecord  job id, varint request, varint renewal, time, optional grant, list of
-//                    processes
+// MaintenanceRecord  job id, varint request, varint renewal, time, optional grant
 // Grant              list of processes, time, varint revision
 
 extension MaintenanceRequest: WireCodable {
@@ -24,6 +23,7 @@ extension MaintenanceRequest: WireCodable {
         writer.bool(endsOnRestart)
         writer.uint8(tolerance.rawValue)
         writer.bool(isOfAdmin)
+        writer.list(processes)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -44,6 +44,7 @@ extension MaintenanceRequest: WireCodable {
         endsOnRestart = try reader.bool("ends on restart")
         tolerance = try reader.choice("tolerance")
         isOfAdmin = try reader.bool("is of admin")
+        processes = try reader.processes()
         if let flaw { throw reader.error("maintenance", .malformed("\(flaw)"), at: start) }
     }
 }
@@ -76,7 +77,6 @@ extension MaintenanceRecord: WireCodable {
         writer.varint(renewalRevision)
         writer.signedVarint(renewedAt)
         writer.optional(grant)
-        writer.list(requestedProcesses)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -85,7 +85,6 @@ extension MaintenanceRecord: WireCodable {
             renewalRevision: try reader.counter("renewal"),
             renewedAt: try reader.signedVarint("renewed at"))
         grant = try reader.optional("grant")
-        requestedProcesses = try reader.processes()
     }
 }
 

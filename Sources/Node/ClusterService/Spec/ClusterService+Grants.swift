@@ -157,13 +157,8 @@ extension ClusterView {
         // Kubernetes stops a pod without waiting for its window. A grant after the restart would
         // move primaries in vain, and keep other windows waiting until it expires.
         return maintenance.nodes.allSatisfy { node in
-            let former = maintenance.record.requestedProcesses.first { $0.node == node }
-            // The log learns late of a restart if the node loads its keys, or if its shard has no
-            // primary. Until then, the restart may be older than the request.
-            guard endsOnRestart, let former, state.loggedProcess(of: node) != former else {
-                return false
-            }
-            return boot(of: node) > former.boot
+            let former = maintenance.request.processes.first { $0.node == node }
+            return endsOnRestart && former.map { boot(of: node) > $0.boot } == true
         }
     }
 

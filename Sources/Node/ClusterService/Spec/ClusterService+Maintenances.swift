@@ -16,9 +16,11 @@ extension ClusterService {
         request.tolerance = max(request.tolerance, .init(overriding: context?.overrides ?? []))
         request.isOfAdmin = caller.principal.role == .admin
         return PlannedChange { [request] view throws(ClusterError) in
-            try await planMaintenance(request, idempotencyKey: key, in: view)
+            let request = view.addingProcesses(to: request, idempotencyKey: key)
+            return try await planMaintenance(request, idempotencyKey: key, in: view)
         } commit: { [request] () throws(ClusterError) in
             let view = try await planningView()
+            let request = view.addingProcesses(to: request, idempotencyKey: key)
             let blockers = MaintenanceProspect(of: request, in: view).blockers
             guard blockers.isEmpty || view.state.openMaintenance(of: request) != nil else {
                 throw .blocked(blockers)
@@ -139,5 +141,25 @@ extension ClusterService {
         let summary = ChangeSummary("end_maintenance_window", of: "operation:\(found.id)")
         return entry(.endJob(found.id, status, at: wallMilliseconds()), as: summary)
             .then { _ throws(ClusterError) in try await maintenance(text) }
+    }
+}
+
+extension ClusterView {
+    /// Adds the processes that run now. A repeated request gets those of the first one instead,
+    /// because the log only recognizes a request that is equal in every field.
+    fileprivate func addingProcesses(
+        to request: MaintenanceRequest, idempotencyKey key: String?
+    ) -> MaintenanceRequest {
+        var request = request
+        let withKey = key.flatMap { key in state.jobs.first { $0.idempotencyKey == key } }
+        let earlier = withKey ?? state.openMaintenance(of: request)?.job
+        if case .maintenance(let first)? = earlier?.kind {
+            request.processes = first.processes
+        } else {
+            request.processes = state.members(in: request.scope)
+                .filter { health(of: $0) == .alive && boot(of: $0) != .none }
+                .map { InSyncMember(node: $0, boot: boot(of: $0)) }
+        }
+        return request
     }
 }
