@@ -81,8 +81,9 @@ await_health() {
 
 # Kills a primary's process, but not its witness. The image has no pkill.
 kill_primary() {
-    local pod earlier
+    local pod earlier restarts count='jsonpath={.status.containerStatuses[0].restartCount}'
     pod=$(primary)
+    restarts=$(kubectl get pod "$pod" -o "$count")
     earlier=$(api /v1/failovers '[.operations[].id]')
     # shellcheck disable=SC2016 # The shell in the pod expands it.
     kubectl exec "$pod" -- bash -c \
@@ -91,6 +92,9 @@ kill_primary() {
     await "the witness has reported the crash of $pod" api /v1/failovers \
         --argjson earlier "$earlier" '.operations[0] | select(.id | IN($earlier[]) | not).failover
         | .cause == "process_ended" and .lost_bytes_accuracy == "exact"'
+    # Until the kubelet notices the crash, it calls the pod ready.
+    check "its container has restarted" \
+        kubectl wait "pod/$pod" --for "$count=$((restarts + 1))" --timeout 2m
 }
 
 refuses() { # message command…
@@ -133,7 +137,8 @@ check_ledger() {
 
 stop_application() { # [times between which writes may be lost]
     await_writes
-    clean_up
+    kill "$application"
+    wait "$application" || true
     check "no acknowledged write is lost${1:+, except just before the fault}" check_ledger "$@"
     note "    $(<summary)"
 }
@@ -147,10 +152,4 @@ stop_after_planned_change() {
     # In `sync`, a shard refuses writes while its only replica restarts.
     is_sync || expect "the application has seen no error" '.errors == 0'
     check "the other keys are unchanged" keys check
-}
-
-# namespaces.sh also calls this at the end.
-clean_up() {
-    [[ -z ${application:-} ]] || { kill "$application" && wait "$application"; } || true
-    application=''
 }

@@ -29,6 +29,7 @@ finish() {
     # The shell would report each process that is killed.
     {
         for host in $(ip netns list | cut -d' ' -f1); do power_off "$host"; done
+        jobs -rp | xargs -r kill || true
         wait
     } 2>/dev/null
     ! declare -F clean_up >/dev/null || clean_up
