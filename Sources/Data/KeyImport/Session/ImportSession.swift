@@ -399,6 +399,9 @@ package final class ImportSession {
             writes.lastTaken.duration(to: time.instant) > stallTimeout
         {
             return end(.failed(.notTaken(progress.trouble ?? "no response")))
+        } else if let targetSilence {
+            // After a failover, the last error of a write is about the former primary.
+            progress.trouble = targetSilence
         }
         advanceDrain()
         if isOfFiles, isDrained { end(.finished) }
