@@ -26,12 +26,34 @@ extension RealProcesses {
                 }
                 let node = try await client.get("/v1/nodes/\(Self.host):\(client.port)").json
                 #expect(node["address"].string == client.address)
+                #expect(node["client_address"].string == "\(Self.host):\(client.port)")
 
                 #expect(try await nodes[2].client.redis("SET", "foo", "bar") == "OK")
                 let move = #"{"slots":[12182],"target_shard_id":"\#(client.address)"}"#
                 let reply = try await client.send("POST", "/v1/migrations?wait=30s", move)
                 #expect(try reply.json["state"].string == "succeeded", "\(reply.text)")
                 #expect(try await client.redis("GET", "foo") == "bar")
+            }
+        }
+
+        @Test func `a cluster is not healthy while nodes share an address`() async throws {
+            try await withShard { nodes in
+                func expect(_ health: String) async throws {
+                    try await eventually("the cluster is \(health)") {
+                        let cluster = try await nodes[0].client.get("/v1/cluster").json
+                        let findings = try await nodes[0].client.get("/v1/cluster/findings").text
+                        return cluster["health"].string == health
+                            && findings.contains("client_address_shared") == (health != "healthy")
+                    }
+                }
+                for node in nodes.suffix(2) {
+                    try await node.kill()
+                    try await node.start(with: Self.options + ["--announce-client-port", "6379"])
+                }
+                try await expect("degraded")
+                try await nodes[2].kill()
+                try await nodes[2].start(with: Self.options + ["--announce-client-port", "6380"])
+                try await expect("healthy")
             }
         }
 

@@ -44,6 +44,8 @@ package struct ClusterSummary: Hashable, Sendable {
     /// Shards with slots and replicas whose members are all on one host. Empty if the cluster has
     /// no other host.
     package let shardsOnOneHost: [ShardID]
+    /// The live members for each `host:port` that more than one of them announces to clients.
+    package let sharedClientAddresses: [String: [NodeID]]
     /// Shards that serve slots and refuse writes.
     package let readOnlyShards: [ShardID]
 
@@ -83,6 +85,7 @@ package struct ClusterSummary: Hashable, Sendable {
         wantedReplicaCount = impact.wantedReplicaCount
         shardsLackingReplicas = impact.shardsLackingReplicas
         shardsOnOneHost = impact.shardsOnOneHost
+        sharedClientAddresses = view.sharedClientAddresses
         replicaCount = view.state.shards.reduce(0) { $0 + $1.replicas.count }
         replicasBehind = view.state.shards.flatMap { shard in
             shard.replicas.filter { !view.isInSync($0, in: shard) }
@@ -97,11 +100,26 @@ package struct ClusterSummary: Hashable, Sendable {
             || view.condition.notFormed != nil || !view.state.waitingNewcomers.isEmpty
             || !view.state.cutLinks.isEmpty || !shardsOnOneHost.isEmpty
             || !view.state.clientProblems.isEmpty || !view.state.closures.isEmpty
+            || !sharedClientAddresses.isEmpty
         {
             health = .degraded
         } else {
             health = .healthy
         }
+    }
+}
+
+extension ClusterView {
+    /// A dead member does not count, because its replacement may use the same public address.
+    fileprivate var sharedClientAddresses: [String: [NodeID]] {
+        // The log already keeps the addresses for peers apart.
+        guard state.nodes.contains(where: { $0.clientAddress != .same }) else { return [:] }
+        var members: [String: [NodeID]] = [:]
+        for node in state.nodes where node.address != .none && health(of: node.id) == .alive {
+            let addresses = [false, true].map { node.forClients.address(forTLS: $0).respAuthority }
+            for address in Set(addresses) { members[address, default: []].append(node.id) }
+        }
+        return members.filter { $0.value.count > 1 }
     }
 }
 

@@ -143,6 +143,9 @@ package struct Finding: Hashable, Sendable {
         /// Some nodes lack a kind of port, plain or with TLS, that others have. Clients that are
         /// redirected to them cannot connect.
         case mixedTLS = "mixed_tls"
+        /// Several live nodes announce the same address to Redis clients, so redirects and Sentinel
+        /// send clients to the wrong node.
+        case clientAddressShared = "client_address_shared"
         /// Some nodes serve clients that have no credentials, and not only on loopback.
         case noCredentials = "no_credentials"
         /// Another check of a node's `/readyz` has failed for five seconds.
@@ -184,7 +187,7 @@ package struct Finding: Hashable, Sendable {
             switch self {
             case .noLeader, .secondLeader, .slotsUnassigned, .slotsUnserved, .writesRefused,
                 .failoverBlocked, .notFormed, .certificateRejected, .clientsRejected,
-                .archiveDiverged, .slotsClosed, .nodeSlow:
+                .archiveDiverged, .slotsClosed, .nodeSlow, .clientAddressShared:
                 .critical
             case .nodeDown, .restoreUnfinished, .lowFailureTolerance, .noPromotableReplica,
                 .replicaBehind, .replicasMissing, .mixedTLS, .nodeImpaired, .specBlocked,

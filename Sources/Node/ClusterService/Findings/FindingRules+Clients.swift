@@ -15,6 +15,24 @@ extension FindingRules {
             """
     }
 
+    var clientAddressShared: [Finding] {
+        guard let (address, nodes) = summary.sharedClientAddresses.min(by: { $0.key < $1.key })
+        else { return [] }
+        return [
+            Finding(
+                .clientAddressShared, of: "cluster:\(state.id)",
+                """
+                \(names(nodes)) all announce \(address) to Redis clients, so clients are sent to \
+                the wrong node
+                """,
+                remedy: """
+                    restart each of these nodes with its own --announce-client-host, \
+                    --announce-client-port or --announce-client-tls-port
+                    """,
+                .only(.request(method: "GET", path: "/v1/nodes")))
+        ]
+    }
+
     func nodeSlow(_ node: NodeID) -> Finding {
         let threshold = state.settings.slowLatency.wholeMilliseconds
         var evidence = """

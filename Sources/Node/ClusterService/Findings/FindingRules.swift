@@ -105,6 +105,7 @@ package struct FindingRules: Sendable {
         case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed:
             failedChecks(code)
         case .mixedTLS: mixedTLS
+        case .clientAddressShared: clientAddressShared
         case .leaseTooShort: leaseTooShort
         case .leaseAtRisk: leaseAtRisk
         case .leaseRaised: leaseRaised

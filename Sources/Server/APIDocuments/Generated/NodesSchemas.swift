@@ -221,6 +221,9 @@ public struct NodeDocument: Codable, Hashable, Sendable {
     public var revision: UInt64
     /// Beta. Whether the node may, must or must not be a Raft voter.
     public var voting: String
+    /// The `host:port` that the node announces to Redis clients. Omitted if it is the same as
+    /// `address`.
+    public var client_address: String?
     /// The machine that the node runs on. This is its `--host-label` if set, and `host` otherwise.
     public var host_label: String?
     /// Whether the node is marked for removal, so that the autopilot moves its work away and
@@ -253,6 +256,7 @@ public struct NodeDocument: Codable, Hashable, Sendable {
         boot_epoch: UInt64? = nil,
         revision: UInt64,
         voting: String,
+        client_address: String? = nil,
         host_label: String? = nil,
         is_leaving: Bool? = nil,
         maintenance_window_id: String? = nil,
@@ -278,6 +282,7 @@ public struct NodeDocument: Codable, Hashable, Sendable {
         self.boot_epoch = boot_epoch
         self.revision = revision
         self.voting = voting
+        self.client_address = client_address
         self.host_label = host_label
         self.is_leaving = is_leaving
         self.maintenance_window_id = maintenance_window_id

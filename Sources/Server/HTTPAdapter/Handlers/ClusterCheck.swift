@@ -76,7 +76,7 @@ struct ClusterCheck {
         case .nodesAlive: return ([.nodeDown], "all \(view.state.nodes.count) nodes are alive")
         case .nodesUnimpaired: return ([.nodeImpaired], "no node is impaired")
         case .latencyNormal: return ([.nodeSlow], "no node is slow for its clients")
-        case .clientsAdmitted: return ([], "no node locks new clients out")
+        case .clientsAdmitted: return ([.clientAddressShared], "no node locks new clients out")
         case .linksIntact: return ([.linkCut], "no broken links between nodes are known")
         case .toleratesFailure:
             return (

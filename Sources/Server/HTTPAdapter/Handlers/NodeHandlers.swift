@@ -167,6 +167,8 @@ extension NodeDocument {
             voting: node.voting.name)
         resp_tls_port = node.tls?.resp
         http_tls_port = node.tls?.http
+        let forClients = node.forClients.address.respAuthority
+        client_address = forClients == address ? nil : forClients
         host_label = node.host
         is_leaving = node.isLeaving
         maintenance_window_id = maintenance?.description

@@ -106,8 +106,12 @@ struct SentinelView {
 
     // MARK: Replicas
 
+    /// Sentinel names a node by its address, so a dead one is left out if a live one has taken it.
     func replicaNodes(of primary: Primary) -> [ClusterNode] {
-        primary.shard.replicas.compactMap { view.state.nodes[$0] }.filter { $0.address != .none }
+        let taken = Set(view.state.nodes.filter(isAlive).map { address(of: $0).resp })
+        return primary.shard.replicas.compactMap { view.state.nodes[$0] }.filter {
+            $0.address != .none && (isAlive($0) || !taken.contains(address(of: $0).resp))
+        }
     }
 
     func isAlive(_ node: ClusterNode) -> Bool { view.health(of: node.id) == .alive }

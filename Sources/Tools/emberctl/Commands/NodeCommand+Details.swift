@@ -39,6 +39,9 @@ extension NodeCommand {
                 ("Host", "\(member.host_label ?? member.host)"),
                 ("Promotion", "\(member.promotion_rule)"), ("Voting", "\(member.voting)"),
             ]
+            if let address = member.client_address {
+                fields.insert(("For clients", "\(address)"), at: 2)
+            }
             for check in report.health?.checks ?? [] where !check.is_ok {
                 fields.append((check.is_advisory ? "Notice" : "Not ready", "\(check.message)"))
             }

@@ -56,6 +56,10 @@ struct Provocation {
             cluster.apply(.unassignSlots(state.slots.slots(of: shards[2]), from: nil))
             return ("shard:\(shards[1])", false)
         case .mixedTLS: cluster.apply(.announceTLS(nodes[1], TLSPorts(resp: 7_102, http: 8_102)))
+        case .clientAddressShared:
+            var description = NodeDescription()
+            description.clientAddress = ClientAddress(host: "public.test", port: 6_379)
+            for node in nodes.prefix(2) { cluster.apply(.describeNode(node, description)) }
         case .noPromotableReplica:
             cluster.apply(.describeNode(nodes[3], NodeDescription(promotion: .mustNot)))
             return (shard, true)
