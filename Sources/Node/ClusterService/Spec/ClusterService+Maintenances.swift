@@ -2,6 +2,7 @@
 
 import ClusterEngine
 package import EmberCluster
+import GossipProtocol
 
 extension ClusterService {
     /// The job of a maintenance. The caller's overrides add to the request's tolerance.
