@@ -420,11 +420,20 @@ def test_haproxy_keeps_its_clients_while_their_nodes_stall(transport):
         assert reader("CLIENT", "ID") == reader_id
 
 
+def test_haproxy_lets_clients_read_and_delete_on_a_full_primary(transport):
+    with proxied(**transport) as (cluster, proxy), proxy.connect(proxy.port) as client:
+        client("SET", "key", "value")
+        cluster.nodes[0].ask("CONFIG", "SET", "maxmemory", 1)
+        # The checks of these seconds would have ended the connection if they had failed.
+        assert client("BLPOP", "nothing", 3) is None
+        assert (client("GET", "key"), client("DEL", "key")) == (b"value", 1)
+
+
 def test_haproxy_drops_its_clients_at_once_if_the_primary_refuses_its_check(transport):
     with proxied(**transport) as (cluster, proxy), proxy.connect(proxy.port) as client:
-        primary, *replicas = cluster.nodes
-        client.send_command("BLPOP", "nothing", 0)
-        primary.ask("CONFIG", "SET", "maxmemory", 1)
+        _, *replicas = cluster.nodes
+        client("PING")
+        replicas[1].ask("CLUSTER", "FAILOVER")
         waits = [proxy.await_checks("primary/node1 is DOWN, reason: Layer7 wrong status")]
         with pytest.raises(redis.ConnectionError):
             client.read_response()

@@ -18,7 +18,8 @@ package struct RoleVerdict: Hashable, Sendable {
 }
 
 extension ClusterService {
-    /// Whether this node takes writes for some slot.
+    /// Whether this node serves some slot as its primary. It does so also while it refuses writes,
+    /// because clients behind a proxy must still read, and delete keys to free memory.
     package var primaryRole: RoleVerdict {
         let view = view
         let count = view.state.slots(servedBy: view.selfID).count
@@ -43,7 +44,7 @@ extension ClusterService {
         guard let refusal = writeRefusal else {
             return .yes("this node owns \(count) slots and serves them")
         }
-        return .no("this node owns \(count) slots but refuses writes, because \(refusal.reason)")
+        return .yes("this node owns \(count) slots but refuses writes, because \(refusal.reason)")
     }
 
     /// Whether the lease has lapsed, and commands wait for a new one.

@@ -31,7 +31,7 @@ import Testing
         #expect(service.primaryRole.reason.contains("no lease"))
     }
 
-    @Test func `a primary that takes no writes is not counted on`() {
+    @Test func `a primary that serves no command is not counted on`() {
         var joining = ViewDraft.one
         joining.apply(.seal(seal))
         #expect(service(joining).primaryRole.reason.contains("is joining cluster"))
@@ -39,6 +39,13 @@ import Testing
         empty.apply(.unassignSlots(empty.state.slots(servedBy: node(1)), from: nil))
         #expect(service(empty).primaryRole.reason == "this node owns no slots")
 
+        let uncovered = service(ViewDraft(nodes: 3, slots: 16_000))
+        #expect(uncovered.primaryRole.holds)
+        uncovered.published.requireFullCoverage(true)
+        #expect(uncovered.primaryRole.reason.contains("cluster-require-full-coverage"))
+    }
+
+    @Test func `a primary that only refuses writes keeps its clients`() {
         let full = service(.three)
         full.published.effects.admit(.stalled)
         #expect(full.primaryRole.reason.contains("disk of the primary is full"))
@@ -46,11 +53,7 @@ import Testing
         var alone = ViewDraft.replicated
         alone.apply(.configure(SettingsChange(\.durability, .sync)))
         #expect(service(alone).primaryRole.reason.contains("-NOREPLICAS"))
-
-        let uncovered = service(ViewDraft(nodes: 3, slots: 16_000))
-        #expect(uncovered.primaryRole.holds)
-        uncovered.published.requireFullCoverage(true)
-        #expect(uncovered.primaryRole.reason.contains("cluster-require-full-coverage"))
+        #expect(full.primaryRole.holds && service(alone).primaryRole.holds)
     }
 
     // MARK: Replica
