@@ -30,7 +30,7 @@ jobs:
     container:
       image: swift:6.3-bookworm
       # The tests create network namespaces and mounts, and need killed nodes to be reaped.
-      options: --privileged --init
+      options: --privileged --init --tmpfs /tmp:exec
     env:
       PART: ${{ matrix.part }}
     steps:

@@ -1,5 +1,6 @@
 """The README's commands refuse a system that cannot compile the project, before they compile."""
 
+import os
 import shutil
 
 import pytest
@@ -20,6 +21,12 @@ def test_an_old_library_is_named(script, tmp_path):
     # The version in Ubuntu 22.04.
     (tmp_path / "jansson.pc").write_text("Name: jansson\nDescription: old\nVersion: 2.13.1\n")
     assert "jansson 2.13.1 (needs 2.14)" in refusal(script, PKG_CONFIG_PATH=str(tmp_path))
+
+
+def test_an_old_system_is_refused(script, tmp_path):
+    (tmp_path / "getconf").write_text("#!/bin/sh\necho glibc 2.35\n")
+    (tmp_path / "getconf").chmod(0o755)
+    assert "glibc 2.35 is older" in refusal(script, PATH=f"{tmp_path}:{os.environ['PATH']}")
 
 
 def test_a_system_without_apt_is_refused(script, tmp_path):

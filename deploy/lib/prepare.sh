@@ -29,7 +29,7 @@ version_at_least() {
 }
 
 require_swift() {
-    local directory version advice
+    local directory output version advice
     advice="install Swift $swift_minimum or newer from https://swift.org/install"
     if ! command -v swift >/dev/null; then
         # The usual places of a toolchain that a login shell would have put into PATH.
@@ -44,10 +44,9 @@ require_swift() {
     fi
     command -v swift >/dev/null ||
         fail "no Swift toolchain found; $advice and put its bin directory into PATH"
-    version=$(swift --version 2>/dev/null |
-        sed -n 's/.*Swift version \([0-9][0-9.]*\).*/\1/p') || version=''
-    [[ -n $version ]] ||
-        fail "'swift --version' gave no version; $advice"
+    output=$(swift --version 2>&1) || true
+    version=$(sed -n 's/.*Swift version \([0-9][0-9.]*\).*/\1/p' <<<"$output")
+    [[ -n $version ]] || fail "'swift --version' gave no version, but: $output; $advice"
     version_at_least "$version" "$swift_minimum" ||
         fail "Swift $version is too old; $advice"
 }
@@ -183,6 +182,10 @@ require_library_versions() {
 ensure_build_packages() {
     # Installing the libraries by hand would not help, because we use Debian's names for Lua's.
     is_present apt-get || refuse_system "it is not based on Debian"
+    # The versions of the other libraries are known only after installing them.
+    local glibc
+    glibc=$(getconf GNU_LIBC_VERSION)
+    version_at_least "${glibc#* }" 2.36 || refuse_system "its $glibc is older than Debian 12's"
     require_swift
     local library name package probes=()
     for library in "${libraries[@]}"; do
