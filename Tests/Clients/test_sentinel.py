@@ -433,14 +433,14 @@ def test_haproxy_drops_its_clients_at_once_if_the_primary_refuses_its_check(tran
     with proxied(**transport) as (cluster, proxy), proxy.connect(proxy.port) as client:
         _, *replicas = cluster.nodes
         client("PING")
+        replicas[0].kill()
+        refused = proxy.await_checks("replicas/node2 is DOWN, reason: Layer4 connection")
         replicas[1].ask("CLUSTER", "FAILOVER")
-        waits = [proxy.await_checks("primary/node1 is DOWN, reason: Layer7 wrong status")]
+        demoted = proxy.await_checks("primary/node1 is DOWN, reason: Layer7 wrong status")
         with pytest.raises(redis.ConnectionError):
             client.read_response()
-        replicas[0].kill()
-        waits.append(proxy.await_checks("replicas/node2 is DOWN, reason: Layer4 connection"))
-        print(f"503: {waits[0] * 1e3:.0f} ms, refused connection: {waits[1] * 1e3:.0f} ms")
-        assert max(waits) < 1
+        print(f"503: {demoted * 1e3:.0f} ms, refused connection: {refused * 1e3:.0f} ms")
+        assert max(demoted, refused) < 1
 
 
 def test_haproxy_leaves_a_frozen_primary_soon_after_the_failover(transport):
