@@ -134,7 +134,9 @@ external:
   # Set it at installation, because the generated certificate cannot get more names later.
   domain: ""
   # If set, pod N has the node port firstNodePort + N, its Sentinel port is 1000 higher, and HAProxy
-  # has firstNodePort + 2000. Otherwise, each Service is a load balancer with the usual ports.
+  # has firstNodePort + 2000. Kubernetes normally allows 30000 to 32767. Changing it later breaks
+  # redirects until all pods have restarted. If it is unset, each Service is a load balancer with the
+  # usual ports.
   firstNodePort: null
   # Annotations of each Service, in which {pod} stands for its name, such as ember-0.
   annotations: {}

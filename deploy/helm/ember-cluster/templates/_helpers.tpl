@@ -32,10 +32,8 @@
 {{- $short := print $name "." .Release.Namespace }}
 {{- $names := list (print "*." (include "ember.domain" .)) (include "ember.host" .) (print $short ".svc") $short $name "localhost" }}
 {{- /* The certificate is kept, so it names the Service of the proxies also before they are enabled. */}}
-{{- if include "ember.hasDatabases" . }}
 {{- $proxy := print $name "-primary." .Release.Namespace }}
 {{- $names = concat $names (list (print $proxy ".svc." .Values.clusterDomain) (print $proxy ".svc") $proxy (print $name "-primary")) }}
-{{- end }}
 {{- with .Values.external.domain }}
 {{- $names = append $names (print "*." .) }}
 {{- end }}

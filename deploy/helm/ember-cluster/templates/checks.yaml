@@ -60,6 +60,15 @@ only in `helm install` and `helm upgrade`.
 {{- fail "a cluster has at most 128 founders; lower founding.shards, and set `shards` to the desired total" }}
 {{- end }}
 
+{{- /* An uninstall keeps the volumes, and the Secret that says how their cluster was founded. */}}
+{{- if and .Release.IsInstall (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) }}
+{{- $secret := lookup "v1" "Secret" .Release.Namespace (include "ember.authSecret" .) }}
+{{- $founded := dig "metadata" "annotations" "ember-cluster/founding" "" $secret }}
+{{- if and $founded (ne $founded (include "ember.founding" .)) }}
+{{- fail (printf "the claims data-%s-* hold an earlier cluster with other founders or another keyspace; install with %s, or delete these PersistentVolumeClaims and their data" $name $founded) }}
+{{- end }}
+{{- end }}
+
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $founded := dig "annotations" "ember-cluster/founding" "" .metadata }}
 {{- if and $founded (ne $founded (include "ember.founding" $)) }}

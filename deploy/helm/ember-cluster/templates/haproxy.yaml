@@ -2,20 +2,26 @@
 {{- /* The file of deploy/haproxy, with the pods as its servers. It does not depend on their number. */}}
 {{- define "ember.proxyConfig" -}}
 {{- $shipped := .Files.Get "files/haproxy.cfg" }}
+{{- $isIPv6 := contains ":" (dig "bind" "" (.Values.settings | default dict)) }}
+{{- $bind := ternary "bind :::%d v4v6" "bind :%d" $isIPv6 }}
 {{- /* The chart has no Service for the port of reads. */}}
 {{- $shipped = regexReplaceAll "(?s)listen replicas.*?\n\n" $shipped "" }}
-{{- regexReplaceAll "(?m)^ *(#|server ).*\n" $shipped "" | replace "bind 127.0.0.1:7010" "bind :6379" | trim }}
-    server-template node 32 {{ include "ember.domain" . }}:6379 port 7379 resolvers pods resolve-prefer ipv4 init-addr none
+{{- regexReplaceAll "(?m)^ *(#|server ).*\n" $shipped "" | replace "bind 127.0.0.1:7010" (printf $bind 6379) | trim }}
+    server-template node 32 {{ include "ember.domain" . }}:6379 port 7379 resolvers pods resolve-prefer {{ ternary "ipv6" "ipv4" $isIPv6 }} init-addr none
     {{- if .Values.tls.enabled }} check-ssl verify required ca-file /etc/ember/tls/ca.crt verifyhost {{ include "ember.host" . }}{{ end }}
 
 resolvers pods
     parse-resolv-conf
     accepted_payload_size 8192
+    # While DNS fails, the last known addresses stay in use. By default they go after 30 s.
+    hold timeout 24d
+    hold refused 24d
+    hold other 24d
 
 frontend probes
     mode http
     timeout client 5s
-    bind :8404
+    {{ printf $bind 8404 }}
     monitor-uri /livez
 {{- end }}
 

@@ -9,7 +9,9 @@ apiVersion: v1
 kind: Secret
 metadata:
   {{- include "ember.metadata" (list . $name) | nindent 2 }}
-  annotations: {helm.sh/resource-policy: keep}
+  annotations:
+    helm.sh/resource-policy: keep
+    ember-cluster/founding: {{ include "ember.founding" . | quote }}
 data:
   {{- with (lookup "v1" "Secret" .Release.Namespace $name).data }}
   {{- toYaml . | nindent 2 }}
@@ -45,7 +47,7 @@ spec:
 {{- $covered = dig "annotations" "ember-cluster/external-domain" "" .metadata }}
 {{- end }}
 {{- if not (has .Values.external.domain (list "" $covered)) }}
-{{- fail (printf "the certificate in the Secret %s was not generated for *.%s, so the nodes would not start; supply one that covers this name, with tls.existingSecret or tls.issuerRef" $name .Values.external.domain) }}
+{{- fail (printf "the certificate in the Secret %s was not generated for *.%s, so the nodes would not start; supply one that covers this name, with tls.existingSecret or tls.issuerRef; before a new install, you can delete the Secret instead" $name .Values.external.domain) }}
 {{- end }}
 apiVersion: v1
 kind: Secret
