@@ -12,9 +12,11 @@ extension RealProcesses {
                     let body = """
                         {"node_ids":["\(node.client.address)"],"end_on_restart":\(endsOnRestart)}
                         """
-                    let reply = try await (contact?.client ?? client)
-                        .send("POST", "/v1/maintenance_windows", body)
-                    return try #require(reply.json["id"].string, "\(reply.text)")
+                    let contact = contact?.client ?? client
+                    return try await eventually("the node takes the request") { () -> String? in
+                        try await contact.send("POST", "/v1/maintenance_windows", body)
+                            .json["id"].string
+                    }
                 }
                 func state(of id: String) async throws -> String? {
                     try await client.get("/v1/maintenance_windows/\(id)").json["state"].string

@@ -21,6 +21,12 @@ struct Provocation {
         setInSync([InSyncMember(node: nodes[3], boot: 2)])
     }
 
+    private func shareClientAddress() {
+        var description = NodeDescription()
+        description.clientAddress = ClientAddress(host: "public.test", port: 6_379)
+        for node in nodes.prefix(2) { cluster.apply(.describeNode(node, description)) }
+    }
+
     /// - Returns: The subject of the finding, and whether its commands end it at once.
     func provoke(_ code: Finding.Code) -> (subject: String, isFixed: Bool) {
         let whole = "cluster:\(state.id)"
@@ -56,10 +62,7 @@ struct Provocation {
             cluster.apply(.unassignSlots(state.slots.slots(of: shards[2]), from: nil))
             return ("shard:\(shards[1])", false)
         case .mixedTLS: cluster.apply(.announceTLS(nodes[1], TLSPorts(resp: 7_102, http: 8_102)))
-        case .clientAddressShared:
-            var description = NodeDescription()
-            description.clientAddress = ClientAddress(host: "public.test", port: 6_379)
-            for node in nodes.prefix(2) { cluster.apply(.describeNode(node, description)) }
+        case .clientAddressShared: shareClientAddress()
         case .noPromotableReplica:
             cluster.apply(.describeNode(nodes[3], NodeDescription(promotion: .mustNot)))
             return (shard, true)
