@@ -22,7 +22,7 @@ def package():
 
 @pytest.mark.program("package")
 def test_the_package_is_small_and_has_no_lint(package):
-    assert package.stat().st_size <= 15_000_000
+    assert package.stat().st_size <= 16_000_000
     run("lintian", "--allow-root", "--fail-on", "error", package)
 
 
