@@ -18,11 +18,21 @@ withdraw() { # owner
 }
 export -f withdraw
 
+request() { # option…
+    local left=$((16 - SECONDS))
+    status=0
+    output=$(timeout --signal KILL $((left + 1)) emberctl maintenance start self --owner "$owner" \
+        --timeout ${left}s --yes "$@" 2>&1) || status=$?
+}
+
 # The Service stops sending new clients before the node stops taking them.
 sleep 3 &
-status=0
-output=$(timeout --signal KILL 17 emberctl maintenance start self --owner "$owner" --ttl "$1" \
-    --timeout 16s --yes 2>&1) || status=$?
+request --ttl "$1"
+# With `sync` and one replica, the shard refuses writes during any restart. The pod stops anyway, so
+# it accepts that, and still gets an orderly handover.
+if ((status != 0 && SECONDS < 10)) && [[ $output == *stops_writes* ]]; then
+    request --ttl "$1" --override stops_writes
+fi
 if ((status != 0)); then
     printf 'preStop: %s stops without a maintenance window, because:\n%s\n' \
         "$POD_NAME" "${output:-the node has not responded}" >>"$2" || true
