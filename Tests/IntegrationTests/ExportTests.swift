@@ -101,7 +101,8 @@ extension RealProcesses {
 
                 try await imports.ask(client.port, "hset fields a 1")
                 #expect(try await imports.ask(client.port, "hexpire fields 900 fields 1 a") == "1")
-                try await expectRefusal(target, "expiring fields")
+                // The Redis of Debian 13 has them.
+                if RedisServer.isVersion70 { try await expectRefusal(target, "expiring fields") }
                 #expect(try await client.redis("flushall") == "OK")
 
                 let id = try await imports.begin(#"{"source":"127.0.0.1:\#(target)"}"#, client)

@@ -14,7 +14,10 @@ extension RealProcesses {
                 for port in ports { try await use(port) }
                 let pages = try await scrape(ports)
                 let missing = families(in: pages[0]).subtracting(families(in: pages[1]))
-                #expect(try missing.symmetricDifference(documented()) == [])
+                // The manual's list is that of Debian 12's Redis and exporter.
+                if RedisServer.isVersion70 {
+                    #expect(try missing.symmetricDifference(documented()) == [])
+                }
                 for line in [
                     "redis_up 1", #"redis_exporter_last_scrape_error{err=""} 0"#,
                     #"redis_commands_total{cmd="get"} 2"#, "redis_keyspace_hits_total 1",
