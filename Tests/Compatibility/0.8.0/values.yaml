@@ -8,8 +8,8 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# `slots`: a sharded cluster for Redis Cluster clients. `databases`: a single shard for all other
-# clients; see deploy/docs/databases.md. Cannot be changed after installation.
+# `slots`: a sharded cluster for Redis Cluster clients. `databases`: a standalone Redis with
+# failover, behind the Service FULLNAME-primary. Cannot be changed after installation.
 keyspace: slots
 
 # The initial size of the cluster, which is formed by shards * (1 + replicasPerShard) pods (the
@@ -116,8 +116,9 @@ sentinel:
   # The master name that Sentinel clients are configured with.
   name: mymaster
 haproxy:
-  # Deploy HAProxy, with a Service FULLNAME-primary that routes to the current primary.
-  enabled: false
+  # Deploy HAProxy, with a Service FULLNAME-primary that routes to the current primary. Defaults to
+  # true with `keyspace: databases`.
+  enabled: null
   replicas: 2
   image: docker.io/library/haproxy:2.8
   # Each proxy accepts up to 8,000 clients, and uses up to 32 kB per client.
@@ -126,6 +127,19 @@ haproxy:
       cpu: 100m
     limits:
       memory: 512Mi
+
+# For clients outside Kubernetes: a Service for each pod. The Service of HAProxy is exposed too.
+external:
+  # Nodes send all Redis clients to POD.DOMAIN, so your DNS must resolve these names to the Services.
+  # Set it at installation, because the generated certificate cannot get more names later.
+  domain: ""
+  # If set, pod N has the node port firstNodePort + N, its Sentinel port is 1000 higher, and HAProxy
+  # has firstNodePort + 2000. Kubernetes normally allows 30000 to 32767. Changing it later breaks
+  # redirects until all pods have restarted. If it is unset, each Service is a load balancer with the
+  # usual ports.
+  firstNodePort: null
+  # Annotations of each Service, in which {pod} stands for its name, such as ember-0.
+  annotations: {}
 
 # The failure domain across which replicas and voters are spread.
 #   zone  the pod's label topology.kubernetes.io/zone (Kubernetes 1.35), or else its machine
