@@ -1,7 +1,8 @@
 import EmberCluster
 import Testing
 
-/// Random logs. Rules are those of DESIGN D2 and D3: a command does its work or is a no-op with a
+/// Random logs. Rules are those of "One Raft group" in ClusterEngine/DESIGN.md and
+/// "Shards, epochs, slots" in EmberCluster/DESIGN.md: a command does its work or is a no-op with a
 /// reason, and nothing a log can hold leads to a state that contradicts itself.
 @Suite struct ApplyPropertyTests {
     /// How often each outcome occurred. A generator that draws too few kinds fails the test.

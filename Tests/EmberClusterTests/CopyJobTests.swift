@@ -1,7 +1,8 @@
 import EmberCluster
 import Testing
 
-/// The rules of the log for imports and exports (DESIGN D39 and D41).
+/// The rules of the log for imports and exports (see "An operation can close slots to clients" in
+/// DataPath/DESIGN.md and "One copier, in both directions" in KeyImport/DESIGN.md).
 @Suite struct CopyJobTests {
     private static let earlyEnds: [Job.Status] = [.cancelled, .failed(.overloaded)]
     private static let server = ImportRequest.Source.server(host: "old", port: 6_379)

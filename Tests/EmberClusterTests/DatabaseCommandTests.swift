@@ -1,7 +1,8 @@
 import EmberCluster
 import Testing
 
-/// The log keeps all slots of the keyspace `databases` in one shard (DESIGN D29).
+/// The log keeps all slots of the keyspace `databases` in one shard (see "Databases" in
+/// Keyspace/DESIGN.md).
 @Suite struct DatabaseCommandTests {
     private let layOut = ClusterCommand.formation(.layOutDatabases([node(1), node(2)]))
 

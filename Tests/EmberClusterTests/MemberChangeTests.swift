@@ -9,7 +9,8 @@ func step(_ change: MemberChange, as number: UInt64 = 1) -> ClusterCommand {
             createdBy: "test"))
 }
 
-/// The steps that change the members of a shard, and their guards (DESIGN D26).
+/// The steps that change the members of a shard, and their guards (see "Planner and impact" in
+/// ClusterEngine/DESIGN.md).
 @Suite struct MemberChangeTests {
     /// Node 1 has all slots, and the nodes 2 and 3 as replicas in sync. Nodes 4 and 5 are spares.
     private var journal = Journal(members: 5)

@@ -1,7 +1,8 @@
 import EmberCluster
 import Testing
 
-/// The log's part in the per-key protocol (DESIGN D7). Slot 7 is open from node 1 to node 2.
+/// The log's part in the per-key protocol (see "Migration" in SlotMigration/DESIGN.md). Slot 7 is
+/// open from node 1 to node 2.
 @Suite struct OpenSlotCommandTests {
     private var journal = Journal()
     private let shards: [ShardID]

@@ -1,7 +1,8 @@
 import EmberCluster
 import Testing
 
-/// Replicas and failovers, as the log decides them (DESIGN D3, D6).
+/// Replicas and failovers, as the log decides them (see "Shards, epochs, slots" in
+/// EmberCluster/DESIGN.md and "Replicas and failover" in ShardReplication/DESIGN.md).
 @Suite struct RoleCommandTests {
     /// Nodes 1 and 2 are primaries, and the first one serves slots. Node 3 is a replica of it.
     private func replicated() -> Journal {

@@ -1,8 +1,8 @@
 import EmberCluster
 import Testing
 
-/// The recovery of lost shards (DESIGN D39). Shards 0 and 1 have half of the slots each, and the
-/// other two are spares.
+/// The recovery of lost shards (see "An operation can close slots to clients" in
+/// DataPath/DESIGN.md). Shards 0 and 1 have half of the slots each, and the other two are spares.
 @Suite struct ShardRecoveryTests {
     private var journal = Journal(members: 4)
     private let shards: [ShardID]

@@ -5,7 +5,8 @@ private func range(_ start: Int, _ end: Int) -> SlotSet {
     SlotSet([SlotRange(start: start, end: end)!])
 }
 
-/// Slots that a restore closes to clients (DESIGN D39). The first of two shards has all slots.
+/// Slots that a restore closes to clients (see "An operation can close slots to clients" in
+/// DataPath/DESIGN.md). The first of two shards has all slots.
 @Suite struct SlotClosureTests {
     private var journal = Journal(members: 2)
     private let shards: [ShardID]

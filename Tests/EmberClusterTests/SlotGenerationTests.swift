@@ -1,7 +1,7 @@
 import EmberCluster
 import Testing
 
-/// Which keys of a slot count (DESIGN D3).
+/// Which keys of a slot count (see "Shards, epochs, slots" in EmberCluster/DESIGN.md).
 @Suite struct SlotGenerationTests {
     private func free(_ slots: SlotSet, from number: Int, in journal: inout Journal) {
         journal.expectChange(.unassignSlots(slots, from: nil))

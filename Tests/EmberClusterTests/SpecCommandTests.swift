@@ -1,7 +1,8 @@
 import EmberCluster
 import Testing
 
-/// The spec, and what else operators tell the planner (DESIGN D26).
+/// The spec, and what else operators tell the planner (see "Planner and impact" in
+/// ClusterEngine/DESIGN.md).
 @Suite struct SpecCommandTests {
     private let spec = ClusterSpec(shardCount: 3, replicasPerShard: 1)
     private let pause = AutomationPause(

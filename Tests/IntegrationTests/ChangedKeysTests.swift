@@ -23,7 +23,7 @@ private struct Feed {
 }
 
 extension RealProcesses {
-    /// The feed of an export (DESIGN D41).
+    /// The feed of an export (see "One copier, in both directions" in KeyImport/DESIGN.md).
     @Suite struct ChangedKeys {
         @Test func `a feed continues after a kill of the primary, and a restart of all members`()
             async throws

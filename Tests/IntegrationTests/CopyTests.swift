@@ -4,7 +4,8 @@ import TestKit
 import Testing
 
 extension RealProcesses {
-    /// Processes on copies of a data directory (DESIGN D3).
+    /// Processes on copies of a data directory (see "Shards, epochs, slots" in
+    /// EmberCluster/DESIGN.md).
     @Suite struct Copies {
         @Test func `a process on a copy of a running node's directory stops with a sentence`()
             async throws

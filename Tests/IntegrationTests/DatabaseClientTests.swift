@@ -2,7 +2,8 @@ import Foundation
 import TestKit
 import Testing
 
-/// A plain client of real nodes in the keyspace `databases` (DESIGN D29).
+/// A plain client of real nodes in the keyspace `databases` (see "Databases" in
+/// Keyspace/DESIGN.md).
 @Suite struct DatabaseClientTests {
     /// What `redis-cli` prints for these lines in database 3, joined by spaces.
     private func ask(_ node: TestNode, _ lines: String...) async throws -> String {

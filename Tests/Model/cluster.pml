@@ -1,5 +1,7 @@
-// A model of leases, failover, restarts and the handover of a slot (DESIGN D5, D6, D7).
-// README.md explains what it leaves out. The script `run` sets the bounds, and plants the bugs.
+// A model of leases, failover, restarts and the handover of a slot (see "Leases" in
+// ClusterEngine/DESIGN.md and "Replicas and failover" in ShardReplication/DESIGN.md and "Migration"
+// in SlotMigration/DESIGN.md). README.md explains what it leaves out. The script `run` sets the
+// bounds, and plants the bugs.
 //
 // Each step is an `inline` that begins with its guard, and runs atomically. No step is ever forced
 // to run. So any node can stall or stay down, and any message can be late or lost.

@@ -1,4 +1,5 @@
-// Failovers and graceful handovers of the replicated shard (DESIGN D5, D6).
+// Failovers and graceful handovers of the replicated shard (see "Leases" in ClusterEngine/DESIGN.md
+// and "Replicas and failover" in ShardReplication/DESIGN.md).
 
 // An operator can ask for a failover at any time, so an attempt needs no cause.
 // Code: FailoverController.begin

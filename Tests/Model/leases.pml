@@ -1,4 +1,4 @@
-// Leases (DESIGN D5). All clocks count down, so time needs no bound.
+// Leases (see "Leases" in ClusterEngine/DESIGN.md). All clocks count down, so time needs no bound.
 
 #define countDown(ticks) ticks = (ticks > 0 -> ticks - 1 : 0)
 

@@ -1,4 +1,5 @@
-// The handover of the slot from the shard SOURCE to the other one (DESIGN D7).
+// The handover of the slot from the shard SOURCE to the other one (see "Migration" in
+// SlotMigration/DESIGN.md).
 
 // The source's proposals can arrive at any time, so the model does not wait for them.
 // Code: SlotSender.askForPause, ClusterState.pauseSlots

@@ -1,4 +1,5 @@
-// Writes with the durability `sync`, and the in-sync set (DESIGN D6, D30).
+// Writes with the durability `sync`, and the in-sync set (see "Replicas and failover" in
+// ShardReplication/DESIGN.md and "Effects leave before replies" in ShardReplication/DESIGN.md).
 
 // Until the log has decided about a proposal, the primary waits for the members of both sets.
 // Code: InSyncWatch.listAwaited, InSyncWatch.release

@@ -25,10 +25,10 @@ import Testing
     @Test func `a decision needs its reason and its alternatives`() {
         let text = """
             ## Decisions
-            ### D1 Whole
+            ### Whole
             **Why.** a
             **Alternatives.** b
-            ### D2 Half
+            ### Half
             **Why.** a
             ## Guides
             ### Add one

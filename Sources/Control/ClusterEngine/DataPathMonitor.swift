@@ -1,6 +1,7 @@
-// The watchdog over the threads of the data path (DESIGN D5). The control thread renews the lease,
-// so without it a primary that answers no client would keep its shard for ever. A handover needs
-// the stuck thread. So the primary lets its lease run out, and the leader chooses a replica.
+// The watchdog over the threads of the data path (see "Leases" in ClusterEngine/DESIGN.md). The
+// control thread renews the lease, so without it a primary that answers no client would keep its
+// shard for ever. A handover needs the stuck thread. So the primary lets its lease run out, and the
+// leader chooses a replica.
 
 @_spi(Mutants) import EmberCluster
 

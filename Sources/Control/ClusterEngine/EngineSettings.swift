@@ -170,7 +170,8 @@ struct ClockDrift: Sendable {
     func lengthened(_ length: Duration) -> Duration { length * Int(1_000 + permille) / 1_000 }
 }
 
-/// Settings for the choice and the replacement of voters (DESIGN D2).
+/// Settings for the choice and the replacement of voters (see "One Raft group" in
+/// ClusterEngine/DESIGN.md).
 package struct VoterSettings: Hashable, Sendable {
     /// Learners kept caught up beside the voters, ready to replace one. Default 2.
     package var standbyCount = 2

@@ -1,6 +1,6 @@
-// A long command is not a hang (DESIGN D5). A failover would not help its client, who could send
-// the same command to the successor. So while a probe has no answer, the watchdog checks what each
-// thread of the data path is doing.
+// A long command is not a hang (see "Leases" in ClusterEngine/DESIGN.md). A failover would not help
+// its client, who could send the same command to the successor. So while a probe has no answer, the
+// watchdog checks what each thread of the data path is doing.
 
 @_spi(Mutants) import EmberCluster
 

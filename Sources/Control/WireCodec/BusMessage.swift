@@ -192,7 +192,8 @@ package struct JoinAcceptance: Hashable, Sendable {
     }
 }
 
-/// A primary asks to serve its shard for another lease length (DESIGN D5).
+/// A primary asks to serve its shard for another lease length (see "Leases" in
+/// ClusterEngine/DESIGN.md).
 package struct LeaseRequest: Hashable, Sendable {
     package let shard: ShardID
     package let epoch: ShardEpoch
@@ -237,8 +238,9 @@ extension BusMessage {
         }
     }
 
-    /// Whether it may go through another member (DESIGN D35). Raft and gossip cope with a cut link
-    /// by themselves, and a node that joins or may be a clone must speak for itself.
+    /// Whether it may go through another member (see "A second route" in ClusterEngine/DESIGN.md).
+    /// Raft and gossip cope with a cut link by themselves, and a node that joins or may be a clone
+    /// must speak for itself.
     package var isRelayable: Bool {
         switch self {
         case .request(_, .findClone), .reply(_, .clone): false

@@ -4,7 +4,8 @@ package import EmberCluster
 //                  bool is closed by file, bool has leader, optional attempt, keyspace u8
 // Enrollment       0 granted, or 1 and an error
 
-/// Nodes and founders exchange this status while they form a cluster (DESIGN D18).
+/// Nodes and founders exchange this status while they form a cluster (see "Forming by itself" in
+/// ClusterEngine/DESIGN.md).
 package struct FormationStatus: Hashable, Sendable {
     package enum Stage: UInt8, Hashable, Sendable, CaseIterable {
         /// It has not read its own log yet.

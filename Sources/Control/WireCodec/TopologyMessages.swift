@@ -2,9 +2,9 @@ package import EmberCluster
 package import GossipProtocol
 package import RaftConsensus
 
-// How a node that is not a member of the Raft group learns what the group has decided (DESIGN D2):
-// it hears of a later revision, asks whoever has it for the committed entries it lacks, and applies
-// them with the function that everybody applies.
+// How a node that is not a member of the Raft group learns what the group has decided (see
+// "One Raft group" in ClusterEngine/DESIGN.md): it hears of a later revision, asks whoever has it
+// for the committed entries it lacks, and applies them with the function that everybody applies.
 //
 // NodeStanding     optional leader, term, applied, hint
 // TopologyRequest  committed, last index, last term, optional StatePosition

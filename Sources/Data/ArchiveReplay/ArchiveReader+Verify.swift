@@ -1,5 +1,6 @@
 // The first phase of a restore reads and replays everything, and writes nothing to the cluster. So
-// a damaged object or a lack of memory stops the restore before it is half done (DESIGN D28).
+// a damaged object or a lack of memory stops the restore before it is half done (see "The archive"
+// in KeyArchive/DESIGN.md).
 
 package import EmberCluster
 package import KeyArchive

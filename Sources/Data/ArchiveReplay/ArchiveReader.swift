@@ -3,7 +3,8 @@ package import KeyArchive
 import Keyspace
 import RDBFormat
 
-/// Reads the keys of one moment from an archive, for any set of slots (DESIGN D28).
+/// Reads the keys of one moment from an archive, for any set of slots (see "The archive" in
+/// KeyArchive/DESIGN.md).
 ///
 /// One task owns it. It needs the location and nothing else.
 package final class ArchiveReader {

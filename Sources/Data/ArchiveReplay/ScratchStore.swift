@@ -1,6 +1,6 @@
 // A restore replays whole slots here, as a replica does: no key expires, and no client sees them
-// (DESIGN D28). A slot takes the units of the stream from the offset of its base on, or from the
-// unit that begins its copy. It takes none after it has left the shard.
+// (see "The archive" in KeyArchive/DESIGN.md). A slot takes the units of the stream from the offset
+// of its base on, or from the unit that begins its copy. It takes none after it has left the shard.
 
 @_spi(Mutants) import EmberCluster
 import KeyArchive

@@ -1,6 +1,7 @@
-// Compares a catalog with its location (DESIGN D33). A listing shows cheaply that an object is
-// missing or has another size. A read then decides, because a listing can be wrong while objects
-// are merged. Only a run that takes minutes to read leaves the window before that.
+// Compares a catalog with its location (see "The archive checks itself" in KeyArchive/DESIGN.md). A
+// listing shows cheaply that an object is missing or has another size. A read then decides, because
+// a listing can be wrong while objects are merged. Only a run that takes minutes to read leaves the
+// window before that.
 
 @_spi(Mutants) import EmberCluster
 package import KeyArchive

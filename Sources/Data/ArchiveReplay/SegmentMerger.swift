@@ -1,5 +1,5 @@
 // Merges small segments, so that a restore does not read one object for each second since its
-// backup (DESIGN D33).
+// backup (see "The archive checks itself" in KeyArchive/DESIGN.md).
 //
 // Segments are merged in aligned blocks, so all leaders write the same objects, and of two merged
 // objects that overlap, one contains the other. An object is deleted only after a larger one with

@@ -1,5 +1,6 @@
-// A primary's part of the archive (DESIGN D28). It copies the stream from the append-only log into
-// segments, and describes them as one run. The leader lists that run in its next manifest.
+// A primary's part of the archive (see "The archive" in KeyArchive/DESIGN.md). It copies the stream
+// from the append-only log into segments, and describes them as one run. The leader lists that run
+// in its next manifest.
 
 package import EmberCluster
 package import KeyArchive

@@ -1,4 +1,5 @@
-// The rule by which a node confirms that it has sent all keys of a slot (DESIGN D23).
+// The rule by which a node confirms that it has sent all keys of a slot (see "Backups" in
+// KeyBackup/DESIGN.md).
 //
 // 1) A linearizable read shows that the node's shard owns the slot, and that it is not open.
 // 2) After that read, the node has all writes of the shard: it is the primary and holds the lease,

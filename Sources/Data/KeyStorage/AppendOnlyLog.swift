@@ -1,4 +1,5 @@
-// The keys of a node on its disk (DESIGN D15): the records of the store's journal, in segments.
+// The keys of a node on its disk (see "What is on disk" in KeyStorage/DESIGN.md): the records of
+// the store's journal, in segments.
 //
 // Writing hands bytes to the kernel, so they survive the end of the process. Flushing makes them
 // survive the end of the machine. The two may run on different threads: whoever writes does not

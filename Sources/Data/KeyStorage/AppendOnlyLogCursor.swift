@@ -1,5 +1,6 @@
-// Reads the stream of effects from the append-only log's files, for the archiver (DESIGN D28). It
-// runs on a thread of its own, and takes the writer's lock only to search the index.
+// Reads the stream of effects from the append-only log's files, for the archiver (see "The archive"
+// in KeyArchive/DESIGN.md). It runs on a thread of its own, and takes the writer's lock only to
+// search the index.
 
 import DurableLog
 package import EmberCluster

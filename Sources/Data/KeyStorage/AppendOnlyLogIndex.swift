@@ -1,6 +1,6 @@
-// Where the append-only log has the stream of effects, for the archiver (DESIGN D28). Only the last
-// part without a break counts: a copy of another store, or a jump of the offset, voids all before
-// it.
+// Where the append-only log has the stream of effects, for the archiver (see "The archive" in
+// KeyArchive/DESIGN.md). Only the last part without a break counts: a copy of another store, or a
+// jump of the offset, voids all before it.
 //
 // A segment that a base has made obsolete is *kept* while the archive lacks some of its effects. It
 // leaves the log under the name `kept-NUMBER-POSITION-START-END`, all in hexadecimal: the number of

@@ -1,5 +1,6 @@
-// The policy of the key disk (DESIGN D13, D15): when the journal is written and flushed, when the
-// log is rewritten, and which writes of clients have room.
+// The policy of the key disk (see "One driver" in NodeDriver/DESIGN.md and "What is on disk" in
+// KeyStorage/DESIGN.md): when the journal is written and flushed, when the log is rewritten, and
+// which writes of clients have room.
 //
 //     open → stalled        the kernel refuses a batch, or only the Raft log's reserve is left
 //     stalled → stalled     the batch fits, but would take room that a base needs once it is freed

@@ -1,4 +1,5 @@
-// How the append-only log shares a volume (DESIGN D15). The free space is used in this order:
+// How the append-only log shares a volume (see "What is on disk" in KeyStorage/DESIGN.md). The free
+// space is used in this order:
 //
 //   slack              writes of clients
 //   rewrite            room for a new base, so that the log can always be made smaller

@@ -1,6 +1,7 @@
-// Every entry that is set aside can be turned into commands that restore its keys (DESIGN D15).
-// Segments are replayed into a scratch store for that. Unlike a recovery, this changes no file,
-// needs no beginning of the log, and goes on behind damage.
+// Every entry that is set aside can be turned into commands that restore its keys (see
+// "What is on disk" in KeyStorage/DESIGN.md). Segments are replayed into a scratch store for that.
+// Unlike a recovery, this changes no file, needs no beginning of the log, and goes on behind
+// damage.
 
 package import DurableLog
 import EmberCluster

@@ -1,5 +1,6 @@
 // Data that no other node is known to hold stays beside the append-only log until an operator
-// removes it (DESIGN D15). Its files are named `aside-REASON-NUMBER.FILE`, where FILE is one of:
+// removes it (see "What is on disk" in KeyStorage/DESIGN.md). Its files are named
+// `aside-REASON-NUMBER.FILE`, where FILE is one of:
 //
 //   keys-…               a segment, as it was
 //   keys-….from-OFFSET   the rest of a damaged segment

@@ -1,4 +1,5 @@
-// The answer to `CHANGEDKEYS`: the keys that the stream has changed behind a position (DESIGN D41).
+// The answer to `CHANGEDKEYS`: the keys that the stream has changed behind a position (see
+// "One copier, in both directions" in KeyImport/DESIGN.md).
 //
 // It runs on the thread of the client, and keeps nothing between two requests. It takes the lock of
 // the backlog once for each block, and parses without it.

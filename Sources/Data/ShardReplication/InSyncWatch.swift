@@ -1,4 +1,5 @@
-// Which replicas a primary counts as in sync (DESIGN D6), and which writes it may acknowledge.
+// Which replicas a primary counts as in sync (see "Replicas and failover" in
+// ShardReplication/DESIGN.md), and which writes it may acknowledge.
 //
 // The set is in the log, and the primary proposes changes. Until it knows the result, it waits for
 // both sets: for a new member from before the proposal, and for a leaving one until the log has

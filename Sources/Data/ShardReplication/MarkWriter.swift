@@ -1,5 +1,5 @@
-// A primary's marks of time (DESIGN D28). Those before a flush are not written here, but by the
-// thread that flushes; see StreamMarks.swift.
+// A primary's marks of time (see "The archive" in KeyArchive/DESIGN.md). Those before a flush are
+// not written here, but by the thread that flushes; see StreamMarks.swift.
 
 @_spi(Mutants) package import EmberCluster
 package import Keyspace

@@ -1,7 +1,8 @@
-// Effects leave before replies (DESIGN D30). A replica *keeps up* while it follows the stream and
-// its connection has taken all earlier bytes. Its link is then lent to a *feed*, and the thread
-// that executes writes sends their effects itself. A connection that takes less than it is given
-// goes back to the data thread, so a slow replica delays no reply.
+// Effects leave before replies (see "Effects leave before replies" in ShardReplication/DESIGN.md).
+// A replica *keeps up* while it follows the stream and its connection has taken all earlier bytes.
+// Its link is then lent to a *feed*, and the thread that executes writes sends their effects
+// itself. A connection that takes less than it is given goes back to the data thread, so a slow
+// replica delays no reply.
 
 import Keyspace
 

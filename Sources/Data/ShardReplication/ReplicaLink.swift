@@ -221,8 +221,9 @@ package struct ReplicaLink: Identifiable, Sendable {
     }
 }
 
-/// The offset that a replica may acknowledge (DESIGN D6). The store may be ahead of its disk, and
-/// the primary relies on each acknowledgement.
+/// The offset that a replica may acknowledge (see "Replicas and failover" in
+/// ShardReplication/DESIGN.md). The store may be ahead of its disk, and the primary relies on each
+/// acknowledgement.
 private struct KeptProgress: Sendable {
     private struct Step {
         let offset: UInt64

@@ -1,5 +1,5 @@
-// The last good copy is never destroyed (DESIGN D15). A replica empties its memory for a copy of
-// its primary, and keeps its files until that copy is whole:
+// The last good copy is never destroyed (see "What is on disk" in KeyStorage/DESIGN.md). A replica
+// empties its memory for a copy of its primary, and keeps its files until that copy is whole:
 //
 //     whole → emptied     it goes to another shard, or an effect could not be executed
 //     whole → copying     the primary sends a copy; also from emptied

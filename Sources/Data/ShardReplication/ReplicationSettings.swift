@@ -16,7 +16,7 @@ package struct ReplicationSettings: Sendable {
     package var copyRetryDelayMax = Duration.seconds(60)
 
     /// A replica that is quiesced for a failover resumes after this time, if the leader has not
-    /// asked again (DESIGN D5).
+    /// asked again (see "Leases" in ClusterEngine/DESIGN.md).
     package var pauseLimit = Duration.seconds(2)
     /// How long a replica waits for the next effects that a dead primary has sent. Lower: effects
     /// on their way may be lost. Higher: a failover waits longer when the primary is only cut off.

@@ -1,5 +1,6 @@
-// The promises of a shard's member depend on its disk (DESIGN D6). After a restart it must
-// have all that it has acknowledged, or know that something may be missing.
+// The promises of a shard's member depend on its disk (see "Replicas and failover" in
+// ShardReplication/DESIGN.md). After a restart it must have all that it has acknowledged, or know
+// that something may be missing.
 
 package import EmberCluster
 package import Keyspace

@@ -1,5 +1,5 @@
-// Everything that happens to a store, on its way to a disk (DESIGN D15). It is a sequence of
-// records:
+// Everything that happens to a store, on its way to a disk (see "What is on disk" in
+// KeyStorage/DESIGN.md). It is a sequence of records:
 //
 //   effects   units of the stream, which grows by them
 //   place     the store's place: its cluster, the histories of its keys, and the stream's offset

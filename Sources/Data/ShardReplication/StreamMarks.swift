@@ -1,7 +1,8 @@
 package import EmberCluster
 import Keyspace
 
-/// The marks of time in a store's stream (DESIGN D28), whoever has written them.
+/// The marks of time in a store's stream (see "The archive" in KeyArchive/DESIGN.md), whoever has
+/// written them.
 ///
 /// Owner: the ``Backlog``, under its lock.
 package struct StreamMarks: Sendable {

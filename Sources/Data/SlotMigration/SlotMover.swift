@@ -1,4 +1,5 @@
-// Moves slots with their keys between the primaries of two shards (DESIGN D7).
+// Moves slots with their keys between the primaries of two shards (see "Migration" in
+// SlotMigration/DESIGN.md).
 //
 //   source ──▶ target   the keys of a batch of slots, and the effects on them meanwhile
 //   source ──▶ log      pause these slots: all threads stop to execute commands in them

@@ -1,4 +1,5 @@
-/// What somebody may do with the cluster itself. Each role includes those before it (DESIGN D16).
+/// What somebody may do with the cluster itself. Each role includes those before it (see "Access"
+/// in ClusterService/DESIGN.md).
 public enum AccessRole: UInt8, CaseIterable, Comparable, Sendable {
     /// Reads the state of the cluster, but no keys and no credentials.
     case viewer = 1

@@ -1,4 +1,5 @@
-/// Somebody who may use the cluster, on both ports and on every node (DESIGN D16).
+/// Somebody who may use the cluster, on both ports and on every node (see "Access" in
+/// ClusterService/DESIGN.md).
 public struct User: Identifiable, Hashable, Sendable {
     /// See ``problem(ofName:)``.
     public let name: String

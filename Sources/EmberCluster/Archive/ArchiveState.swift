@@ -1,5 +1,6 @@
-// The log's part of the archive (DESIGN D28). The manifests in the location say what can be
-// restored. The log says who writes the next one, and keeps what that one must add.
+// The log's part of the archive (see "The archive" in KeyArchive/DESIGN.md). The manifests in the
+// location say what can be restored. The log says who writes the next one, and keeps what that one
+// must add.
 
 /// The archive, as the log knows it.
 package struct ArchiveState: Hashable, Sendable {

@@ -1,4 +1,5 @@
-/// A unit of a shard's stream that says when the stream was there (DESIGN D28).
+/// A unit of a shard's stream that says when the stream was there (see "The archive" in
+/// KeyArchive/DESIGN.md).
 package struct TimeMark: Hashable, Sendable {
     /// Why the primary has written the mark. The raw values are in streams and objects.
     package enum Kind: UInt8, Hashable, Sendable, CaseIterable {

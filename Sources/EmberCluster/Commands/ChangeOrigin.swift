@@ -1,5 +1,5 @@
 /// The request behind an entry of the log. It is committed with the change, so the log has both or
-/// neither (DESIGN D9).
+/// neither (see "The HTTP contract" in HTTPAdapter/DESIGN.md).
 public struct ChangeOrigin: Hashable, Sendable {
     /// Enters the audit if the entry changes something.
     public let record: AuditRecord

@@ -1,6 +1,6 @@
 extension ClusterCommand {
     /// The lowest feature level of a cluster whose log may have this entry. Members with binaries
-    /// that do not know the level cannot read it (DESIGN D14).
+    /// that do not know the level cannot read it (see "Versions" in EmberCluster/DESIGN.md).
     package var level: FeatureLevel {
         switch action {
         case .configure(let change): change.level

@@ -1,4 +1,4 @@
-/// A typed entry of the configuration log (DESIGN D2).
+/// A typed entry of the configuration log (see "One Raft group" in ClusterEngine/DESIGN.md).
 ///
 /// Each is applied by ``ClusterState/apply(_:at:)``: it does its work, or is a no-op *with a
 /// reason*.

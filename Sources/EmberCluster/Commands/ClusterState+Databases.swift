@@ -1,5 +1,6 @@
-// The log's rules for the keyspace `databases` (DESIGN D29). One entry chooses it and gives all
-// slots to one shard. No later entry takes a slot from that shard, or changes the keyspace.
+// The log's rules for the keyspace `databases` (see "Databases" in Keyspace/DESIGN.md). One entry
+// chooses it and gives all slots to one shard. No later entry takes a slot from that shard, or
+// changes the keyspace.
 
 extension ClusterState {
     /// Whether the cluster is in ``KeyspaceKind/databases``. One shard has all slots then.

@@ -1,4 +1,5 @@
-// The log's decisions about nodes that form or join their cluster by themselves (DESIGN D18).
+// The log's decisions about nodes that form or join their cluster by themselves (see
+// "Forming by itself" in ClusterEngine/DESIGN.md).
 
 extension ClusterState {
     /// Whether the founders have decided on this cluster, and it has no shards with slots yet.
@@ -31,9 +32,9 @@ extension ClusterState {
         tombstones[id] != nil && formation.newcomers[id] == nil
     }
 
-    /// The entry that gives a new cluster its first spec (DESIGN D26). It precedes the entry of the
-    /// slots, so no crash leaves a formed cluster without it. The spec has no number of shards, so
-    /// it contradicts no move of slots.
+    /// The entry that gives a new cluster its first spec (see "Planner and impact" in
+    /// ClusterEngine/DESIGN.md). It precedes the entry of the slots, so no crash leaves a formed
+    /// cluster without it. The spec has no number of shards, so it contradicts no move of slots.
     ///
     /// - Returns: Nil if the cluster has slots, or has or had a spec.
     package func firstSpec(replicasPerShard: Int) -> ClusterCommand? {

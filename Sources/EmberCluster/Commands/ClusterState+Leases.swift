@@ -1,5 +1,6 @@
-// The log's decisions about the length of leases (DESIGN D5). Grants are not logged, so the log
-// keeps a bound for them: the present length, and a longer one until its leases have ended.
+// The log's decisions about the length of leases (see "Leases" in ClusterEngine/DESIGN.md). Grants
+// are not logged, so the log keeps a bound for them: the present length, and a longer one until its
+// leases have ended.
 
 /// A length of leases that is not granted any more, but may still be held.
 package struct FormerLease: Hashable, Sendable {

@@ -1,4 +1,4 @@
-// The log's decisions about the feature level (DESIGN D14).
+// The log's decisions about the feature level (see "Versions" in EmberCluster/DESIGN.md).
 
 extension ClusterState {
     mutating func raise(to level: FeatureLevel, seen: Revision, _ index: Revision) -> ApplyOutcome {

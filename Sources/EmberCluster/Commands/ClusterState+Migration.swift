@@ -1,5 +1,6 @@
-// The log's part in a migration (DESIGN D7). The keys are copied beside the log. Here it is decided
-// whose the slots are: of a move, a resumption and a failover, the first one in the log counts.
+// The log's part in a migration (see "Migration" in SlotMigration/DESIGN.md). The keys are copied
+// beside the log. Here it is decided whose the slots are: of a move, a resumption and a failover,
+// the first one in the log counts.
 
 extension ClusterState {
     /// The slots of a move that its source still has to give away.

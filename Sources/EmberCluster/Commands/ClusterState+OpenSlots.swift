@@ -1,5 +1,5 @@
-// The log's part in the per-key protocol (DESIGN D7). One entry opens both ends of a slot, and one
-// closes them. The keys move beside the log.
+// The log's part in the per-key protocol (see "Migration" in SlotMigration/DESIGN.md). One entry
+// opens both ends of a slot, and one closes them. The keys move beside the log.
 
 extension ClusterState {
     /// The slot that this job keeps open; nil for all other jobs.

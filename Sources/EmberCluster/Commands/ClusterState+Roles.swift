@@ -1,4 +1,5 @@
-// The log's decisions about primaries and replicas (DESIGN D3, D6).
+// The log's decisions about primaries and replicas (see "Shards, epochs, slots" in
+// EmberCluster/DESIGN.md and "Replicas and failover" in ShardReplication/DESIGN.md).
 
 extension ClusterState {
     /// Failovers that are remembered. A record is some hundred bytes, and each snapshot carries all

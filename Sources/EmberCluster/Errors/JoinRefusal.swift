@@ -1,4 +1,4 @@
-/// Why two clusters do not become one (DESIGN D4).
+/// Why two clusters do not become one (see "Joining" in ClusterEngine/DESIGN.md).
 public enum JoinRefusal: Hashable, Sendable {
     /// Both sides own these slots.
     case overlap([SlotRange])

@@ -1,4 +1,5 @@
-/// The Lua source of one `FUNCTION LOAD`, and the functions that it registers (DESIGN D21).
+/// The Lua source of one `FUNCTION LOAD`, and the functions that it registers (see "Scripts" in
+/// DataPath/DESIGN.md).
 ///
 /// The proposer compiles the source and lists the functions. So no node runs Lua to apply an entry.
 public struct FunctionLibrary: Identifiable, Hashable, Sendable {

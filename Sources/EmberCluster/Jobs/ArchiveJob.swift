@@ -1,7 +1,9 @@
-// Backups, verifications and restores (DESIGN D28). Each primary does the work for its own slots,
-// and the log keeps the slots that are left, as it does for a key job.
+// Backups, verifications and restores (see "The archive" in KeyArchive/DESIGN.md). Each primary
+// does the work for its own slots, and the log keeps the slots that are left, as it does for a key
+// job.
 
-/// A job that writes a backup to the archive, or reads from there (DESIGN D28).
+/// A job that writes a backup to the archive, or reads from there (see "The archive" in
+/// KeyArchive/DESIGN.md).
 public struct ArchiveRequest: Hashable, Sendable {
     package enum Action: Hashable, Sendable {
         case backup(BackupRequest)
@@ -102,7 +104,8 @@ package struct RestoreRequest: Hashable, Sendable {
     package var onConflict = Conflict.refuse
     /// Whether an empty cache takes the keys although it is known that they do not all fit.
     package var allowsEviction = false
-    /// Whether clients are refused until the restore has succeeded (DESIGN D39).
+    /// Whether clients are refused until the restore has succeeded (see
+    /// "An operation can close slots to clients" in DataPath/DESIGN.md).
     package var closesSlots = false
     package var takesUsers = false
     package var takesFunctions = false

@@ -36,7 +36,8 @@ public struct ImportRequest: Hashable, Sendable {
     public let isPartial: Bool
     /// Whether the source is reached with TLS.
     public let usesTLS: Bool
-    /// Whether clients are refused in the slots of an upload until it has succeeded (DESIGN D39).
+    /// Whether clients are refused in the slots of an upload until it has succeeded (see
+    /// "An operation can close slots to clients" in DataPath/DESIGN.md).
     package var closesSlots = false
 
     /// Nil unless a client sends the keys.

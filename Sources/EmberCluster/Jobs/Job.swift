@@ -43,8 +43,8 @@ extension JobID: LosslessStringConvertible {
     }
 }
 
-/// A committed, durable, observable long action (DESIGN D9). The envelope is the same for every
-/// kind.
+/// A committed, durable, observable long action (see "The HTTP contract" in HTTPAdapter/DESIGN.md).
+/// The envelope is the same for every kind.
 public struct Job: Identifiable, Hashable, Sendable {
     /// `running → succeeded | failed | cancelled`. Ended states never change.
     public enum Status: Hashable, Sendable {

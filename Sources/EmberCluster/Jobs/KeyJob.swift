@@ -1,8 +1,9 @@
-// Key jobs (DESIGN D25). The primaries visit the keys, and the log keeps the slots that are left.
-// So the progress belongs to the slots, and follows them from node to node.
+// Key jobs (see "Key jobs" in NodeDriver/DESIGN.md). The primaries visit the keys, and the log
+// keeps the slots that are left. So the progress belongs to the slots, and follows them from node
+// to node.
 
-/// A job that visits all keys of the cluster or of one database, and acts on those that match
-/// (DESIGN D25).
+/// A job that visits all keys of the cluster or of one database, and acts on those that match (see
+/// "Key jobs" in NodeDriver/DESIGN.md).
 public struct KeyJobRequest: Hashable, Sendable {
     package enum Action: Hashable, Sendable {
         /// Counts the keys, and changes nothing.

@@ -36,7 +36,7 @@ package struct MaintenanceRecord: Identifiable, Hashable, Sendable {
     }
 }
 
-/// One maintenance, as a state shows it (DESIGN D27).
+/// One maintenance, as a state shows it (see "Maintenances" in ClusterEngine/DESIGN.md).
 package struct Maintenance: Identifiable, Hashable, Sendable {
     /// The raw value is its name in the REST API.
     package enum State: String, Hashable, Sendable, CaseIterable {

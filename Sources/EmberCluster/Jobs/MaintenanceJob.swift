@@ -1,4 +1,5 @@
-/// A client asks for leave to stop some nodes (DESIGN D27). Its job waits, is granted, and ends.
+/// A client asks for leave to stop some nodes (see "Maintenances" in ClusterEngine/DESIGN.md). Its
+/// job waits, is granted, and ends.
 ///
 /// The job succeeds when the maintenance is over, and fails when it has expired.
 public struct MaintenanceRequest: Hashable, Sendable {

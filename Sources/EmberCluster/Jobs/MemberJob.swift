@@ -1,5 +1,6 @@
-/// A step of the planner that changes the members of one shard (DESIGN D26). The entry that makes
-/// its job also makes the change, so a step whose guard fails leaves nothing behind.
+/// A step of the planner that changes the members of one shard (see "Planner and impact" in
+/// ClusterEngine/DESIGN.md). The entry that makes its job also makes the change, so a step whose
+/// guard fails leaves nothing behind.
 public struct MemberChange: Hashable, Sendable {
     /// The change to the node.
     public enum Action: UInt8, Hashable, Sendable, CaseIterable {

@@ -1,5 +1,5 @@
-/// An admin states that some nodes are stopped, so that the others go on without a quorum (DESIGN
-/// D40).
+/// An admin states that some nodes are stopped, so that the others go on without a quorum (see
+/// "Recovering a lost quorum is a request" in ClusterEngine/DESIGN.md).
 ///
 /// No entry creates its job, because there is no leader. The job is part of the forced snapshot,
 /// and ends when the surviving shards have chosen their primaries.

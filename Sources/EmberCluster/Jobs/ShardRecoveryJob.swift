@@ -1,5 +1,6 @@
-// The recovery of lost shards (DESIGN D39). The job only changes owners and members. The keys come
-// back through ordinary restores, which take its closed slots over and open them.
+// The recovery of lost shards (see "An operation can close slots to clients" in
+// DataPath/DESIGN.md). The job only changes owners and members. The keys come back through ordinary
+// restores, which take its closed slots over and open them.
 //
 // 1) The entry that creates the job closes the slots, and takes them from their owners.
 // 2) When the quarantine has ended, one entry gives the slots to their receivers.

@@ -1,5 +1,5 @@
-// The position of a scan over all keys of the cluster (DESIGN D24). Its text has the form of
-// Valkey's `CLUSTERSCAN`, so clients route it like a key:
+// The position of a scan over all keys of the cluster (see "Scans" in Keyspace/DESIGN.md). Its text
+// has the form of Valkey's `CLUSTERSCAN`, so clients route it like a key:
 //
 //     <fingerprint>-{<hash tag of the slot>}-<position>             at the slot's owner
 //     <fingerprint>.<opening>-{<hash tag of the slot>}-<position>   at the target of an open slot

@@ -1,4 +1,5 @@
-/// How a cluster decides the slot of a key (DESIGN D29). It is chosen when the cluster is formed.
+/// How a cluster decides the slot of a key (see "Databases" in Keyspace/DESIGN.md). It is chosen
+/// when the cluster is formed.
 ///
 /// The raw values are in the log, on the bus and in files.
 public enum KeyspaceKind: UInt8, Hashable, Sendable, CaseIterable {

@@ -1,5 +1,5 @@
 /// The generation of each slot: the log index at which its current or last shard got it, as the
-/// first owner or from another shard (DESIGN D3).
+/// first owner or from another shard (see "Shards, epochs, slots" in EmberCluster/DESIGN.md).
 ///
 /// A node stores the slot's generation with its keys. A slot that loses its owner keeps its
 /// generation. If the same shard gets the slot back, the keys are valid again. Keys of an older

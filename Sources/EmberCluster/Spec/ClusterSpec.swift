@@ -1,5 +1,5 @@
-/// The shape that a cluster should have (DESIGN D26). It has counts and rules, and never says who
-/// is a primary, so a failover does not contradict it.
+/// The shape that a cluster should have (see "Planner and impact" in ClusterEngine/DESIGN.md). It
+/// has counts and rules, and never says who is a primary, so a failover does not contradict it.
 public struct ClusterSpec: Hashable, Sendable {
     /// The cluster's response to a difference from its spec.
     public enum Mode: UInt8, Hashable, Sendable, CaseIterable {

@@ -1,4 +1,5 @@
-/// The recent failures of one node (DESIGN D34). A node *fails* while it is down or impaired.
+/// The recent failures of one node (see "Impaired members" in ClusterEngine/DESIGN.md). A node
+/// *fails* while it is down or impaired.
 ///
 /// Without this record, a node that freezes every few seconds would look well between its freezes.
 /// It would get its shard back each time, and would never be down for long enough to be replaced.

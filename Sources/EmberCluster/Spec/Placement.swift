@@ -1,6 +1,7 @@
-// The rules of placement by zone and host (DESIGN D26): which node suits which shard, and which
-// members should be the primaries. The planner, a bootstrap, the founders, and the rules of a
-// cluster without a spec all use these, so none of them undoes the work of another.
+// The rules of placement by zone and host (see "Planner and impact" in ClusterEngine/DESIGN.md):
+// which node suits which shard, and which members should be the primaries. The planner, a
+// bootstrap, the founders, and the rules of a cluster without a spec all use these, so none of them
+// undoes the work of another.
 
 /// The zone and host of a node, as numbers of a ``SiteTable``, so that they can index arrays.
 package struct Site: Hashable, Sendable {

@@ -1,4 +1,4 @@
-/// The past that the planner must know (DESIGN D26).
+/// The past that the planner must know (see "Planner and impact" in ClusterEngine/DESIGN.md).
 ///
 /// The table of jobs cannot serve for this, because it forgets its oldest records. `redis-cli`
 /// makes one job for each slot, so one resharding would end every hold and every back-off.

@@ -1,4 +1,4 @@
-/// The writes that a node's key disk has room for (DESIGN D15).
+/// The writes that a node's key disk has room for (see "What is on disk" in KeyStorage/DESIGN.md).
 package struct DiskAdmission: RawRepresentable, Hashable, Sendable {
     /// One word, so that I/O threads read it atomically: two limits above three flags.
     package let rawValue: Int

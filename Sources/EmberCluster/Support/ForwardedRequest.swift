@@ -1,4 +1,5 @@
-/// A request to the API that one node passes to the node that has the answer (DESIGN D8).
+/// A request to the API that one node passes to the node that has the answer (see
+/// "Any node answers" in ClusterService/DESIGN.md).
 ///
 /// The first node has checked the client's credentials. They do not cross the bus.
 package struct ForwardedRequest: Hashable, Sendable {

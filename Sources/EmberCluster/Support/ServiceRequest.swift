@@ -1,4 +1,5 @@
-/// What one node asks the service of another node (DESIGN D8). The engine only carries it.
+/// What one node asks the service of another node (see "Any node answers" in
+/// ClusterService/DESIGN.md). The engine only carries it.
 package enum ServiceRequest: Hashable, Sendable {
     /// The request of an HTTP client.
     case client(ForwardedRequest)

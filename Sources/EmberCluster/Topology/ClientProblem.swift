@@ -1,5 +1,5 @@
-/// A member that Redis clients cannot use properly, although it does its job in the cluster
-/// (DESIGN D38).
+/// A member that Redis clients cannot use properly, although it does its job in the cluster (see
+/// "Health is what clients experience" in RESPAdapter/DESIGN.md).
 ///
 /// It changes the cluster's health. Unlike an ``Impairment`` it causes no failover, because the
 /// load, or the same certificate, would also be at the successor.

@@ -131,7 +131,8 @@ package struct NodePreferences: Hashable, Sendable {
     }
 }
 
-/// Whether a node should be one of the Raft group's voters (DESIGN D2).
+/// Whether a node should be one of the Raft group's voters (see "One Raft group" in
+/// ClusterEngine/DESIGN.md).
 public enum VotingPreference: UInt8, Hashable, Sendable, CaseIterable {
     /// As the autopilot sees fit.
     case auto = 0

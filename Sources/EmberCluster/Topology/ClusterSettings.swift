@@ -2,7 +2,8 @@
 ///
 /// A setting is a field here and a row of the table below.
 public struct ClusterSettings: Hashable, Sendable {
-    /// When a client hears that its write is done (DESIGN D6).
+    /// When a client hears that its write is done (see "Replicas and failover" in
+    /// ShardReplication/DESIGN.md).
     public enum Durability: UInt8, Hashable, Sendable, CaseIterable {
         /// When the primary has it, as in Redis. A failover may lose the last writes.
         case async = 0
@@ -18,7 +19,8 @@ public struct ClusterSettings: Hashable, Sendable {
         case degrade = 1
     }
 
-    /// How many nodes vote in Raft, if the cluster has that many (DESIGN D2).
+    /// How many nodes vote in Raft, if the cluster has that many (see "One Raft group" in
+    /// ClusterEngine/DESIGN.md).
     ///
     /// There are no even numbers, because they survive no more failures than the next lower one.
     public enum Voters: UInt8, Hashable, Sendable, CaseIterable, CustomStringConvertible {
@@ -52,10 +54,10 @@ public struct ClusterSettings: Hashable, Sendable {
     /// not take over by itself. Default 10 s. Higher: more writes can be lost. Lower: a slow
     /// replica leaves its shard without a successor.
     public var lagMax = Duration.seconds(10)
-    /// How long a primary serves after it has asked for its lease, while no machines stall (DESIGN
-    /// D5). Higher: a failover without proof of death waits as much longer. Lower than three
-    /// election timeouts: the loss of the leader stops writes. Nil before the first entry of the
-    /// log.
+    /// How long a primary serves after it has asked for its lease, while no machines stall (see
+    /// "Leases" in ClusterEngine/DESIGN.md). Higher: a failover without proof of death waits as
+    /// much longer. Lower than three election timeouts: the loss of the leader stops writes. Nil
+    /// before the first entry of the log.
     public var leaseLength: Duration?
     /// The leader raises the lease up to this length while machines stall, and a primary holds
     /// commands for at most this long while it waits for a lease. Default 10 s. Higher: longer
@@ -79,9 +81,10 @@ public struct ClusterSettings: Hashable, Sendable {
     /// Between two segments of a shard that takes writes. Default 1 s. Higher: fewer requests to
     /// the location, and the loss of a whole shard loses the writes of as much more time.
     public var archiveInterval = ClusterSettings.defaultArchiveInterval
-    /// A node is slow while more than 1 % of the requests keep waiting longer than this (DESIGN
-    /// D38); zero means never. Default 100 ms. Lower: ordinary peaks make the cluster `degraded`.
-    /// Higher: applications time out while it is `healthy`.
+    /// A node is slow while more than 1 % of the requests keep waiting longer than this (see
+    /// "Health is what clients experience" in RESPAdapter/DESIGN.md); zero means never. Default 100
+    /// ms. Lower: ordinary peaks make the cluster `degraded`. Higher: applications time out while
+    /// it is `healthy`.
     public var slowLatency = Duration.milliseconds(100)
     /// Parameters of Redis' `CONFIG SET` that hold for every node, by name. The log does not know
     /// their meaning: a node checks them before it proposes them.

@@ -155,7 +155,8 @@ public struct ClusterState: Hashable, Sendable {
     }
 }
 
-/// Slots whose former owner has not yet been seen to stop serving them (DESIGN D3).
+/// Slots whose former owner has not yet been seen to stop serving them (see "Shards, epochs, slots"
+/// in EmberCluster/DESIGN.md).
 public struct SlotQuarantine: Hashable, Sendable {
     /// The former owner.
     public let shard: ShardID
@@ -205,9 +206,9 @@ package struct UnknownSection: Hashable, Sendable {
     }
 }
 
-/// A cluster of one that has promised to join another (DESIGN D4): it serves nothing until it is
-/// in, or the other side has refused it. Committed in its own log first, so that a crash keeps the
-/// promise.
+/// A cluster of one that has promised to join another (see "Joining" in ClusterEngine/DESIGN.md):
+/// it serves nothing until it is in, or the other side has refused it. Committed in its own log
+/// first, so that a crash keeps the promise.
 public struct ClusterSeal: Hashable, Sendable {
     /// The cluster that this one will join.
     public let target: ClusterID

@@ -1,5 +1,5 @@
-/// Two members that are alive, and reach each other only through a third one (DESIGN D35). A link
-/// also counts as cut if it works in one direction.
+/// Two members that are alive, and reach each other only through a third one (see "A second route"
+/// in ClusterEngine/DESIGN.md). A link also counts as cut if it works in one direction.
 public struct CutLink: Identifiable, Hashable, Comparable, Sendable {
     /// The member with the lower id.
     public let first: NodeID

@@ -1,5 +1,6 @@
-/// The data that the cluster is known to hold when a node changes its shard (DESIGN D15). The
-/// node deletes the keys of its former shard only as far as this proves that others have them.
+/// The data that the cluster is known to hold when a node changes its shard (see "What is on disk"
+/// in KeyStorage/DESIGN.md). The node deletes the keys of its former shard only as far as this
+/// proves that others have them.
 ///
 /// The proof does not depend on why the node has left, or on how many steps it has missed.
 package struct Departure: Hashable, Sendable {

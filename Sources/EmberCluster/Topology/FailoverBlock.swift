@@ -1,4 +1,5 @@
-/// Stops unplanned failovers of a shard that has had too many (DESIGN D6, "Flapping").
+/// Stops unplanned failovers of a shard that has had too many (see "Replicas and failover" in
+/// ShardReplication/DESIGN.md, "Flapping").
 ///
 /// Such a shard loses its last writes with each of them, and something else than its primary is
 /// broken. It follows from the failovers on record, so every leader decides the same.

@@ -1,5 +1,6 @@
-/// The likely loss of a failover, judged by the last reports of the old primary (DESIGN D6). A
-/// primary reports the end of its stream with each renewal of its lease.
+/// The likely loss of a failover, judged by the last reports of the old primary (see
+/// "Replicas and failover" in ShardReplication/DESIGN.md). A primary reports the end of its stream
+/// with each renewal of its lease.
 public struct FailoverEstimate: Identifiable, Hashable, Sendable {
     /// ``FailoverRecord/id``; 0 in the entry itself.
     public var id: Revision

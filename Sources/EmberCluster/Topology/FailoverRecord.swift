@@ -1,4 +1,5 @@
-/// A shard gets another primary, or another process of the same one (DESIGN D6).
+/// A shard gets another primary, or another process of the same one (see "Replicas and failover" in
+/// ShardReplication/DESIGN.md).
 public struct Failover: Hashable, Sendable {
     /// The entry is refused with ``ClusterError/unknownShard(_:)`` if this shard is gone.
     public let shard: ShardID

@@ -1,4 +1,5 @@
-/// A set of formats that every binary of a cluster can read (DESIGN D14).
+/// A set of formats that every binary of a cluster can read (see "Versions" in
+/// EmberCluster/DESIGN.md).
 ///
 /// The log holds the cluster's level. The level gates the entries, messages and files that older
 /// binaries cannot read, so nothing above it is written. An operator can raise it when every

@@ -1,5 +1,5 @@
-// The durable part of forming by itself (DESIGN D18). `ClusterEngine+Forming` describes the
-// protocol.
+// The durable part of forming by itself (see "Forming by itself" in ClusterEngine/DESIGN.md).
+// `ClusterEngine+Forming` describes the protocol.
 
 /// One attempt of a coordinator to found a cluster. Attempts are ordered like ballots in Paxos.
 public struct FoundingAttempt: Hashable, Comparable, Sendable {

@@ -1,5 +1,5 @@
-/// A node's measurements of itself in the last few seconds (DESIGN D34). Shares are in
-/// percent of the time.
+/// A node's measurements of itself in the last few seconds (see "Impaired members" in
+/// ClusterEngine/DESIGN.md). Shares are in percent of the time.
 package struct HealthReport: Hashable, Sendable {
     /// The link to one peer.
     package struct Link: Hashable, Sendable {

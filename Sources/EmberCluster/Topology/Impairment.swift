@@ -1,5 +1,6 @@
-/// A member that is alive but cannot do its job (DESIGN D34). The leader decides this from the
-/// reports of the nodes and records it in the log, so that all nodes give the same answer.
+/// A member that is alive but cannot do its job (see "Impaired members" in
+/// ClusterEngine/DESIGN.md). The leader decides this from the reports of the nodes and records it
+/// in the log, so that all nodes give the same answer.
 public struct Impairment: Identifiable, Hashable, Sendable {
     /// The kind of fault. The raw values are in the log.
     public enum Cause: UInt8, Hashable, Sendable, CaseIterable {

@@ -1,4 +1,4 @@
-/// Delays of one node that are too long for the lease (DESIGN D5).
+/// Delays of one node that are too long for the lease (see "Leases" in ClusterEngine/DESIGN.md).
 package struct LeaseRisk: Hashable, Sendable {
     /// Fewer delays are accidents, such as a machine that was frozen once.
     package static let delayCountMin = 3

@@ -1,5 +1,6 @@
-/// A slot whose keys move one by one, by the protocol of the Redis Cluster specification
-/// (DESIGN D7). The source owns the slot until it closes. Each key is at one of the two shards.
+/// A slot whose keys move one by one, by the protocol of the Redis Cluster specification (see
+/// "Migration" in SlotMigration/DESIGN.md). The source owns the slot until it closes. Each key is
+/// at one of the two shards.
 ///
 ///     migrating ──▶ closed, moved       SETSLOT NODE, or a migration of the slot
 ///         └──▶ returning ──▶ closed     SETSLOT STABLE, or the job is cancelled

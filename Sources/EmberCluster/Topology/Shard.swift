@@ -22,7 +22,8 @@ public struct Shard: Identifiable, Hashable, Sendable {
     public var epoch: ShardEpoch
     /// The node that takes writes. It is not in ``replicas``.
     public var primary: NodeID
-    /// Revision at which the present primary and its process were set (DESIGN D3). Leases name it.
+    /// Revision at which the present primary and its process were set (see "Shards, epochs, slots"
+    /// in EmberCluster/DESIGN.md). Leases name it.
     public var primarySince: Revision
     /// Ascending.
     public var replicas: [NodeID]

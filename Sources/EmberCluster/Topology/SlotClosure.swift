@@ -1,4 +1,5 @@
-// Slots that an operation has closed to clients (DESIGN D39).
+// Slots that an operation has closed to clients (see "An operation can close slots to clients" in
+// DataPath/DESIGN.md).
 
 /// The slots that one job has closed to clients.
 ///

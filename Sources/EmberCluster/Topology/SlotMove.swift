@@ -1,4 +1,5 @@
-/// Slots that go from one shard to another, with their keys (DESIGN D7).
+/// Slots that go from one shard to another, with their keys (see "Migration" in
+/// SlotMigration/DESIGN.md).
 public struct SlotMove: Hashable, Sendable {
     /// All must belong to ``source`` when the job is created.
     public let slots: SlotSet

@@ -5,9 +5,10 @@
 package struct SuccessorRank: Comparable, Sendable {
     /// A client may stop it at any moment.
     package var isUnderMaintenance = false
-    /// It would serve clients badly (DESIGN D34).
+    /// It would serve clients badly (see "Impaired members" in ClusterEngine/DESIGN.md).
     package var isImpaired = false
-    /// New clients could not connect to it (DESIGN D38).
+    /// New clients could not connect to it (see "Health is what clients experience" in
+    /// RESPAdapter/DESIGN.md).
     package var locksClientsOut = false
     /// Keys would expire at the wrong time.
     package var hasWrongClock = false
@@ -17,7 +18,8 @@ package struct SuccessorRank: Comparable, Sendable {
     package var promotion = PromotionRule.neutral
     /// The spec wants the primaries in other zones.
     package var isOutsidePreferredZones = false
-    /// Another member of the shard could not replicate from it (DESIGN D35).
+    /// Another member of the shard could not replicate from it (see "A second route" in
+    /// ClusterEngine/DESIGN.md).
     package var hasCutLink = false
 
     /// The rank of a member of which only the operator's rule is known.

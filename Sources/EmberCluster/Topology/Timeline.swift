@@ -1,4 +1,5 @@
-/// Names one history of a cluster's log (DESIGN D40).
+/// Names one history of a cluster's log (see "Recovering a lost quorum is a request" in
+/// ClusterEngine/DESIGN.md).
 ///
 /// A cluster begins in ``original``. Each recovery of a lost quorum begins another timeline,
 /// because the lost nodes may have decided things that the survivors never learn. Nodes of

@@ -1,6 +1,7 @@
-// The one way by which a client's terms reach the log (DESIGN D9). A use case knows nothing of
-// them: it returns a `PlannedChange`, which `perform` shows or commits. `commit` skips a repeat,
-// and adds the key and the condition to the first entry.
+// The one way by which a client's terms reach the log (see "The HTTP contract" in
+// HTTPAdapter/DESIGN.md). A use case knows nothing of them: it returns a `PlannedChange`, which
+// `perform` shows or commits. `commit` skips a repeat, and adds the key and the condition to the
+// first entry.
 
 import ClusterEngine
 package import EmberCluster

@@ -1,6 +1,6 @@
-// The audit says who has changed what, and who was refused (DESIGN D16). A change that is an entry
-// of the log carries its record. All other records wait in the node's buffer for an entry of their
-// own, so every node has the same audit.
+// The audit says who has changed what, and who was refused (see "Access" in
+// ClusterService/DESIGN.md). A change that is an entry of the log carries its record. All other
+// records wait in the node's buffer for an entry of their own, so every node has the same audit.
 
 package import ClusterEngine
 package import EmberCluster

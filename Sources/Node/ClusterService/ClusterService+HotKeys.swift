@@ -1,5 +1,5 @@
-// The hottest keys of the whole cluster (DESIGN D24). All nodes measure at once, because replicas
-// serve reads too.
+// The hottest keys of the whole cluster (see "Scans" in Keyspace/DESIGN.md). All nodes measure at
+// once, because replicas serve reads too.
 
 package import ClusterEngine
 @_spi(Mutants) package import EmberCluster

@@ -1,4 +1,5 @@
-// Key jobs: count, analyze, delete or expire the keys that match a pattern (DESIGN D25).
+// Key jobs: count, analyze, delete or expire the keys that match a pattern (see "Key jobs" in
+// NodeDriver/DESIGN.md).
 
 import ClusterEngine
 package import EmberCluster

@@ -1,4 +1,5 @@
-// The keys of the whole cluster, from any node: a scan asks the primaries in turn (DESIGN D24).
+// The keys of the whole cluster, from any node: a scan asks the primaries in turn (see "Scans" in
+// Keyspace/DESIGN.md).
 
 import ClusterEngine
 import DataPath

@@ -1,7 +1,8 @@
 package import ClusterEngine
 package import EmberCluster
 
-/// The feature level of the cluster, and which members keep it from rising (DESIGN D14).
+/// The feature level of the cluster, and which members keep it from rising (see "Versions" in
+/// EmberCluster/DESIGN.md).
 package struct LevelStatus: Sendable {
     package let level: FeatureLevel
     /// The highest level that this node's binary knows, if the cluster can still rise.

@@ -2,7 +2,8 @@ import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// Brings this cluster and that of another node together, whichever way is right (DESIGN D4).
+    /// Brings this cluster and that of another node together, whichever way is right (see "Joining"
+    /// in ClusterEngine/DESIGN.md).
     ///
     /// - Parameter busPort: Nil for the convention, `respPort + 10000`.
     /// - Returns: The other node, which is a member together with this one now.

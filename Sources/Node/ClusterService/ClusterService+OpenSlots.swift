@@ -1,5 +1,6 @@
-// The per-key protocol of the Redis Cluster specification (DESIGN D7). Scripts send one step to
-// several nodes in a row, so each step is judged on a state that has all steps before it.
+// The per-key protocol of the Redis Cluster specification (see "Migration" in
+// SlotMigration/DESIGN.md). Scripts send one step to several nodes in a row, so each step is judged
+// on a state that has all steps before it.
 
 import ClusterEngine
 package import EmberCluster

@@ -1,5 +1,6 @@
-// What only another node knows is fetched over the bus (DESIGN D8): the reply to the request of a
-// client, or the answer to a `NodeQuestion`. Nothing is sent until somebody asks.
+// What only another node knows is fetched over the bus (see "Any node answers" in
+// ClusterService/DESIGN.md): the reply to the request of a client, or the answer to a
+// `NodeQuestion`. Nothing is sent until somebody asks.
 
 package import ClusterEngine
 package import EmberCluster

@@ -1,6 +1,7 @@
-// Coordinates the recovery of a lost quorum (DESIGN D40). The rules of safety are those of the
-// survivors (`ClusterEngine+Recovery`) and of `QuorumRecoveryPlan`. The coordinator keeps no state,
-// so any survivor can take over when the request is sent again.
+// Coordinates the recovery of a lost quorum (see "Recovering a lost quorum is a request" in
+// ClusterEngine/DESIGN.md). The rules of safety are those of the survivors
+// (`ClusterEngine+Recovery`) and of `QuorumRecoveryPlan`. The coordinator keeps no state, so any
+// survivor can take over when the request is sent again.
 
 import ClusterEngine
 import EmberCluster

@@ -1,4 +1,5 @@
-// The views that requests are answered from, and how fresh each one is (DESIGN D8).
+// The views that requests are answered from, and how fresh each one is (see "Any node answers" in
+// ClusterService/DESIGN.md).
 
 package import ClusterEngine
 package import EmberCluster

@@ -117,7 +117,7 @@ package struct ClusterService: Sendable {
     }
 
     /// The view on which a change is planned or checked. It shows everything that was committed
-    /// before the call (DESIGN D8).
+    /// before the call (see "Any node answers" in ClusterService/DESIGN.md).
     ///
     /// - Throws: ``ClusterError/noLeader`` when no quorum confirms that, or this node does not
     ///   catch up in time.

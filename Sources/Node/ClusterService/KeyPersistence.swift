@@ -1,6 +1,6 @@
 package import EmberCluster
 
-/// The keys of this node on its disk (DESIGN D15).
+/// The keys of this node on its disk (see "What is on disk" in KeyStorage/DESIGN.md).
 package protocol KeyPersistence: Sendable {
     /// Hands the effects of all executed writes to the kernel, so that they survive the end of the
     /// process. To be called before their replies leave. Any thread may call this.

@@ -1,6 +1,7 @@
 package import EmberCluster
 
-/// Something that a node has measured while its requests were slow (DESIGN D38).
+/// Something that a node has measured while its requests were slow (see
+/// "Health is what clients experience" in RESPAdapter/DESIGN.md).
 package struct LatencyCause: Equatable, Sendable {
     /// The name of a case is its value in the API, and its number that on the bus.
     package enum Kind: UInt8, CaseIterable, Sendable {

@@ -1,5 +1,6 @@
-// How long requests wait at each node, and why (DESIGN D38). The RESP server publishes a
-// measurement every second, so an answer needs neither an I/O thread nor a partition.
+// How long requests wait at each node, and why (see "Health is what clients experience" in
+// RESPAdapter/DESIGN.md). The RESP server publishes a measurement every second, so an answer needs
+// neither an I/O thread nor a partition.
 
 package import ClusterEngine
 package import EmberCluster

@@ -1,4 +1,5 @@
-// What the service of one node asks that of another, because only that node knows it (DESIGN D8).
+// What the service of one node asks that of another, because only that node knows it (see
+// "Any node answers" in ClusterService/DESIGN.md).
 
 package import ArchiveReplay
 package import ClusterEngine

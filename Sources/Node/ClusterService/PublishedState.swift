@@ -233,7 +233,7 @@ package final class PublishedState: Sendable {
 
     // MARK: State
 
-    /// `cluster_state:ok` (DESIGN D3).
+    /// `cluster_state:ok` (see "Shards, epochs, slots" in EmberCluster/DESIGN.md).
     package func isOK(_ view: ClusterView) -> Bool {
         requiresFullCoverage ? view.isServingEverything : view.isServing
     }

@@ -2,7 +2,7 @@ import ClusterEngine
 package import EmberCluster
 import Keyspace
 
-/// The clients of one I/O thread that wait for keys (DESIGN D20).
+/// The clients of one I/O thread that wait for keys (see "Blocked clients" in Keyspace/DESIGN.md).
 ///
 /// Their waiters lie in the partitions, where writes serve them. A partition knows neither the
 /// lease nor the routing. So this type decides when a wait must end because of them, and under

@@ -1,7 +1,8 @@
 import ClusterEngine
 package import EmberCluster
 
-/// Replies that wait until the effects they depend on are safe (DESIGN D6).
+/// Replies that wait until the effects they depend on are safe (see "Replicas and failover" in
+/// ShardReplication/DESIGN.md).
 ///
 /// One value holds the replies of all connections of an I/O thread, in the order in which they were
 /// composed. Effects have ascending offsets, so the first reply is always the first that may leave.

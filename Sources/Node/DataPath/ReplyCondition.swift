@@ -1,7 +1,7 @@
 import ClusterEngine
 @_spi(Mutants) import EmberCluster
 
-/// What a held reply waits for (DESIGN D6).
+/// What a held reply waits for (see "Replicas and failover" in ShardReplication/DESIGN.md).
 package struct ReplyCondition: Sendable {
     package enum Verdict: Sendable {
         case write

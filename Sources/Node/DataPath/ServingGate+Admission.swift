@@ -1,5 +1,5 @@
 // "May this run here now?" has one answer for a command, a transaction, a script, a waiter and a
-// scan (DESIGN D13). The callers only carry the verdict out.
+// scan (see "One driver" in NodeDriver/DESIGN.md). The callers only carry the verdict out.
 
 package import ClusterEngine
 @_spi(Mutants) package import EmberCluster

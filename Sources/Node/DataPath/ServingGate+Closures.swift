@@ -1,5 +1,6 @@
-// Commands for slots that an operation has closed to clients (DESIGN D39). The routing keeps these
-// slots off the usual path, so commands for other slots pay nothing.
+// Commands for slots that an operation has closed to clients (see
+// "An operation can close slots to clients" in DataPath/DESIGN.md). The routing keeps these slots
+// off the usual path, so commands for other slots pay nothing.
 
 import ClusterEngine
 package import EmberCluster

@@ -1,4 +1,4 @@
-// Which writes the key disk has room for (DESIGN D15).
+// Which writes the key disk has room for (see "What is on disk" in KeyStorage/DESIGN.md).
 
 import EmberCluster
 package import Keyspace

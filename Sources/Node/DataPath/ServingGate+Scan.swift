@@ -1,6 +1,6 @@
-// A scan of the whole cluster reads only slots that this node serves as their primary (DESIGN D24).
-// A replica may lack keys, and a client that alternates between nodes would begin a slot again and
-// again.
+// A scan of the whole cluster reads only slots that this node serves as their primary (see "Scans"
+// in Keyspace/DESIGN.md). A replica may lack keys, and a client that alternates between nodes would
+// begin a slot again and again.
 
 import ClusterEngine
 import EmberCluster

@@ -2,7 +2,7 @@ package import ClusterEngine
 package import EmberCluster
 
 /// Decides whether this node may execute a command now: it must own the slot and hold the lease of
-/// its shard (DESIGN D5). ``admit(_:)`` has the rules.
+/// its shard (see "Leases" in ClusterEngine/DESIGN.md). ``admit(_:)`` has the rules.
 ///
 /// Each I/O thread has a gate of its own. The thread brings it up to date before each batch of
 /// commands, and again within long batches, so that a batch stops when the lease ends.

@@ -1,5 +1,6 @@
-// In the keyspace `databases` a node answers as a standalone Redis under Sentinel (DESIGN D29). Its
-// clients know no redirect. They look for the primary again when their connection closes.
+// In the keyspace `databases` a node answers as a standalone Redis under Sentinel (see "Databases"
+// in Keyspace/DESIGN.md). Its clients know no redirect. They look for the primary again when their
+// connection closes.
 
 import ClusterEngine
 package import EmberCluster

@@ -4,8 +4,8 @@ import ClusterEngine
 /// What the replies of one connection depend on, while they are written and not sent.
 ///
 /// ``release(after:isCommitted:clock:refreshedGate:)`` is the last check of every reply, also of
-/// one that has waited in ``HeldReplies`` (DESIGN D13). A reply that another thread sends is
-/// checked by its ``ReplyCondition`` alone.
+/// one that has waited in ``HeldReplies`` (see "One driver" in NodeDriver/DESIGN.md). A reply that
+/// another thread sends is checked by its ``ReplyCondition`` alone.
 package struct UnsentReplies {
     /// Says whether the replies may be sent now, must wait, or are never sent.
     package enum Verdict: Sendable {
@@ -30,11 +30,12 @@ package struct UnsentReplies {
         self.acknowledgesWrite = acknowledgesWrite
     }
 
-    /// Sends the effects that the replies depend on to the replicas that keep up (DESIGN D30), and
-    /// says whether the replies may leave now.
+    /// Sends the effects that the replies depend on to the replicas that keep up (see
+    /// "Effects leave before replies" in ShardReplication/DESIGN.md), and says whether the replies
+    /// may leave now.
     ///
     /// A process can be stopped between execution and release, and another node can be the primary
-    /// when it resumes (DESIGN D5).
+    /// when it resumes (see "Leases" in ClusterEngine/DESIGN.md).
     ///
     /// - Parameters:
     ///   - isCommitted: Whether the kernel has all effects so far, or there is no disk.

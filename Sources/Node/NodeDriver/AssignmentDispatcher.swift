@@ -42,7 +42,8 @@ package struct FoundKeys: Hashable, Sendable {
 /// Passes the log's decisions to a node's data thread and to its I/O threads, in a safe order.
 ///
 /// The data thread gets an assignment before the I/O threads do. It gets a pause a second time,
-/// when no I/O thread executes commands in the paused slots any more (DESIGN D7).
+/// when no I/O thread executes commands in the paused slots any more (see "Migration" in
+/// SlotMigration/DESIGN.md).
 package struct AssignmentDispatcher: Sendable {
     private var member: MemberAssignment?
     /// The last state that has given this node a role.

@@ -1,5 +1,6 @@
-// The driver's part in marks of time (DESIGN D28): it gives the `MarkWriter` its turns, and answers
-// the archiver and the restore points. None of that waits for a slow script.
+// The driver's part in marks of time (see "The archive" in KeyArchive/DESIGN.md): it gives the
+// `MarkWriter` its turns, and answers the archiver and the restore points. None of that waits for a
+// slow script.
 
 import ArchiveReplay
 import EmberCluster

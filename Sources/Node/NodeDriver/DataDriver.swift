@@ -1,5 +1,5 @@
-// The only code that drives the data plane of a node (DESIGN D13). The runtime and the simulator
-// use it with different ports.
+// The only code that drives the data plane of a node (see "One driver" in NodeDriver/DESIGN.md).
+// The runtime and the simulator use it with different ports.
 //
 // Each input changes a machine and ends with `step`, which produces all outputs: bytes for the
 // links, the journal for the disk, proposals, answers and the next deadline.

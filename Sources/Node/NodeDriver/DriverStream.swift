@@ -1,5 +1,5 @@
-// The way from the archive's tasks to the data thread and the append-only log (DESIGN D28). The
-// runtime and the simulator differ only in the two closures.
+// The way from the archive's tasks to the data thread and the append-only log (see "The archive" in
+// KeyArchive/DESIGN.md). The runtime and the simulator differ only in the two closures.
 
 package import ArchiveReplay
 package import ClusterService

@@ -34,9 +34,10 @@ package struct MemberAssignment: Hashable, Sendable {
     /// Whether this primary has no use for keys of any other shard. One with slots may have brought
     /// them into the cluster, with their keys.
     package var hasNoSlots = false
-    /// Whether the recovery of a quorum (DESIGN D40) or a new identity has ended this role, and the
-    /// node has no other one yet. The role may be of a log that is given up, so the node decides
-    /// nothing in it. It only reports its data to the leader, which chooses the primary anew.
+    /// Whether the recovery of a quorum (see "Recovering a lost quorum is a request" in
+    /// ClusterEngine/DESIGN.md) or a new identity has ended this role, and the node has no other
+    /// one yet. The role may be of a log that is given up, so the node decides nothing in it. It
+    /// only reports its data to the leader, which chooses the primary anew.
     package var isRetired = false
     /// Whether an export needs the backlog of a primary.
     package var isExporting = false

@@ -6,7 +6,7 @@ package import Keyspace
 package import ShardReplication
 package import WireCodec
 
-/// Which replies a member releases (DESIGN D6).
+/// Which replies a member releases (see "Replicas and failover" in ShardReplication/DESIGN.md).
 package enum ReplyRule: Hashable, Sendable {
     case all
     /// Replies that depend on effects up to the offset. All replicas in sync have these.
@@ -229,8 +229,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
 
     private var isListed: Bool { inSync.committed.contains { $0.node == replicator.node } }
 
-    /// Whether this member is a replica that gets no closer to its primary (DESIGN D34). A copy is
-    /// progress, however long it takes.
+    /// Whether this member is a replica that gets no closer to its primary (see "Impaired members"
+    /// in ClusterEngine/DESIGN.md). A copy is progress, however long it takes.
     package func isStalled(at now: Instant) -> Bool {
         let store = replicator.store
         guard replicator.assignment?.isPrimary == false, !replicator.isPaused, !store.areKeysBusy

@@ -1,5 +1,5 @@
-// The only code that carries out the engine's actions (DESIGN D13). The runtime, the simulator and
-// the engine's tests use it with different ports.
+// The only code that carries out the engine's actions (see "One driver" in NodeDriver/DESIGN.md).
+// The runtime, the simulator and the engine's tests use it with different ports.
 
 package import ClusterEngine
 @_spi(Mutants) package import EmberCluster

@@ -1,7 +1,8 @@
 import EmberCluster
 internal import Glibc
 
-/// Lets other threads run between the steps of background work (DESIGN D30).
+/// Lets other threads run between the steps of background work (see "Effects leave before replies"
+/// in ShardReplication/DESIGN.md).
 package struct ProcessorYield {
     private var next = Instant.zero
 

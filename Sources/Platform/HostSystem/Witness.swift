@@ -3,8 +3,9 @@ import Glibc
 package import NIOCore
 import Synchronization
 
-/// A small process that notifies others when this one has died (DESIGN D5). It knows that for sure,
-/// so nobody has to wait until a lease has run out.
+/// A small process that notifies others when this one has died (see "Leases" in
+/// ClusterEngine/DESIGN.md). It knows that for sure, so nobody has to wait until a lease has run
+/// out.
 ///
 /// It sends the message that it was last given. It ends with the process that it watches.
 package final class Witness: Sendable {

@@ -1,5 +1,6 @@
-// TLS for both ports of a node and for the connections that it opens (DESIGN D17). There is one
-// loader and one reload. Sessions take the certificates of the moment in which they begin.
+// TLS for both ports of a node and for the connections that it opens (see "TLS" in
+// Platform/DESIGN.md). There is one loader and one reload. Sessions take the certificates of the
+// moment in which they begin.
 
 internal import HostSystem
 internal import Synchronization

@@ -2,8 +2,9 @@ import Dispatch
 import HostSystem
 import Synchronization
 
-/// Runs tasks that compute for long on threads of their own, so that the API's changes do not
-/// wait for them. Clients get the processor after each step (DESIGN D30).
+/// Runs tasks that compute for long on threads of their own, so that the API's changes do not wait
+/// for them. Clients get the processor after each step (see "Effects leave before replies" in
+/// ShardReplication/DESIGN.md).
 ///
 /// The threads have the usual priority, because they take locks that clients wait for. They last
 /// as long as the process.

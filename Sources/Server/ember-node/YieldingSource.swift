@@ -3,7 +3,8 @@ import HostSystem
 import Keyspace
 import Synchronization
 
-/// The store as backups read it. Clients get the processor after each piece (DESIGN D30).
+/// The store as backups read it. Clients get the processor after each piece (see
+/// "Effects leave before replies" in ShardReplication/DESIGN.md).
 final class YieldingSource: RDBSource, Sendable {
     private let source: any RDBSource & Sendable
     private let processor = Mutex(ProcessorYield())

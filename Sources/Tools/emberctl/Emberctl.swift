@@ -4,7 +4,8 @@ import EmberCluster
 import Glibc
 import KeyArchive
 
-/// The command line of operators. It uses the public REST API and nothing else (D18).
+/// The command line of operators. It uses only the public REST API (see
+/// "Tools are clients" in emberctl/DESIGN.md).
 @main
 struct Emberctl: ParsableCommand {
     static let configuration = CommandConfiguration(

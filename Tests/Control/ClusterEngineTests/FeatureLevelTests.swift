@@ -8,7 +8,7 @@ extension FeatureLevel {
     fileprivate static let next = FeatureLevel(number: highest.number + 1, release: "next")
 }
 
-/// How the feature level rises, and what it keeps out (DESIGN D14).
+/// How the feature level rises, and what it keeps out (see "Versions" in EmberCluster/DESIGN.md).
 @Suite struct FeatureLevelTests {
     /// Of a binary of the next release. The `old` nodes of a cluster run this release.
     private var settings: EngineSettings {

@@ -3,7 +3,8 @@ import Testing
 
 @testable import ClusterEngine
 
-/// A bootstrap and the founders write the first spec, once (DESIGN D26).
+/// A bootstrap and the founders write the first spec, once (see "Planner and impact" in
+/// ClusterEngine/DESIGN.md).
 @Suite struct FirstSpecTests {
     private static func target(_ index: Int) -> JoinTarget {
         JoinTarget(

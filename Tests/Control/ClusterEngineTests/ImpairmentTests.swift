@@ -3,7 +3,8 @@ import EmberCluster
 import Testing
 import WireCodec
 
-/// Members that are alive but cannot do their job (DESIGN D34), through real engines.
+/// Members that are alive but cannot do their job (see "Impaired members" in
+/// ClusterEngine/DESIGN.md), through real engines.
 @Suite struct ImpairmentTests {
     /// Node 0 is the primary, node 1 its replica, and nodes 2 and 3 are spares.
     private func replicated(isInSync: Bool = true) throws -> VirtualCluster {

@@ -5,7 +5,8 @@ import WireCodec
 
 @testable import ClusterEngine
 
-/// Nodes differ in `--lease-ms`, and the cluster's length changes (DESIGN D5).
+/// Nodes differ in `--lease-ms`, and the cluster's length changes (see "Leases" in
+/// ClusterEngine/DESIGN.md).
 @Suite struct LeaseLengthTests {
     private static let long = Duration.seconds(10)
     private static let short = ClusterSettings.defaultLeaseLength

@@ -5,7 +5,8 @@ import Testing
 
 @testable import ClusterEngine
 
-/// The timings follow the lease, and delays that are too long for it are reported (DESIGN D5).
+/// The timings follow the lease, and delays that are too long for it are reported (see "Leases" in
+/// ClusterEngine/DESIGN.md).
 @Suite struct LeaseTimingRuleTests {
     /// Election timeout, heartbeat, probe interval and probe timeout, in milliseconds.
     private func timings(_ raft: RaftSettings?, _ gossip: GossipSettings?) -> [Int64] {

@@ -4,7 +4,9 @@ import RaftConsensus
 import Testing
 import WireCodec
 
-/// The survivors' side of the recovery of a lost quorum (DESIGN D40). The tests coordinate by hand.
+/// The survivors' side of the recovery of a lost quorum (see
+/// "Recovering a lost quorum is a request" in ClusterEngine/DESIGN.md). The tests coordinate by
+/// hand.
 @Suite struct QuorumRecoveryTests {
     private let cluster = VirtualCluster.bootstrapped(5, seed: 1)
     private let first = Timeline(after: .original, replacing: [], id: 11)

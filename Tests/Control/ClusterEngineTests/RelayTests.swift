@@ -4,7 +4,8 @@ import RaftConsensus
 import Testing
 import WireCodec
 
-/// Requests take a second route while a link is cut (DESIGN D35), through real engines.
+/// Requests take a second route while a link is cut (see "A second route" in
+/// ClusterEngine/DESIGN.md), through real engines.
 @Suite struct RelayTests {
     /// Node 0 is the primary, node 1 its replica, and node 2 the leader. All five nodes vote.
     private func replicated(seed: UInt64 = 1) throws -> VirtualCluster {

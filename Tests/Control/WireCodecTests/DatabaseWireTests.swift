@@ -3,7 +3,7 @@ import Testing
 import WireCodec
 import WireSpecimens
 
-/// The formats that choose the keyspace `databases` (DESIGN D29).
+/// The formats that choose the keyspace `databases` (see "Databases" in Keyspace/DESIGN.md).
 @Suite struct DatabaseWireTests {
     @Test func `the entries that form the cluster come back`() throws {
         var draw = Draw(seed: 1)

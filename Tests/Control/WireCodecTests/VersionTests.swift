@@ -3,7 +3,7 @@ import Testing
 import WireCodec
 import WireSpecimens
 
-/// Versions read each other (DESIGN D14).
+/// Versions read each other (see "Versions" in EmberCluster/DESIGN.md).
 @Suite struct VersionTests {
     private let cluster = ClusterID(high: 1, middle: 2, low: 3)
 

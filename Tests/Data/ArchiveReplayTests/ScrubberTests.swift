@@ -5,7 +5,8 @@ import KeyArchive
 import Testing
 import WireCodec
 
-/// The window has only times whose objects can be read (DESIGN D33).
+/// The window has only times whose objects can be read (see "The archive checks itself" in
+/// KeyArchive/DESIGN.md).
 @Suite struct ScrubberTests {
     enum Loss: CaseIterable { case removed, truncated, emptied }
 

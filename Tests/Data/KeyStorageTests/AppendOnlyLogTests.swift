@@ -190,7 +190,8 @@ import Testing
         #expect(next.store.position == position)
     }
 
-    /// DESIGN D6: whether a member that comes back has all that it had acknowledged.
+    /// "Replicas and failover" in ShardReplication/DESIGN.md: whether a member that comes back has
+    /// all that it had acknowledged.
     @Test func `a store knows whether its disk may have lost something`() throws {
         let here = BootPlace(rawValue: 1)
         let elsewhere = BootPlace(rawValue: 2)

@@ -7,7 +7,8 @@ import Testing
 @testable import ShardReplication
 @testable import Simulator
 
-/// Wrong bytes before the last flush are no torn end (DESIGN D15).
+/// Wrong bytes before the last flush are no torn end (see "What is on disk" in
+/// KeyStorage/DESIGN.md).
 @Suite struct DamageTests {
     enum Corruption: CaseIterable { case bit, version, cut, lastFile, allFiles }
 

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Simulator
 
-/// The append-only log of a cluster with databases (DESIGN D29).
+/// The append-only log of a cluster with databases (see "Databases" in Keyspace/DESIGN.md).
 @Suite struct DatabaseFileTests {
     private let volume = SimVolume()
 

@@ -7,7 +7,7 @@ import Testing
 @testable import ShardReplication
 @testable import Simulator
 
-/// The last good copy is never destroyed (DESIGN D15).
+/// The last good copy is never destroyed (see "What is on disk" in KeyStorage/DESIGN.md).
 @Suite struct FallbackTests {
     private let own: KeptStore
 

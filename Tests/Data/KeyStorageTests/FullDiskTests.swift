@@ -7,7 +7,7 @@ import Testing
 @testable import ShardReplication
 @testable import Simulator
 
-/// The append-only log on a disk of 16 MiB (DESIGN D15).
+/// The append-only log on a disk of 16 MiB (see "What is on disk" in KeyStorage/DESIGN.md).
 @Suite struct FullDiskTests {
     private let volume = SimVolume()
     private let value = String(repeating: "x", count: 50_000)

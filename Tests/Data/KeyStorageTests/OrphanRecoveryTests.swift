@@ -6,7 +6,8 @@ import Testing
 
 @testable import Simulator
 
-/// The log has orphaned keys until they are set aside (DESIGN D15).
+/// The log has orphaned keys until they are set aside (see "What is on disk" in
+/// KeyStorage/DESIGN.md).
 @Suite struct OrphanRecoveryTests {
     private static let slot = keySlot("t0")
 

@@ -6,7 +6,8 @@ import Testing
 
 @testable import Simulator
 
-/// A replica with a disk of 8 MiB follows a primary that has no limit (DESIGN D15).
+/// A replica with a disk of 8 MiB follows a primary that has no limit (see "What is on disk" in
+/// KeyStorage/DESIGN.md).
 @Suite final class SmallReplicaTests {
     private typealias Member = Replicator<UnguardedPartitions, UnguardedBacklog>
 

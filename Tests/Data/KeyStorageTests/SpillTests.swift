@@ -6,7 +6,8 @@ import Testing
 
 @testable import Simulator
 
-/// The effects that wait for the copy of a database go to the disk (DESIGN D29).
+/// The effects that wait for the copy of a database go to the disk (see "Databases" in
+/// Keyspace/DESIGN.md).
 @Suite struct SpillTests {
     private static let slot = HashSlot(0)!
     /// With parts of this size, 2 KiB of effects stay in memory.

@@ -7,8 +7,8 @@ import Testing
 @testable import ShardReplication
 @testable import Simulator
 
-/// The archiver's reading of the append-only log, and the segments that are kept for it (DESIGN
-/// D28).
+/// The archiver's reading of the append-only log, and the segments that are kept for it (see
+/// "The archive" in KeyArchive/DESIGN.md).
 @Suite struct StreamReadingTests {
     private let volume = SimVolume()
 

@@ -48,7 +48,7 @@ final class BlockedClient: @unchecked Sendable {
     }
 }
 
-/// Clients that wait for keys (DESIGN D20).
+/// Clients that wait for keys (see "Blocked clients" in Keyspace/DESIGN.md).
 @Suite struct BlockingTests {
     private let slot = HashSlot(0)!
 

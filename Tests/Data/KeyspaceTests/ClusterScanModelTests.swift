@@ -16,7 +16,8 @@ private final class Primary {
     func remove(_ keys: [String]) { for key in keys { _ = store.send("DEL", key) } }
 }
 
-/// Three shards and the last two slots. Keys move as DESIGN D7 says, and a client scans them.
+/// Three shards and the last two slots. Keys move as "Migration" in SlotMigration/DESIGN.md says,
+/// and a client scans them.
 private final class ScannedCluster {
     private struct Opening {
         let slot: HashSlot

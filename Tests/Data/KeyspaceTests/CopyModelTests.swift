@@ -5,7 +5,8 @@ import RESPCodec
 import TestKit
 import Testing
 
-/// The model test of DESIGN D19: whatever clients do meanwhile, a copy ends equal to its source.
+/// The model test of "Copies under load" in Keyspace/DESIGN.md: whatever clients do meanwhile, a
+/// copy ends equal to its source.
 ///
 /// Every store has its own hash seed and encoding limits. Stores are compared by reading their
 /// values. `EMBER_TEST_ROUNDS` runs more seeds, from `EMBER_TEST_SEED` on.

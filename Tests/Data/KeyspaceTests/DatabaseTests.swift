@@ -65,7 +65,7 @@ private final class Primary: KeyEventSink, @unchecked Sendable {
     }
 }
 
-/// The store in the keyspace `databases` (DESIGN D29).
+/// The store in the keyspace `databases` (see "Databases" in Keyspace/DESIGN.md).
 @Suite struct DatabaseTests {
     private let primary = Primary()
     private let first = UnitScope.slot(Database.zero.slot)

@@ -3,7 +3,8 @@ import Keyspace
 import RESPCodec
 import Testing
 
-/// Which keys of a lost slot are set aside before they are dropped (DESIGN D15).
+/// Which keys of a lost slot are set aside before they are dropped (see "What is on disk" in
+/// KeyStorage/DESIGN.md).
 @Suite struct OrphanedKeysTests {
     private static let slot = keySlot("bar")
     private static let nodes = [1, 2].map { NodeID(high: $0, middle: 0, low: 0) }

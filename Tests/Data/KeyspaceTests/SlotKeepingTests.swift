@@ -2,7 +2,8 @@ import EmberCluster
 import Keyspace
 import Testing
 
-/// What becomes of keys when their slots come and go (DESIGN D3).
+/// What becomes of keys when their slots come and go (see "Shards, epochs, slots" in
+/// EmberCluster/DESIGN.md).
 @Suite struct SlotKeepingTests {
     /// `bar` is in slot 5061, `foo` in 12182.
     private static let bar = keySlot("bar")

@@ -86,7 +86,7 @@ extension TestNode {
     }
 }
 
-/// The feed of an export (DESIGN D41).
+/// The feed of an export (see "One copier, in both directions" in KeyImport/DESIGN.md).
 @Suite struct ChangedKeysTests {
     private func shard(
         of count: Int = 1, _ keyspace: KeyspaceKind = .slots, backlog: Int = 32 << 20

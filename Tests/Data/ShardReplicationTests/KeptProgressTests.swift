@@ -6,7 +6,8 @@ import WireCodec
 
 @testable import ShardReplication
 
-/// What a replica promises, and its disk (DESIGN D6).
+/// What a replica promises, and its disk (see "Replicas and failover" in
+/// ShardReplication/DESIGN.md).
 @Suite struct KeptProgressTests {
     /// A disk that keeps what the test lets it keep.
     private final class HeldDisk: StoreDisk {

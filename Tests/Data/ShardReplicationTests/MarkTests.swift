@@ -111,7 +111,7 @@ private final class Answers<Value: Sendable>: Sendable {
     let all = Mutex<[Value]>([])
 }
 
-/// Marks of time in a shard's stream (DESIGN D28).
+/// Marks of time in a shard's stream (see "The archive" in KeyArchive/DESIGN.md).
 @Suite struct MarkTests {
     @Test func `marks come ten times a second with writes, and once without`() {
         let node = MarkedNode()

@@ -7,8 +7,9 @@ import WireCodec
 
 @testable import ShardReplication
 
-/// Durability `sync` (DESIGN D6): an acknowledged write is on every node that the log counts as in
-/// sync, at each moment. The log is a model that decides late, and sometimes without an answer.
+/// Durability `sync` (see "Replicas and failover" in ShardReplication/DESIGN.md): an acknowledged
+/// write is on every node that the log counts as in sync, at each moment. The log is a model that
+/// decides late, and sometimes without an answer.
 @Suite struct SyncTests {
     private typealias Member = ShardMember<UnguardedPartitions, UnguardedBacklog>
 

@@ -6,7 +6,7 @@ import Testing
 @testable import SlotMigration
 
 /// A restore cuts each stream at its last mark up to a time. No two such cuts may miss a key that
-/// has moved (DESIGN D28).
+/// has moved (see "The archive" in KeyArchive/DESIGN.md).
 @Suite struct OpenSlotMarkTests {
     private struct Unit {
         let mark: TimeMark?

@@ -24,7 +24,7 @@ private struct SilentStream: PrimaryStream {
     }
 }
 
-/// The leader's chain of manifests (DESIGN D28).
+/// The leader's chain of manifests (see "The archive" in KeyArchive/DESIGN.md).
 @Suite(.timeLimit(.minutes(10))) struct ArchiveLeaderTests {
     private let store = MemoryStore()
     private let control: ScriptedControl

@@ -3,7 +3,8 @@ import ClusterService
 import EmberCluster
 import Testing
 
-/// The health follows what clients experience (DESIGN D38).
+/// The health follows what clients experience (see "Health is what clients experience" in
+/// RESPAdapter/DESIGN.md).
 @Suite struct ClientFindingTests {
     private func view(_ symptoms: ClientProblem.Symptoms?) -> ClusterView {
         var draft = ViewDraft.three

@@ -3,7 +3,8 @@ import ClusterService
 import EmberCluster
 import Testing
 
-/// Changes are planned on the newest state (DESIGN D8), and plans know the memory of their targets.
+/// Changes are planned on the newest state (see "Any node answers" in ClusterService/DESIGN.md),
+/// and plans know the memory of their targets.
 @Suite struct PlanningTests {
     private let three = ViewDraft.three
 

@@ -47,7 +47,7 @@ private struct StubImports: KeyImports {
     }
 }
 
-/// Any node answers everything (DESIGN D8).
+/// Any node answers everything (see "Any node answers" in ClusterService/DESIGN.md).
 @Suite(.serialized) struct AnyNodeTests {
     /// A stream does not pass the bus. `BackupTests` has the redirection of keys.
     private static let streams = ["watchEvents", "getShardRDB"]

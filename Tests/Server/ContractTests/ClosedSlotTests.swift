@@ -3,7 +3,8 @@ import ClusterService
 import EmberCluster
 import Testing
 
-/// What the API says about slots that are closed to clients (DESIGN D39).
+/// What the API says about slots that are closed to clients (see
+/// "An operation can close slots to clients" in DataPath/DESIGN.md).
 @Suite(.serialized) struct ClosedSlotTests {
     @Test func `the cluster is failing until an admin has opened the slots`() async throws {
         try await RunningAPI.run { api in

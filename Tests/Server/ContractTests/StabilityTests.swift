@@ -1,7 +1,8 @@
 import TestKit
 import Testing
 
-/// Only a core of the API is promised to stay stable (DESIGN D42), and it is uniform.
+/// Only a core of the API is promised to stay stable (see "A small stable API" in
+/// HTTPAdapter/DESIGN.md), and it is uniform.
 struct StabilityTests {
     private let contract: Contract
 

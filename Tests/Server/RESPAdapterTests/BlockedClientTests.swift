@@ -7,7 +7,7 @@ import Keyspace
 import RESPAdapter
 import Testing
 
-/// Connections that wait for keys (DESIGN D20).
+/// Connections that wait for keys (see "Blocked clients" in Keyspace/DESIGN.md).
 @Suite struct BlockedClientTests {
     /// A new client that has sent these lines, and is blocked with `count - 1` others.
     private func block(

@@ -5,7 +5,8 @@ import KeyImport
 import Keyspace
 import Testing
 
-/// The commands by which an export reads a primary (DESIGN D41).
+/// The commands by which an export reads a primary (see "One copier, in both directions" in
+/// KeyImport/DESIGN.md).
 @Suite struct ChangedKeysCommandTests {
     /// Has a backlog for the position `p`.
     private struct OneReply: ShardReplicas {

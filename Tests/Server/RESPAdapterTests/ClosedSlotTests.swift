@@ -33,8 +33,9 @@ extension ClusterFixture {
     }
 }
 
-/// What clients get in slots that an operation has closed (DESIGN D39). The key `k` is in such a
-/// slot, and `free` is not.
+/// What clients get in slots that an operation has closed (see
+/// "An operation can close slots to clients" in DataPath/DESIGN.md). The key `k` is in such a slot,
+/// and `free` is not.
 @Suite struct ClosedSlotTests {
     private let ok = "+OK\r\n"
     private let queued = "+QUEUED\r\n"

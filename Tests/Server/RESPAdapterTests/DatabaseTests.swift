@@ -44,7 +44,8 @@ extension RESPClient {
     }
 }
 
-/// A node of the keyspace `databases` answers as a standalone Redis (DESIGN D29).
+/// A node of the keyspace `databases` answers as a standalone Redis (see "Databases" in
+/// Keyspace/DESIGN.md).
 @Suite struct DatabaseTests {
     private let twoDatabases =
         "ERR a transaction or script can write to only one database, and this one writes to 0 "

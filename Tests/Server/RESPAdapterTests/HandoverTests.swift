@@ -8,7 +8,8 @@ import RESPAdapter
 import TestKit
 import Testing
 
-/// What clients see while their node loses a shard, or gets one (DESIGN D5, D6).
+/// What clients see while their node loses a shard, or gets one (see "Leases" in
+/// ClusterEngine/DESIGN.md and "Replicas and failover" in ShardReplication/DESIGN.md).
 @Suite struct HandoverTests {
     /// An instant that no test reaches.
     private var later: Instant { NodeClock.now().advanced(by: .seconds(600)) }

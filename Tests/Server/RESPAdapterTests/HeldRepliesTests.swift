@@ -4,7 +4,8 @@ import DataPath
 import EmberCluster
 import Testing
 
-/// When a reply may leave that depends on effects which replicas do not have yet (DESIGN D6).
+/// When a reply may leave that depends on effects which replicas do not have yet (see
+/// "Replicas and failover" in ShardReplication/DESIGN.md).
 @Suite struct HeldRepliesTests {
     /// A node with a lease of ten seconds, and what it holds.
     private struct Holder {

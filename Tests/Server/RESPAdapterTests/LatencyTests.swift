@@ -7,7 +7,8 @@ import Testing
 
 @testable import RESPAdapter
 
-/// The latency that clients have, and its causes (DESIGN D38).
+/// The latency that clients have, and its causes (see "Health is what clients experience" in
+/// RESPAdapter/DESIGN.md).
 @Suite struct LatencyTests {
     /// Ten seconds in which the thread is stalled once, or a queue waits all the time.
     private func window(

@@ -2,7 +2,7 @@ import DataPath
 import EmberCluster
 import Testing
 
-/// Pub/Sub between nodes, without sockets (DESIGN D22).
+/// Pub/Sub between nodes, without sockets (see "Messages" in DataPath/DESIGN.md).
 @Suite struct MessageRouterTests {
     private let news = Topic(.channel, "news".utf8)
 

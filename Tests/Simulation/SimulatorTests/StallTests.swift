@@ -2,7 +2,8 @@ import Testing
 
 @testable import Simulator
 
-/// Stalls that are longer than those of the scenario `stalls` (DESIGN D37).
+/// Stalls that are longer than those of the scenario `stalls` (see "Timeouts follow the machines"
+/// in ClusterEngine/DESIGN.md).
 @Suite struct StallTests {
     /// ``StallChecker`` has the rules.
     @Test func `the lease stays raised through half an hour of stalls, and returns after them`()

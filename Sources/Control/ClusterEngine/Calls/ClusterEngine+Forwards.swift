@@ -1,5 +1,6 @@
-// A client's request or a question goes to the node that has the answer (DESIGN D8). The engine
-// only carries it: the service of that node answers, on another thread.
+// A client's request or a question goes to the node that has the answer (see "Any node answers" in
+// ClusterService/DESIGN.md). The engine only carries it: the service of that node answers, on
+// another thread.
 
 package import EmberCluster
 import GossipProtocol

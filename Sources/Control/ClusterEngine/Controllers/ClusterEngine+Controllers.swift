@@ -36,7 +36,8 @@ extension ClusterEngine {
         return report.seen
     }
 
-    /// Records that closed slots are closed on every primary (DESIGN D39).
+    /// Records that closed slots are closed on every primary (see
+    /// "An operation can close slots to clients" in DataPath/DESIGN.md).
     ///
     /// A primary that has not heard of a closure serves the slots until its lease ends. It gets no
     /// further lease, because closing has changed the revision of its shard. A former owner may

@@ -1,5 +1,5 @@
-// Migrations (DESIGN D7). The primaries of the two shards do the work, and the log says whose the
-// slots are. The leader ends the jobs.
+// Migrations (see "Migration" in SlotMigration/DESIGN.md). The primaries of the two shards do the
+// work, and the log says whose the slots are. The leader ends the jobs.
 
 import EmberCluster
 

@@ -2,7 +2,7 @@
 
 extension SlotQuarantine {
     /// The command that makes the slots assignable again; nil while their former owner may still
-    /// serve them (DESIGN D3).
+    /// serve them (see "Shards, epochs, slots" in EmberCluster/DESIGN.md).
     ///
     /// - Parameters:
     ///   - seen: The revision that every thread of the former owner has seen.

@@ -1,7 +1,8 @@
-// The choice of the voters (DESIGN D2): an odd number that grows with the cluster, spread over
-// zones, shards and roles; up to two learners stand by, kept caught up; nobody else is in the
-// configuration. A pure plan, one step at a time, each a configuration that Raft can go to. After
-// hashicorp/raft-autopilot, with joint changes: a voter is replaced in one step.
+// The choice of the voters (see "One Raft group" in ClusterEngine/DESIGN.md): an odd number that
+// grows with the cluster, spread over zones, shards and roles; up to two learners stand by, kept
+// caught up; nobody else is in the configuration. A pure plan, one step at a time, each a
+// configuration that Raft can go to. After hashicorp/raft-autopilot, with joint changes: a voter is
+// replaced in one step.
 
 import EmberCluster
 package import RaftConsensus

@@ -1,9 +1,10 @@
 @_spi(Mutants) package import EmberCluster
 package import WireCodec
 
-/// When a replica may take over in `async` although the log does not list it as in sync yet (DESIGN
-/// D6): it has had all effects of the present primary a short time ago, and it has the keys of
-/// every migration that the log has committed. Their sources have dropped these keys.
+/// When a replica may take over in `async` although the log does not list it as in sync yet (see
+/// "Replicas and failover" in ShardReplication/DESIGN.md): it has had all effects of the present
+/// primary a short time ago, and it has the keys of every migration that the log has committed.
+/// Their sources have dropped these keys.
 struct CatchUpRule: Sendable {
     /// The longest time since the replica has had everything.
     let ageLimit: Duration

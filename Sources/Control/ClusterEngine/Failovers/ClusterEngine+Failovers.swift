@@ -1,6 +1,7 @@
-// How a shard gets another primary (DESIGN D5, D6). The leader decides with ``FailoverController``.
-// Every member reports how far its data goes, and pauses until the log has decided: that is the
-// work of ``FailoverParticipant``.
+// How a shard gets another primary (see "Leases" in ClusterEngine/DESIGN.md and
+// "Replicas and failover" in ShardReplication/DESIGN.md). The leader decides with
+// ``FailoverController``. Every member reports how far its data goes, and pauses until the log has
+// decided: that is the work of ``FailoverParticipant``.
 
 @_spi(Mutants) package import EmberCluster
 import GossipProtocol
@@ -66,7 +67,8 @@ extension ClusterEngine {
     }
 
     /// The lease may have expired because of this leader or the disks, and not because of the
-    /// primary. The primary then gets a little more time to renew it (DESIGN D37).
+    /// primary. The primary then gets a little more time to renew it (see
+    /// "Timeouts follow the machines" in ClusterEngine/DESIGN.md).
     ///
     /// - Returns: Whether that time is over.
     private mutating func confirmExpiry(

@@ -65,7 +65,8 @@ struct FailoverAttempt: Identifiable, Sendable {
         // A silent replica leaves the in-sync set, and a successor without one refuses writes.
         let staying = view.shard.inSync.count { answers[$0.node]?.report.isComplete == true }
         if view.requiresReplicas, staying < 2 { return true }
-        // It may still be executing acknowledged writes that the others lack (DESIGN D30).
+        // It may still be executing acknowledged writes that the others lack (see
+        // "Effects leave before replies" in ShardReplication/DESIGN.md).
         return !reports.contains {
             view.isSynchronous || view.streamEnd != nil && $0.position == view.streamEnd
         }

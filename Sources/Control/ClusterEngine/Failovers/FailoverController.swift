@@ -13,7 +13,8 @@ enum FailoverStep: Equatable, Sendable {
     case end(JobID, Job.Status)
 }
 
-/// Gives shards another primary (DESIGN D5, D6).
+/// Gives shards another primary (see "Leases" in ClusterEngine/DESIGN.md and
+/// "Replicas and failover" in ShardReplication/DESIGN.md).
 ///
 ///     releasing → collecting   the primary was asked to stop, and has
 ///     releasing → fencing      it does not answer: wait for the end of its lease, unless graceful
@@ -97,8 +98,8 @@ struct FailoverController: Sendable {
     /// meanwhile.
     static let readyWait = Duration.seconds(5)
     /// A replica that has just taken a whole copy has no append-only log from the archive's end. A
-    /// handover gives the archive so long to pass the copy (DESIGN D28). The primary serves
-    /// meanwhile.
+    /// handover gives the archive so long to pass the copy (see "The archive" in
+    /// KeyArchive/DESIGN.md). The primary serves meanwhile.
     static let archiveWait = Duration.seconds(3)
     private static let retryInterval = Duration.milliseconds(50)
     /// After an attempt without a successor, the old primary may renew its lease for so long.

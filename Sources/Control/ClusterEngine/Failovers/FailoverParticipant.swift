@@ -9,7 +9,8 @@ package struct DataPauseID: Hashable, Sendable {
     package init(rawValue: UInt64) { self.rawValue = rawValue }
 }
 
-/// A member's side of a failover (DESIGN D6); ``FailoverController`` is the leader's.
+/// A member's side of a failover (see "Replicas and failover" in ShardReplication/DESIGN.md);
+/// ``FailoverController`` is the leader's.
 ///
 ///     running ──begin──▶ pausing ──quiesced──▶ paused: answers each request with its report
 ///        ▲                  │                     │

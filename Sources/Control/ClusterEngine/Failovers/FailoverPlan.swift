@@ -1,7 +1,8 @@
 @_spi(Mutants) import EmberCluster
 import WireCodec
 
-/// The choice of the next primary of a shard (DESIGN D6): a pure function of the members' reports.
+/// The choice of the next primary of a shard (see "Replicas and failover" in
+/// ShardReplication/DESIGN.md): a pure function of the members' reports.
 ///
 /// A successor must be in the in-sync set that the log lists, or meet the ``CatchUpRule``, and have
 /// whole data of the last primary's history. Of these the one with the most data wins; among equals

@@ -1,6 +1,7 @@
 import EmberCluster
 
-/// Notices shards that stay without a primary, so that operators find out why (DESIGN D6).
+/// Notices shards that stay without a primary, so that operators find out why (see
+/// "Replicas and failover" in ShardReplication/DESIGN.md).
 struct SkipWatch: Sendable {
     private struct Gap {
         let primarySince: Revision

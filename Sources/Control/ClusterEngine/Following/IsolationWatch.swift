@@ -1,7 +1,8 @@
 import EmberCluster
 import RaftConsensus
 
-/// Finds out whether the cluster may be going on without this node (DESIGN D36).
+/// Finds out whether the cluster may be going on without this node (see
+/// "Clients of Sentinel are never stranded" in RESPAdapter/DESIGN.md).
 ///
 /// A node that knows no leader is *isolated* if the voters that it cannot account for could have
 /// elected one. If they could not, no other node knows the topology better than this one.

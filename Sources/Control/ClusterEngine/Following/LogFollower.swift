@@ -2,7 +2,8 @@ import EmberCluster
 import RaftConsensus
 import WireCodec
 
-/// Follows the log on a node that no leader sends entries to (DESIGN D2).
+/// Follows the log on a node that no leader sends entries to (see "One Raft group" in
+/// ClusterEngine/DESIGN.md).
 ///
 ///     content ──later revision heard──▶ waiting (0–50 ms) ──▶ asking one node ──┐
 ///        ▲                                 ▲                                     │

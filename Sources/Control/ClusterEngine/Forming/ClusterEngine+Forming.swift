@@ -1,5 +1,5 @@
-// Nodes form their cluster by themselves (DESIGN D18). All have the same list of *founders*. The
-// one whose name sorts first is the *coordinator*.
+// Nodes form their cluster by themselves (see "Forming by itself" in ClusterEngine/DESIGN.md). All
+// have the same list of *founders*. The one whose name sorts first is the *coordinator*.
 //
 //   1) poll      Each blank node asks all founders for their status, five times a second. If one
 //                is a member of a cluster, the node goes on at step 4.

@@ -1,6 +1,7 @@
 package import EmberCluster
 
-/// How a node forms or joins its cluster without an operator (DESIGN D18).
+/// How a node forms or joins its cluster without an operator (see "Forming by itself" in
+/// ClusterEngine/DESIGN.md).
 package struct FormingSettings: Sendable {
     /// At most ``FormationStep/founderLimit`` different nodes, which make whole shards, or with
     /// databases at least one. Default empty: the node does nothing by itself.

@@ -1,6 +1,7 @@
 import EmberCluster
 
-/// The leader compares the wall clocks of all members now and then (DESIGN D34).
+/// The leader compares the wall clocks of all members now and then (see "Impaired members" in
+/// ClusterEngine/DESIGN.md).
 struct ClockSurvey: Sendable {
     /// For each node, a range of milliseconds by which its clock is ahead of the leader's.
     typealias Offsets = [NodeID: ClosedRange<Int64>]

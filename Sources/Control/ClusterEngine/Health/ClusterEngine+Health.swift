@@ -1,4 +1,5 @@
-// Each node measures itself, and reports its symptoms to the leader (DESIGN D34).
+// Each node measures itself, and reports its symptoms to the leader (see "Impaired members" in
+// ClusterEngine/DESIGN.md).
 
 @_spi(Mutants) package import EmberCluster
 import GossipProtocol
@@ -19,7 +20,8 @@ extension ClusterEngine {
     /// Says whether this node is a replica with keys that its primary has lost.
     package mutating func primary(hasLostKeys: Bool) { meter.hasPrimaryLostKeys = hasLostKeys }
 
-    /// Says what the Redis clients of this node experience (DESIGN D38).
+    /// Says what the Redis clients of this node experience (see "Health is what clients experience"
+    /// in RESPAdapter/DESIGN.md).
     package mutating func clients(have symptoms: ClientProblem.Symptoms) {
         // A node that an interrupted recovery has left fenced looks well to gossip.
         meter.clientSymptoms = isFenced ? symptoms.union(.lockedOut) : symptoms

@@ -1,5 +1,7 @@
-// The leader records in the log which members are impaired, whose clocks are wrong, which links
-// are cut, and which members clients cannot use (DESIGN D34, D35, D38).
+// The leader records in the log which members are impaired, whose clocks are wrong, which links are
+// cut, and which members clients cannot use (see "Impaired members" in ClusterEngine/DESIGN.md and
+// "A second route" in ClusterEngine/DESIGN.md and "Health is what clients experience" in
+// RESPAdapter/DESIGN.md).
 
 import EmberCluster
 import GossipProtocol

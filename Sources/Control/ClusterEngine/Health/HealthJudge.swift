@@ -1,6 +1,7 @@
 @_spi(Mutants) import EmberCluster
 
-/// Decides on the leader which members are impaired (DESIGN D34).
+/// Decides on the leader which members are impaired (see "Impaired members" in
+/// ClusterEngine/DESIGN.md).
 ///
 ///     healthy → impaired    a value has been at its threshold for the confirmation time
 ///     impaired → healthy    the member has reported no symptom of it for the recovery time
@@ -102,9 +103,9 @@ struct HealthJudge: Sendable {
         return impairments
     }
 
-    /// The cut links that the log should have (DESIGN D35). One end is enough to list a link, and
-    /// both must withdraw it. A cut between zones brings hundreds of reports, so the list changes
-    /// once in an interval at most.
+    /// The cut links that the log should have (see "A second route" in ClusterEngine/DESIGN.md).
+    /// One end is enough to list a link, and both must withdraw it. A cut between zones brings
+    /// hundreds of reports, so the list changes once in an interval at most.
     mutating func cutLinks(_ situation: Situation, leader: NodeID, at now: Instant) -> OrderedTable<
         CutLink
     > {
@@ -126,8 +127,9 @@ struct HealthJudge: Sendable {
         return OrderedTable(ordered.prefix(CutLink.countLimit).sorted())
     }
 
-    /// The problems of clients that the log should have (DESIGN D38). Only a node itself can judge
-    /// them, so its last report holds until it sends another one or is down.
+    /// The problems of clients that the log should have (see "Health is what clients experience" in
+    /// RESPAdapter/DESIGN.md). Only a node itself can judge them, so its last report holds until it
+    /// sends another one or is down.
     func clientProblems(_ situation: Situation) -> OrderedTable<ClientProblem> {
         var problems = situation.state.clientProblems
         for member in members where situation.state.nodes[member.id] != nil {

@@ -1,6 +1,7 @@
 import EmberCluster
 
-/// The times and thresholds by which members are measured and judged (DESIGN D34).
+/// The times and thresholds by which members are measured and judged (see "Impaired members" in
+/// ClusterEngine/DESIGN.md).
 ///
 /// A long lease says that the machines have long delays in normal operation. So all times grow with
 /// `lease_ms`, from its default up to five times that.

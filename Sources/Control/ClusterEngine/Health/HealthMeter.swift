@@ -1,5 +1,6 @@
-// Each node measures its own disk, processor and replication (DESIGN D34). The control
-// thread takes a sample in each of its turns, so the threads of clients pay nothing for it.
+// Each node measures its own disk, processor and replication (see "Impaired members" in
+// ClusterEngine/DESIGN.md). The control thread takes a sample in each of its turns, so the threads
+// of clients pay nothing for it.
 
 package import EmberCluster
 

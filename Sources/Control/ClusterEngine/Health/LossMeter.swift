@@ -1,6 +1,7 @@
 import EmberCluster
 
-/// Measures packet loss on the links to a few peers (DESIGN D34).
+/// Measures packet loss on the links to a few peers (see "Impaired members" in
+/// ClusterEngine/DESIGN.md).
 ///
 /// Gossip sends too few pings for that, so they are only the trigger: one without an answer earns a
 /// round of extra pings. Each of those that is lost earns two more rounds. So the rounds die out on

@@ -1,6 +1,6 @@
-// The state of a cluster after a step runs, or some nodes stop (DESIGN D26). It is a pure function
-// of a view. The verdict reads it for the present, and a plan compares it before and after
-// its step.
+// The state of a cluster after a step runs, or some nodes stop (see "Planner and impact" in
+// ClusterEngine/DESIGN.md). It is a pure function of a view. The verdict reads it for the present,
+// and a plan compares it before and after its step.
 
 package import EmberCluster
 import GossipProtocol

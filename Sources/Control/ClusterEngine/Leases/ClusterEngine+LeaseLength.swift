@@ -1,4 +1,5 @@
-// How long leases last (DESIGN D5, D37).
+// How long leases last (see "Leases" in ClusterEngine/DESIGN.md and "Timeouts follow the machines"
+// in ClusterEngine/DESIGN.md).
 //
 // The log has the length, and each grant names it. After a lowering, the log also keeps the former
 // length until a leader has waited that long. So every leader knows a bound for the leases of its

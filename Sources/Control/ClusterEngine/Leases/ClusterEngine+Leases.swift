@@ -1,6 +1,6 @@
-// Leases (DESIGN D5): a primary serves only while it holds one. It renews the lease with the Raft
-// leader before half of it is over. The log names the shard's primary and the process that acts
-// for it.
+// Leases (see "Leases" in ClusterEngine/DESIGN.md): a primary serves only while it holds one. It
+// renews the lease with the Raft leader before half of it is over. The log names the shard's
+// primary and the process that acts for it.
 
 @_spi(Mutants) package import EmberCluster
 import RaftConsensus
@@ -59,7 +59,7 @@ extension ClusterEngine {
 
     /// The keys of this node are not there yet. It asks for no lease until ``endLoading(at:)``:
     /// otherwise the leader would wait for what this node has, and after a while take somebody with
-    /// less (DESIGN D6).
+    /// less (see "Replicas and failover" in ShardReplication/DESIGN.md).
     package mutating func beginLoading() { dataPath.keys(areLoading: true) }
 
     /// The keys are read, or given up.

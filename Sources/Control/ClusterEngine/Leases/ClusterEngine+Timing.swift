@@ -1,5 +1,5 @@
-// The lease is the one setting of time (DESIGN D5). The timings of Raft and gossip follow it, and
-// each node measures whether its own delays fit it.
+// The lease is the one setting of time (see "Leases" in ClusterEngine/DESIGN.md). The timings of
+// Raft and gossip follow it, and each node measures whether its own delays fit it.
 
 import EmberCluster
 import GossipProtocol

@@ -1,7 +1,7 @@
 import EmberCluster
 
-/// Decides for how long a primary without a lease holds commands instead of refusing them (DESIGN
-/// D37).
+/// Decides for how long a primary without a lease holds commands instead of refusing them (see
+/// "Timeouts follow the machines" in ClusterEngine/DESIGN.md).
 ///
 /// The answer is ready before the lease lapses. After a stall, an I/O thread may run before the
 /// control thread does, and must not refuse the commands that have arrived meanwhile.

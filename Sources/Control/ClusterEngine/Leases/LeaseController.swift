@@ -1,6 +1,7 @@
 import EmberCluster
 
-/// Decides on the leader how long leases last (DESIGN D37).
+/// Decides on the leader how long leases last (see "Timeouts follow the machines" in
+/// ClusterEngine/DESIGN.md).
 ///
 /// It raises the length at once, because every stall that outlasts the lease can cause a failover.
 /// It lowers the length in steps, and only after a while, because stalls come in waves.

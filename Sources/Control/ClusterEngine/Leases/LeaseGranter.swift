@@ -2,7 +2,7 @@
 import RaftConsensus
 import WireCodec
 
-/// The leader's side of the leases (DESIGN D5).
+/// The leader's side of the leases (see "Leases" in ClusterEngine/DESIGN.md).
 ///
 /// A lease is granted only after a round of heartbeats that began after the request. So nobody else
 /// can have led at the moment of the request. All requests of a moment share one round.

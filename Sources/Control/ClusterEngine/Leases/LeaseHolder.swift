@@ -1,6 +1,6 @@
 @_spi(Mutants) import EmberCluster
 
-/// The lease that this process holds (DESIGN D5).
+/// The lease that this process holds (see "Leases" in ClusterEngine/DESIGN.md).
 ///
 /// It counts from the moment when the request was *sent*, on this node's clock. So it ends here
 /// before the leader may count on its end.

@@ -1,6 +1,7 @@
 import EmberCluster
 
-/// The subject of a lease: one shard, under one primary, in one process (DESIGN D3, D5).
+/// The subject of a lease: one shard, under one primary, in one process (see
+/// "Shards, epochs, slots" in EmberCluster/DESIGN.md and "Leases" in ClusterEngine/DESIGN.md).
 ///
 /// When any of them changes, the lease has ended. So a primary that was demoted and promoted again
 /// cannot serve on its old lease.

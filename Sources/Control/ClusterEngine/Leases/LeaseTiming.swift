@@ -1,6 +1,7 @@
 import EmberCluster
 
-/// The timings that follow from the length of the lease (DESIGN D5). All are in milliseconds:
+/// The timings that follow from the length of the lease (see "Leases" in ClusterEngine/DESIGN.md).
+/// All are in milliseconds:
 ///
 ///     lease           election timeout   heartbeat   probe interval   probe timeout
 ///     450 or less     150                50          200              80

@@ -1,6 +1,7 @@
 import EmberCluster
 
-/// The recent times in which this process did not run (DESIGN D37).
+/// The recent times in which this process did not run (see "Timeouts follow the machines" in
+/// ClusterEngine/DESIGN.md).
 ///
 /// A stall is the lateness of a turn. The process may have stopped somewhat earlier, while it was
 /// waiting for its timer anyway.

@@ -1,8 +1,8 @@
 import EmberCluster
 
 /// How far the stream of a shard was at which time, as its primary has reported with its requests
-/// for a lease. When the primary is gone, this says how old the data of each replica is (DESIGN
-/// D6).
+/// for a lease. When the primary is gone, this says how old the data of each replica is (see
+/// "Replicas and failover" in ShardReplication/DESIGN.md).
 struct StreamTrail: Hashable, Sendable {
     private struct Mark: Hashable {
         let offset: UInt64

@@ -1,5 +1,6 @@
-// The feature level of the cluster (DESIGN D14). The log has it, and only an operator raises it.
-// This file finds out whether that is possible, and keeps older binaries out.
+// The feature level of the cluster (see "Versions" in EmberCluster/DESIGN.md). The log has it, and
+// only an operator raises it. This file finds out whether that is possible, and keeps older
+// binaries out.
 //
 // Each stream says which level the speaker's binary knows (`PeerIdentity`). So a survey asks
 // every member a question that all versions answer, and reads the level from the stream of each

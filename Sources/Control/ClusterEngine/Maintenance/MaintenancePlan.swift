@@ -1,5 +1,5 @@
-// The one function that says whether some nodes may stop (DESIGN D27). It is pure. Dry runs and the
-// leader's grants both call it.
+// The one function that says whether some nodes may stop (see "Maintenances" in
+// ClusterEngine/DESIGN.md). It is pure. Dry runs and the leader's grants both call it.
 //
 // It counts as gone: the nodes themselves, those that are down or have not answered, and those of
 // all maintenances ahead. So a later maintenance passes an earlier one only if it cannot delay it.

@@ -1,8 +1,8 @@
 package import EmberCluster
 import GossipProtocol
 
-/// Whether waiting can make a maintenance possible (DESIGN D27). It supposes that all other
-/// maintenances end, and that all members come back and catch up.
+/// Whether waiting can make a maintenance possible (see "Maintenances" in ClusterEngine/DESIGN.md).
+/// It supposes that all other maintenances end, and that all members come back and catch up.
 package struct MaintenanceProspect: Hashable, Sendable {
     /// The shards that the planner gives a spare first, once for each spare.
     package private(set) var reinforced: [ShardID] = []

@@ -1,4 +1,5 @@
-// These rules decide which nodes may begin a meeting with a closed node (DESIGN D16).
+// These rules decide which nodes may begin a meeting with a closed node (see "Access" in
+// ClusterService/DESIGN.md).
 //
 // The cluster secret shows that a peer is a node. It does not show who has told that node to meet
 // this one: an open node obeys anybody. That a peer is closed shows nothing either, because a

@@ -1,5 +1,5 @@
-// Two clusters become one (DESIGN D4). The *joiner* is a cluster of one, the *target* has any
-// number of nodes.
+// Two clusters become one (see "Joining" in ClusterEngine/DESIGN.md). The *joiner* is a cluster of
+// one, the *target* has any number of nodes.
 //
 //   1) introduce   Each side describes itself; ``JoinRule`` decides which side joins.
 //   2) confirm     The joiner introduces itself at the address that the other side announces. The

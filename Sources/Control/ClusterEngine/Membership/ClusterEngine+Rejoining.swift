@@ -1,6 +1,6 @@
-// A node that the planner has removed as lost comes back as a spare (DESIGN D26). It never leaves
-// its cluster, so it keeps the users, and needs neither a seal nor founders. This is a readmission
-// (`ClusterEngine+Readmission`) with another entry.
+// A node that the planner has removed as lost comes back as a spare (see "Planner and impact" in
+// ClusterEngine/DESIGN.md). It never leaves its cluster, so it keeps the users, and needs neither a
+// seal nor founders. This is a readmission (`ClusterEngine+Readmission`) with another entry.
 //
 //   1) The members let it read the log, and do not listen to it otherwise.
 //   2) It applies its own removal, records that its log must not be trusted, and stops its gossip.

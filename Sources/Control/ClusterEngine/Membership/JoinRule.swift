@@ -1,5 +1,5 @@
-// Which of two clusters joins the other (DESIGN D4). A pure rule over what both sides say of
-// themselves, so that both come to the same conclusion.
+// Which of two clusters joins the other (see "Joining" in ClusterEngine/DESIGN.md). A pure rule
+// over what both sides say of themselves, so that both come to the same conclusion.
 
 import EmberCluster
 import WireCodec

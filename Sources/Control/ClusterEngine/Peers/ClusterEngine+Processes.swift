@@ -1,4 +1,5 @@
-// The log names the one process that acts for each node (DESIGN D3, D5). A new process requests the
+// The log names the one process that acts for each node (see "Shards, epochs, slots" in
+// EmberCluster/DESIGN.md and "Leases" in ClusterEngine/DESIGN.md). A new process requests the
 // node's lease like any other. The leader then replaces the name in the log, but only when the old
 // process has certainly ended or can hold no lease any more.
 

@@ -1,7 +1,8 @@
 package import EmberCluster
 package import GossipProtocol
 
-/// The message by which others learn that a process has died (DESIGN D5). Its witness sends it.
+/// The message by which others learn that a process has died (see "Leases" in
+/// ClusterEngine/DESIGN.md). Its witness sends it.
 package struct DeathNotice: Hashable, Sendable {
     /// The offset of its stream end is 0; see ``packet(endingAt:)``.
     package let packet: GossipPacket

@@ -15,7 +15,8 @@ package struct StoredIdentity: WireCodable, Hashable, Sendable {
     /// Feature level of the node's cluster, as far as the node has applied it. Nil before its
     /// first entry.
     package var level: FeatureLevel?
-    /// The last attempt to recover the quorum that this node has promised (DESIGN D40).
+    /// The last attempt to recover the quorum that this node has promised (see
+    /// "Recovering a lost quorum is a request" in ClusterEngine/DESIGN.md).
     package var promise: Timeline?
 
     package init(

@@ -1,6 +1,7 @@
 package import EmberCluster
 
-/// The recent reports of what the slots weigh (DESIGN D26). Only the leader has them, in memory.
+/// The recent reports of what the slots weigh (see "Planner and impact" in
+/// ClusterEngine/DESIGN.md). Only the leader has them, in memory.
 ///
 /// A slot keeps its reports when it moves, so a move counts at once and is never counted twice.
 /// A report says nothing of a slot whose primary has changed or restarted since the one before:

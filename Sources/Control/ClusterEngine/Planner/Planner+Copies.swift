@@ -127,8 +127,8 @@ extension Planner {
             < Layout.urgentWait
     }
 
-    /// Adds the replicas that a maintenance needs for its grant (DESIGN D27), and replaces those
-    /// that fail after it.
+    /// Adds the replicas that a maintenance needs for its grant (see "Maintenances" in
+    /// ClusterEngine/DESIGN.md), and replaces those that fail after it.
     private mutating func reinforceForMaintenances() {
         var ahead = Set(view.state.nodesUnderMaintenance.keys)
         for maintenance in view.state.openMaintenances {

@@ -1,6 +1,6 @@
-// Nodes that are alive but cannot do their job (DESIGN D34). An impaired primary hands its shard
-// over at once, because that is cheap. An impaired replica is replaced after the repair wait, like
-// one that is down.
+// Nodes that are alive but cannot do their job (see "Impaired members" in ClusterEngine/DESIGN.md).
+// An impaired primary hands its shard over at once, because that is cheap. An impaired replica is
+// replaced after the repair wait, like one that is down.
 
 @_spi(Mutants) package import EmberCluster
 import GossipProtocol

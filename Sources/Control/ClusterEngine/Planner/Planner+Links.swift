@@ -1,5 +1,6 @@
-// No step may depend on a link that is cut (DESIGN D35). Requests on the bus take a second route,
-// but the log, replication and migrations need the direct one.
+// No step may depend on a link that is cut (see "A second route" in ClusterEngine/DESIGN.md).
+// Requests on the bus take a second route, but the log, replication and migrations need the direct
+// one.
 
 import EmberCluster
 

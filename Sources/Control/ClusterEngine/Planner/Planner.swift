@@ -1,4 +1,5 @@
-// The one function from a spec and a cluster to the steps between them (DESIGN D26). It is pure.
+// The one function from a spec and a cluster to the steps between them (see "Planner and impact" in
+// ClusterEngine/DESIGN.md). It is pure.
 //
 // The planner takes each step in a model of the cluster, so later steps follow from earlier ones.
 // A step is *ready* if it is safe in the cluster as it is, and no earlier step or running operation

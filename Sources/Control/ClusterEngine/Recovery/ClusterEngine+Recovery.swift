@@ -1,5 +1,6 @@
-// The recovery of a lost quorum in running processes (DESIGN D40). The service of any survivor
-// coordinates it, and `QuorumRecoveryPlan` says whether it may.
+// The recovery of a lost quorum in running processes (see "Recovering a lost quorum is a request"
+// in ClusterEngine/DESIGN.md). The service of any survivor coordinates it, and `QuorumRecoveryPlan`
+// says whether it may.
 //
 //   1) Every survivor promises one attempt on its disk. From then on it is fenced: it takes no part
 //      in Raft, and serves nothing.

@@ -1,7 +1,8 @@
 @_spi(Mutants) package import EmberCluster
 import RaftConsensus
 
-/// Says whether a quorum may be recovered, and by which node (DESIGN D40). It is a pure function of
+/// Says whether a quorum may be recovered, and by which node (see
+/// "Recovering a lost quorum is a request" in ClusterEngine/DESIGN.md). It is a pure function of
 /// the members' reports. Dry runs and real requests both use it.
 package enum QuorumRecoveryPlan: Equatable, Sendable {
     /// The survivor with the newest log becomes the only voter.

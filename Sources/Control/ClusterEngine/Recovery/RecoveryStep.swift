@@ -2,8 +2,9 @@ package import EmberCluster
 package import RaftConsensus
 package import WireCodec
 
-/// What the node that coordinates the recovery of a quorum asks of a survivor (DESIGN D40). Each
-/// step may be repeated, and each is answered at once with a ``SurvivorReport``.
+/// What the node that coordinates the recovery of a quorum asks of a survivor (see
+/// "Recovering a lost quorum is a request" in ClusterEngine/DESIGN.md). Each step may be repeated,
+/// and each is answered at once with a ``SurvivorReport``.
 package enum RecoveryStep: Hashable, Sendable {
     /// Changes nothing.
     case survey

@@ -1,6 +1,7 @@
-// Requests and replies go through a third member while a link is cut (DESIGN D35). `Outbox` chooses
-// the route, and a relayed message is dispatched like a direct one. So no other part of the engine
-// knows about relays, and no rule of safety depends on them.
+// Requests and replies go through a third member while a link is cut (see "A second route" in
+// ClusterEngine/DESIGN.md). `Outbox` chooses the route, and a relayed message is dispatched like a
+// direct one. So no other part of the engine knows about relays, and no rule of safety depends on
+// them.
 
 import EmberCluster
 import GossipProtocol

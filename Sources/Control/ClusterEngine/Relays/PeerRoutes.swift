@@ -1,6 +1,7 @@
 import EmberCluster
 
-/// Finds a second route to the members that do not answer (DESIGN D35).
+/// Finds a second route to the members that do not answer (see "A second route" in
+/// ClusterEngine/DESIGN.md).
 ///
 ///     request ──▶ waiting ──▶ direct ping ──▶ pings through others ──▶ relayed
 ///                    │             │                   │                  │ pings on both routes

@@ -180,7 +180,8 @@ package struct ClusterView: Sendable {
     }
 
     /// Whether a quorum is reachable and some slot has an owner: `cluster_state:ok`, unless full
-    /// coverage is required (DESIGN D3). Redis too says `fail` while nobody owns a slot.
+    /// coverage is required (see "Shards, epochs, slots" in EmberCluster/DESIGN.md). Redis too says
+    /// `fail` while nobody owns a slot.
     package var isServing: Bool {
         raft.leader != nil && state.seal == nil && state.slots.assignedCount > 0
     }

@@ -42,7 +42,8 @@ package struct OwnCondition: Hashable, Sendable {
     package init() {}
 }
 
-/// How the timing of a node differs from what its cluster needs (DESIGN D5).
+/// How the timing of a node differs from what its cluster needs (see "Leases" in
+/// ClusterEngine/DESIGN.md).
 package enum TimingConflict: Hashable, Sendable {
     /// The cluster's leases may end during an election that waits for this node.
     case shortLease(Duration, electionTimeout: Duration)

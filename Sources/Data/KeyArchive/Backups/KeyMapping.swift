@@ -1,4 +1,4 @@
-// Which keys a restore takes, and where they go (DESIGN D29).
+// Which keys a restore takes, and where they go (see "Databases" in Keyspace/DESIGN.md).
 //
 //     backup      cluster     database
 //     slots       slots       none

@@ -1,5 +1,5 @@
-// The defaults and warnings of a restore (DESIGN D33). A node applies them to a restore from the
-// archive, and emberctl to one from a directory.
+// The defaults and warnings of a restore (see "The archive checks itself" in KeyArchive/DESIGN.md).
+// A node applies them to a restore from the archive, and emberctl to one from a directory.
 
 package import EmberCluster
 

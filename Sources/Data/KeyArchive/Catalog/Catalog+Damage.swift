@@ -1,4 +1,5 @@
-// Objects that cannot be read, and the times that they take out of the window (DESIGN D33).
+// Objects that cannot be read, and the times that they take out of the window (see
+// "The archive checks itself" in KeyArchive/DESIGN.md).
 //
 // Damage only hides times. The spans stay as they were recorded, and retention goes by those. So
 // nothing is deleted because a key file was wrong for an hour, and the times are back in the window

@@ -1,6 +1,7 @@
 // The invariants of every manifest. The catalog decides what is deleted from the only copy of the
 // cluster's history, so these rules are checked in release builds too. A violation does not stop
-// the node: it goes on archiving, deletes nothing, and raises a finding (DESIGN D33).
+// the node: it goes on archiving, deletes nothing, and raises a finding (see
+// "The archive checks itself" in KeyArchive/DESIGN.md).
 
 import EmberCluster
 

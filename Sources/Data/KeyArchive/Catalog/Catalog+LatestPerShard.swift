@@ -1,5 +1,6 @@
 // The window ends when the first shard stops archiving. In a disaster that comes in stages, the
-// other shards have later data, and an operator may prefer that to one common moment (DESIGN D33).
+// other shards have later data, and an operator may prefer that to one common moment (see
+// "The archive checks itself" in KeyArchive/DESIGN.md).
 
 package import EmberCluster
 

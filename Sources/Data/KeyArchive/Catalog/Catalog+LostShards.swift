@@ -1,5 +1,6 @@
-// The keys of a lost shard (DESIGN D39). The window ends when the first shard stops archiving, and
-// at a gap. A shard that was lost later has newer data, so its own stream is followed to its end.
+// The keys of a lost shard (see "An operation can close slots to clients" in DataPath/DESIGN.md).
+// The window ends when the first shard stops archiving, and at a gap. A shard that was lost later
+// has newer data, so its own stream is followed to its end.
 //
 // The result must not change when the slots get new owners, because the recovery may be repeated.
 

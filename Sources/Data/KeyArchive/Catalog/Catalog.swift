@@ -98,7 +98,8 @@ struct RunningBackup: Hashable, Sendable {
     let anchor: UInt64
 }
 
-/// Everything that one cluster's archive has (DESIGN D28). Only what it lists counts.
+/// Everything that one cluster's archive has (see "The archive" in KeyArchive/DESIGN.md). Only what
+/// it lists counts.
 ///
 /// Its invariants are in ``violation``.
 package struct Catalog: Hashable, Sendable {

@@ -1,5 +1,5 @@
-// A replay keeps intermediate results on the node's own disk (DESIGN D28). They only save work, so
-// a disk without room is no error.
+// A replay keeps intermediate results on the node's own disk (see "The archive" in
+// KeyArchive/DESIGN.md). They only save work, so a disk without room is no error.
 
 /// The port to the disk.
 package protocol ScratchDisk: Sendable {

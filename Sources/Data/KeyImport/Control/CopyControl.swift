@@ -1,4 +1,5 @@
-// The life of one import or export, without I/O (DESIGN D41).
+// The life of one import or export, without I/O (see "One copier, in both directions" in
+// KeyImport/DESIGN.md).
 //
 //     inspecting ──▶ starting ──▶ copying ──▶ stopping ──▶ ending ──▶ ended
 //        ▲  │                                    │

@@ -8,9 +8,9 @@
 //
 // Nothing is flushed. A flush that is in doubt could not be repeated after later writes.
 //
-// In the keyspace `databases` (DESIGN D29), each key goes into the database that it has at the
-// source. `MOVE`, `COPY`, and scripts that write to two databases need no rule, because they name
-// keys of both.
+// In the keyspace `databases` (see "Databases" in Keyspace/DESIGN.md), each key goes into the
+// database that it has at the source. `MOVE`, `COPY`, and scripts that write to two databases need
+// no rule, because they name keys of both.
 
 import EmberCluster
 

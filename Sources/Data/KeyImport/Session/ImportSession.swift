@@ -1,5 +1,6 @@
 // A copy of the keys of one or several source servers to the primaries of a target. This cluster is
-// the target of an import, and the source of an export (DESIGN D41).
+// the target of an import, and the source of an export (see "One copier, in both directions" in
+// KeyImport/DESIGN.md).
 //
 //     source  ── snapshot, if its feed has one ────────▶ RESTORE ──▶ the primary of the slot
 //             ── feed, SCAN ──▶ names of keys

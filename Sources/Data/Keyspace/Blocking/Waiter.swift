@@ -1,4 +1,5 @@
-// Blocked clients wait in the partition of their keys (DESIGN D20).
+// Blocked clients wait in the partition of their keys (see "Blocked clients" in
+// Keyspace/DESIGN.md).
 //
 //     idle → waiting         the handler of a blocking command has found nothing
 //     waiting → served       a write has run the handler again, and the reply is ready

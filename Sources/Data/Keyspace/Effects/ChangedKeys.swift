@@ -1,6 +1,7 @@
 package import EmberCluster
 
-/// The keys that a part of a primary's stream has changed. An export asks for them (DESIGN D41).
+/// The keys that a part of a primary's stream has changed. An export asks for them (see
+/// "One copier, in both directions" in KeyImport/DESIGN.md).
 package struct ChangedKeys: Hashable, Sendable {
     /// The raw values are in the reply to `CHANGEDKEYS`.
     package enum State: Int, Sendable {

@@ -1,5 +1,5 @@
-// Single keys between the two shards of an open slot (DESIGN D7). They are written and removed by
-// the commands of clients, so replicas and files follow.
+// Single keys between the two shards of an open slot (see "Migration" in SlotMigration/DESIGN.md).
+// They are written and removed by the commands of clients, so replicas and files follow.
 
 package import EmberCluster
 import RDBFormat

@@ -1,6 +1,7 @@
-// The effects of writes are a stream of bytes (DESIGN D12). Replicas, the append-only file,
-// migrations and imports all read this one form. The stream is a sequence of units, and a unit is
-// applied whole or not at all. It holds the effects of one command or of one `EXEC`:
+// The effects of writes are a stream of bytes (see "Effects" in Keyspace/DESIGN.md). Replicas, the
+// append-only file, migrations and imports all read this one form. The stream is a sequence of
+// units, and a unit is applied whole or not at all. It holds the effects of one command or of one
+// `EXEC`:
 //
 //     0  bits 0-39    UInt64   number of bytes that follow, little-endian
 //        bits 40-55            slot of all keys; 0x4000 + n: database n; 0xFFFF: several, or all
@@ -10,13 +11,15 @@
 // The commands depend on nothing but the keys that are there: expiry times are absolute, `INCR`
 // becomes the value that it made, an expired key becomes a `DEL`.
 //
-// The keys of a database do not show their slot (DESIGN D29). So in a unit of several databases,
-// or of `FLUSHALL` and a database, `SELECT n` stands before the commands on database n.
+// The keys of a database do not show their slot (see "Databases" in Keyspace/DESIGN.md). So in a
+// unit of several databases, or of `FLUSHALL` and a database, `SELECT n` stands before the commands
+// on database n.
 //
 // Two kinds hold no commands, because no client can ask for them. They carry the generation of a
-// slot (DESIGN D3) as a UInt64, or nothing for keys from a cluster that the node has left. Two more
-// kinds stand in copies only; see SlotCopy.swift. A mark of time (DESIGN D28) has no slot, and
-// carries its time as an Int64, a revision as a UInt64, and its kind as one byte.
+// slot (see "Shards, epochs, slots" in EmberCluster/DESIGN.md) as a UInt64, or nothing for keys
+// from a cluster that the node has left. Two more kinds stand in copies only; see SlotCopy.swift. A
+// mark of time (see "The archive" in KeyArchive/DESIGN.md) has no slot, and carries its time as an
+// Int64, a revision as a UInt64, and its kind as one byte.
 
 package import EmberCluster
 

@@ -1,5 +1,6 @@
-// The store's part in marks of time (DESIGN D28). The sink writes them. The store knows what a mark
-// may claim, and has the locks that keep a mark from coming between a flush and the mark before it.
+// The store's part in marks of time (see "The archive" in KeyArchive/DESIGN.md). The sink writes
+// them. The store knows what a mark may claim, and has the locks that keep a mark from coming
+// between a flush and the mark before it.
 
 package import EmberCluster
 

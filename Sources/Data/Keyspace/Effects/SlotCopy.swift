@@ -1,8 +1,8 @@
 // A copy of one slot while clients write: for a new replica, a migration, or a base of the
-// append-only log (DESIGN D19). The source sends a snapshot of the slot, and then the effects on
-// the slot since that moment. The receiver executes no other effect on the slot until the last part
-// has come. So every effect meets the keys that it met at the source, and a copy is right for every
-// command.
+// append-only log (see "Copies under load" in Keyspace/DESIGN.md). The source sends a snapshot of
+// the slot, and then the effects on the slot since that moment. The receiver executes no other
+// effect on the slot until the last part has come. So every effect meets the keys that it met at
+// the source, and a copy is right for every command.
 //
 // A migration leaves the other effects out. Replicas and the append-only log get the whole stream:
 //

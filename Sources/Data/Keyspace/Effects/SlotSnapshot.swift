@@ -1,4 +1,5 @@
-// The keys of one slot as they were at one moment, read in pieces while clients go on (DESIGN D19).
+// The keys of one slot as they were at one moment, read in pieces while clients go on (see
+// "Copies under load" in Keyspace/DESIGN.md).
 //
 // The reader walks the table in the order of the reversed hashes, which holds in tables of every
 // size. A write to a key that the walk has not reached saves that key first, and the walk then

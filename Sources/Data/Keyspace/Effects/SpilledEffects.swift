@@ -11,8 +11,8 @@ package final class SpillFile: Sendable {
     package init(number: Int) { name = "\(Self.prefix)\(number)" }
 }
 
-/// Takes the effects that wait for the copy of a large slot (DESIGN D29). It flushes nothing,
-/// because a copy ends with its process.
+/// Takes the effects that wait for the copy of a large slot (see "Databases" in
+/// Keyspace/DESIGN.md). It flushes nothing, because a copy ends with its process.
 package protocol SpillDisk {
     func makeSpillFile() -> SpillFile
     /// - Parameter offset: The size of the file so far.

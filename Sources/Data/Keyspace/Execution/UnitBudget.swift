@@ -1,4 +1,5 @@
-// What one unit may cost (DESIGN D12). A unit is a command, a transaction or a script.
+// What one unit may cost (see "Effects" in Keyspace/DESIGN.md). A unit is a command, a transaction
+// or a script.
 //
 // Most commands cost about the size of their request, which is checked before they run. The others
 // ask the budget when they know their need, and before they change anything. A transaction or a

@@ -1,5 +1,6 @@
-// The steps of a key job in the store (DESIGN D25). The job changes keys by the commands that a
-// client would send, so replicas, files, migrations, watches and waiters see nothing special.
+// The steps of a key job in the store (see "Key jobs" in NodeDriver/DESIGN.md). The job changes
+// keys by the commands that a client would send, so replicas, files, migrations, watches and
+// waiters see nothing special.
 
 package import EmberCluster
 import RESPCodec

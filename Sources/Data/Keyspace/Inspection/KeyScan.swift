@@ -1,4 +1,4 @@
-// One page of a scan over the whole cluster (DESIGN D24).
+// One page of a scan over the whole cluster (see "Scans" in Keyspace/DESIGN.md).
 //
 // A scan takes the slots in ascending order, and the keys of a slot in the order of their hashes
 // (`SlotTable.list`). Each process has a hash seed of its own, so a cursor carries a fingerprint of

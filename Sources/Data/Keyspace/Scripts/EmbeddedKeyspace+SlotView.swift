@@ -1,5 +1,6 @@
 // A script holds the partition of one slot, and must not wait for another one. So `KEYS`, `SCAN`,
-// `DBSIZE` and `RANDOMKEY` see only its slot (DESIGN D21). A database is such a view too.
+// `DBSIZE` and `RANDOMKEY` see only its slot (see "Scripts" in DataPath/DESIGN.md). A database is
+// such a view too.
 
 import EmberCluster
 import RESPCodec

@@ -1,5 +1,6 @@
-// A transaction or a script that runs out of its budget, or is stopped, must leave no trace
-// (DESIGN D12). So its writes go through a savepoint, which counts them and can take them back.
+// A transaction or a script that runs out of its budget, or is stopped, must leave no trace (see
+// "Effects" in Keyspace/DESIGN.md). So its writes go through a savepoint, which counts them and can
+// take them back.
 
 @_spi(Mutants) import EmberCluster
 package import RESPCodec

@@ -1,5 +1,6 @@
-// The unit of a script (DESIGN D21). A script without keys finds its slot while it runs, inside a
-// call from Lua. So this unit takes and releases its locks by two calls, and not around a closure.
+// The unit of a script (see "Scripts" in DataPath/DESIGN.md). A script without keys finds its slot
+// while it runs, inside a call from Lua. So this unit takes and releases its locks by two calls,
+// and not around a closure.
 
 @_spi(Mutants) import EmberCluster
 package import RESPCodec

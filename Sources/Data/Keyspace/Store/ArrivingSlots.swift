@@ -1,6 +1,6 @@
-// Keys that another shard hands over (DESIGN D7). They fill the table of their slot, which this
-// store does not serve yet: so no client sees them, and nobody counts them. Replicas and the disk
-// get them like all other keys.
+// Keys that another shard hands over (see "Migration" in SlotMigration/DESIGN.md). They fill the
+// table of their slot, which this store does not serve yet: so no client sees them, and nobody
+// counts them. Replicas and the disk get them like all other keys.
 //
 //     not served ──▶ arriving ──▶ of a generation   they are whole, and the log may decide
 //                       └───────▶ not served        the migration has ended, or this store's role

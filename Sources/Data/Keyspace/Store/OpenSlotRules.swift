@@ -1,5 +1,6 @@
-// Which commands a primary executes in an open slot (DESIGN D7; Redis Cluster specification, "ASK
-// redirection"). The rules lie in the partition, so one lock covers the check and the command.
+// Which commands a primary executes in an open slot (see "Migration" in SlotMigration/DESIGN.md;
+// Redis Cluster specification, "ASK redirection"). The rules lie in the partition, so one lock
+// covers the check and the command.
 //
 // Writer: the data thread. Readers: the threads of clients.
 

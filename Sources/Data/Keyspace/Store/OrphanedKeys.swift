@@ -1,7 +1,8 @@
 // Keys are orphaned when their shard loses the slot and no move has brought them to the next one:
 // after an assignment, or an open slot that was closed by force. A store with a disk drops them
-// only after they are set aside (DESIGN D15). Until then they stay in their slot, so the log and
-// each rewrite have them, and a restart finds them again. `displace` is the exception.
+// only after they are set aside (see "What is on disk" in KeyStorage/DESIGN.md). Until then they
+// stay in their slot, so the log and each rewrite have them, and a restart finds them again.
+// `displace` is the exception.
 
 import EmberCluster
 

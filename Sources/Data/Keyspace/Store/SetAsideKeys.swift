@@ -1,6 +1,7 @@
-// Keys on their way into a file that an operator may send to a live primary, days later (DESIGN
-// D15). Clients have written there since. So the file has whole values, and its commands create a
-// key only where there is none. They never change or remove one.
+// Keys on their way into a file that an operator may send to a live primary, days later (see
+// "What is on disk" in KeyStorage/DESIGN.md). Clients have written there since. So the file has
+// whole values, and its commands create a key only where there is none. They never change or remove
+// one.
 
 package import EmberCluster
 import RDBFormat

@@ -1,4 +1,5 @@
-// The slots that a partition serves, and the treatment of keys in other slots (DESIGN D3).
+// The slots that a partition serves, and the treatment of keys in other slots (see
+// "Shards, epochs, slots" in EmberCluster/DESIGN.md).
 //
 //     served    the node owns the slot, and the keys are of its generation
 //     kept      the slot has no owner, or the node is catching up; the keys may be served again
@@ -24,8 +25,8 @@ struct SlotKeeping {
 
     /// One for each slot of the partition.
     var records: [Record]
-    /// For each slot, how its keys came there (DESIGN D29). A node that changes its cluster has
-    /// keys of both keyspaces for a while.
+    /// For each slot, how its keys came there (see "Databases" in Keyspace/DESIGN.md). A node that
+    /// changes its cluster has keys of both keyspaces for a while.
     var keyspaces: [KeyspaceKind]
     /// One bit for each slot of the partition.
     private(set) var served: [UInt64]

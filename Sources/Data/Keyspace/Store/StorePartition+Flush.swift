@@ -1,5 +1,6 @@
-// `FLUSHDB` in the keyspace `databases` (DESIGN D29). It does to one slot what `FLUSHALL` does to
-// all. The slot keeps its generation, and its table is dropped in constant time.
+// `FLUSHDB` in the keyspace `databases` (see "Databases" in Keyspace/DESIGN.md). It does to one
+// slot what `FLUSHALL` does to all. The slot keeps its generation, and its table is dropped in
+// constant time.
 
 import EmberCluster
 import RESPCodec

@@ -1,5 +1,6 @@
-// The steps of a restore in the live store (DESIGN D28). It writes keys by the commands that a
-// client would send, so replicas, files, migrations, watches and waiters see nothing special.
+// The steps of a restore in the live store (see "The archive" in KeyArchive/DESIGN.md). It writes
+// keys by the commands that a client would send, so replicas, files, migrations, watches and
+// waiters see nothing special.
 
 package import EmberCluster
 package import RDBFormat

@@ -1,5 +1,5 @@
-// How values of any size enter and leave the scratch store of a replay (DESIGN D28). That store has
-// no clients, and no key expires in it.
+// How values of any size enter and leave the scratch store of a replay (see "The archive" in
+// KeyArchive/DESIGN.md). That store has no clients, and no key expires in it.
 
 package import EmberCluster
 package import RDBFormat

@@ -1,6 +1,6 @@
-// The format of a value in `DUMP` and `RESTORE`, which is also used between nodes (DESIGN D12). It
-// is the encoding of Redis' RDB files, then two bytes of RDB version and eight of CRC-64, both
-// little-endian. The checksum covers everything before it.
+// The format of a value in `DUMP` and `RESTORE`, which is also used between nodes (see "Effects" in
+// Keyspace/DESIGN.md). It is the encoding of Redis' RDB files, then two bytes of RDB version and
+// eight of CRC-64, both little-endian. The checksum covers everything before it.
 
 import EmberCluster
 

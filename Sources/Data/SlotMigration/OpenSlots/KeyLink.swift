@@ -16,8 +16,8 @@
 //   111 discarded  nothing
 //   112 fetched    answered keys (4), is empty (1), keys with expiry and payload
 //
-// While streams have marks of time (DESIGN D28), `discard` and `stored` end with the time of a mark
-// behind their keys (8).
+// While streams have marks of time (see "The archive" in KeyArchive/DESIGN.md), `discard` and
+// `stored` end with the time of a mark behind their keys (8).
 
 import EmberCluster
 import Keyspace

@@ -1,5 +1,6 @@
-// Moves single keys between the primaries of an open slot (DESIGN D7). ``KeySender`` has the steps
-// and the reason why they are safe. This file has the links, and follows the log.
+// Moves single keys between the primaries of an open slot (see "Migration" in
+// SlotMigration/DESIGN.md). ``KeySender`` has the steps and the reason why they are safe. This file
+// has the links, and follows the log.
 //
 // No I/O in here. Whoever owns a mover opens and closes connections as it asks, hands in what
 // comes, and sends what `write` gives.

@@ -1,5 +1,5 @@
-// The source's end of one open slot (DESIGN D7). It makes one step at a time. "Secure" means that
-// the disk and all replicas in sync have the stream up to an offset.
+// The source's end of one open slot (see "Migration" in SlotMigration/DESIGN.md). It makes one step
+// at a time. "Secure" means that the disk and all replicas in sync have the stream up to an offset.
 //
 //   MIGRATE  pin the keys ▶ store: the target secures them ▶ remove them ▶ secure ▶ unpin
 //   STABLE   fetch keys ▶ pin and restore them ▶ secure ▶ discard at the target ▶ unpin

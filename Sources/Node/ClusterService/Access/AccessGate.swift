@@ -5,7 +5,7 @@ import SecretHashing
 import Synchronization
 
 /// Publishes the ``AccessTable`` of this node, which follows from the log and from the node's
-/// bootstrap token (DESIGN D16). Any thread may use it.
+/// bootstrap token (see "Access" in ClusterService/DESIGN.md). Any thread may use it.
 package final class AccessGate: Sendable {
     /// The users and tokens of the log.
     private struct Decisions: Equatable {

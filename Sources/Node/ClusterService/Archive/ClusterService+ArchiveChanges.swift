@@ -1,5 +1,5 @@
 // The changes of the archive that are no jobs: restore points, schedules, the removal of a backup
-// and the reset (DESIGN D28).
+// and the reset (see "The archive" in KeyArchive/DESIGN.md).
 
 import ClusterEngine
 package import EmberCluster

@@ -1,4 +1,5 @@
-// The start of backups, verifications and restores, with their plans (DESIGN D28).
+// The start of backups, verifications and restores, with their plans (see "The archive" in
+// KeyArchive/DESIGN.md).
 
 import ClusterEngine
 package import EmberCluster

@@ -1,6 +1,7 @@
-// The leader's work on the location, beside the loop that writes the manifests (DESIGN D33): it
-// deletes garbage, merges segments, and checks that the listed objects can be read. Each has a task
-// of its own, because each can take minutes.
+// The leader's work on the location, beside the loop that writes the manifests (see
+// "The archive checks itself" in KeyArchive/DESIGN.md): it deletes garbage, merges segments, and
+// checks that the listed objects can be read. Each has a task of its own, because each can take
+// minutes.
 
 import ArchiveReplay
 import ClusterEngine

@@ -1,5 +1,6 @@
-// A primary's work on the jobs of the archive (DESIGN D28). It does that for its own slots, and
-// reports them to the log. So the work follows a slot through moves and failovers.
+// A primary's work on the jobs of the archive (see "The archive" in KeyArchive/DESIGN.md). It does
+// that for its own slots, and reports them to the log. So the work follows a slot through moves and
+// failovers.
 
 import ArchiveReplay
 import BackupExport

@@ -1,4 +1,4 @@
-// A primary's loop over its `StreamArchiver` (DESIGN D28).
+// A primary's loop over its `StreamArchiver` (see "The archive" in KeyArchive/DESIGN.md).
 
 import ArchiveReplay
 import ClusterEngine

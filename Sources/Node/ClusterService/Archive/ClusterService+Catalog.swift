@@ -1,4 +1,5 @@
-// Reads of the archive for clients (DESIGN D28). Any node with a location answers them.
+// Reads of the archive for clients (see "The archive" in KeyArchive/DESIGN.md). Any node with a
+// location answers them.
 
 import ArchiveReplay
 import ClusterEngine

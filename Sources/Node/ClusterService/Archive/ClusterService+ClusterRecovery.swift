@@ -1,6 +1,6 @@
-// The recovery of a lost cluster is a restore with other defaults (DESIGN D33). It finds the lost
-// cluster in the archive, takes its newest data with its users, functions and settings, and keeps
-// the slots closed meanwhile.
+// The recovery of a lost cluster is a restore with other defaults (see "The archive checks itself"
+// in KeyArchive/DESIGN.md). It finds the lost cluster in the archive, takes its newest data with
+// its users, functions and settings, and keeps the slots closed meanwhile.
 
 import ClusterEngine
 package import EmberCluster

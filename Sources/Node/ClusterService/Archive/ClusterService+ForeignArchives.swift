@@ -1,5 +1,6 @@
-// The archive of another cluster (DESIGN D33). A cluster that is lost has no scrubber any more, so
-// its manifest may list objects that are gone. The node that plans a restore checks them itself.
+// The archive of another cluster (see "The archive checks itself" in KeyArchive/DESIGN.md). A
+// cluster that is lost has no scrubber any more, so its manifest may list objects that are gone.
+// The node that plans a restore checks them itself.
 
 import ArchiveReplay
 import ClusterEngine

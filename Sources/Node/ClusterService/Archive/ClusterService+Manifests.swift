@@ -1,5 +1,6 @@
-// The leader's loop over the archive (DESIGN D28). It writes one numbered chain of manifests,
-// starts the backups that are due, and takes the jobs of the archive through their phases.
+// The leader's loop over the archive (see "The archive" in KeyArchive/DESIGN.md). It writes one
+// numbered chain of manifests, starts the backups that are due, and takes the jobs of the archive
+// through their phases.
 //
 // 1) A leader commits a random number, and is the *writer* until another one does that.
 // 2) It compares the location's last manifest with the log. Only a former writer can have added one

@@ -1,5 +1,6 @@
 // The plan of a restore from the archive: what it would change, what stands in its way, and why it
-// may not bring the keys that its client expects (DESIGN D33).
+// may not bring the keys that its client expects (see "The archive checks itself" in
+// KeyArchive/DESIGN.md).
 
 import ClusterEngine
 import EmberCluster

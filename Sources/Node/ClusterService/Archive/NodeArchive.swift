@@ -1,4 +1,5 @@
-// A node's part in the archive (DESIGN D28) needs a location, and its shard's stream.
+// A node's part in the archive (see "The archive" in KeyArchive/DESIGN.md) needs a location, and
+// its shard's stream.
 
 package import ArchiveReplay
 package import EmberCluster

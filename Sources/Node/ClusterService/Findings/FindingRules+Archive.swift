@@ -1,5 +1,5 @@
-// The rules about backups and the archive (DESIGN D28). A cluster without a location has none of
-// these findings.
+// The rules about backups and the archive (see "The archive" in KeyArchive/DESIGN.md). A cluster
+// without a location has none of these findings.
 
 package import ClusterEngine
 package import EmberCluster

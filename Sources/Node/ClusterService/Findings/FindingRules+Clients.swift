@@ -1,5 +1,6 @@
-// The rules for what Redis clients experience (DESIGN D38). The log says which members are
-// affected, so the findings agree with the cluster's health even if a member sends no details.
+// The rules for what Redis clients experience (see "Health is what clients experience" in
+// RESPAdapter/DESIGN.md). The log says which members are affected, so the findings agree with the
+// cluster's health even if a member sends no details.
 
 import ClusterEngine
 import EmberCluster

@@ -1,5 +1,5 @@
-// The rules about members that are alive but impaired, or have a wrong clock. The leader has
-// judged them (DESIGN D34); these rules only name the remedies.
+// The rules about members that are alive but impaired, or have a wrong clock. The leader has judged
+// them (see "Impaired members" in ClusterEngine/DESIGN.md); these rules only name the remedies.
 
 import ClusterEngine
 import EmberCluster

@@ -1,4 +1,5 @@
-// The rule about members that reach each other only through a third one (DESIGN D35).
+// The rule about members that reach each other only through a third one (see "A second route" in
+// ClusterEngine/DESIGN.md).
 
 import ClusterEngine
 import EmberCluster

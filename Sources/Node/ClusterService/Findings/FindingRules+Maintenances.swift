@@ -1,5 +1,5 @@
-// The rules about nodes under maintenance (DESIGN D27). While it is granted, their absence is
-// intended. When it has expired, that is a failure.
+// The rules about nodes under maintenance (see "Maintenances" in ClusterEngine/DESIGN.md). While it
+// is granted, their absence is intended. When it has expired, that is a failure.
 
 package import ClusterEngine
 package import EmberCluster

@@ -1,5 +1,6 @@
-// The rules for a cluster with a spec (DESIGN D26). A difference that the autopilot is removing is
-// no finding. One that needs an operator is: a blocker, or steps that are only advised.
+// The rules for a cluster with a spec (see "Planner and impact" in ClusterEngine/DESIGN.md). A
+// difference that the autopilot is removing is no finding. One that needs an operator is: a
+// blocker, or steps that are only advised.
 //
 // Each node plans on its own view. What follows from memory and load is known only to the leader,
 // which reports it as failures.

@@ -1,5 +1,6 @@
-// The rules for nodes whose timing does not fit their cluster (DESIGN D5). Each node judges its own
-// settings, and reports a conflict as a failure with the name of the finding.
+// The rules for nodes whose timing does not fit their cluster (see "Leases" in
+// ClusterEngine/DESIGN.md). Each node judges its own settings, and reports a conflict as a failure
+// with the name of the finding.
 
 import ClusterEngine
 import EmberCluster

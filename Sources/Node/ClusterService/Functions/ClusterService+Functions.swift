@@ -1,5 +1,6 @@
-// Changes of function libraries (DESIGN D21). Each returns when all members have applied it, or
-// names the others. So a client can call a function at any node as soon as it has loaded it.
+// Changes of function libraries (see "Scripts" in DataPath/DESIGN.md). Each returns when all
+// members have applied it, or names the others. So a client can call a function at any node as soon
+// as it has loaded it.
 
 import ClusterEngine
 package import EmberCluster

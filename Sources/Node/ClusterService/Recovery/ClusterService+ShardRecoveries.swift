@@ -1,4 +1,5 @@
-// The leader's loop over the recoveries of lost shards (DESIGN D39). Each step follows from the log
+// The leader's loop over the recoveries of lost shards (see
+// "An operation can close slots to clients" in DataPath/DESIGN.md). Each step follows from the log
 // and the archive alone, so the next leader simply continues.
 
 import ArchiveReplay

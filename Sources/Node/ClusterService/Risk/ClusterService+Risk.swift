@@ -1,5 +1,6 @@
 // A plan names the risk of its change. One that stops writes or loses keys blocks the dry run and
-// the real request alike, unless the client overrides it by name (DESIGN D26).
+// the real request alike, unless the client overrides it by name (see "Planner and impact" in
+// ClusterEngine/DESIGN.md).
 
 import ClusterEngine
 import EmberCluster

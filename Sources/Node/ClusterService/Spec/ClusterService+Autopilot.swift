@@ -1,5 +1,6 @@
-// The leader's loop over the planner (DESIGN D26). It runs as a task, so a large plan delays no
-// heartbeat. It keeps nothing that the next leader needs, and takes one step of each plan.
+// The leader's loop over the planner (see "Planner and impact" in ClusterEngine/DESIGN.md). It runs
+// as a task, so a large plan delays no heartbeat. It keeps nothing that the next leader needs, and
+// takes one step of each plan.
 
 package import ClusterEngine
 @_spi(Mutants) package import EmberCluster

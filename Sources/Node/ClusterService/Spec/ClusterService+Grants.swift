@@ -1,5 +1,6 @@
-// The leader's loop over the open maintenances (DESIGN D27): it ends those that are over, hands
-// over for those that wait, and grants them. `MaintenancePlan` has the rules.
+// The leader's loop over the open maintenances (see "Maintenances" in ClusterEngine/DESIGN.md): it
+// ends those that are over, hands over for those that wait, and grants them. `MaintenancePlan` has
+// the rules.
 
 import ClusterEngine
 @_spi(Mutants) import EmberCluster

@@ -1,5 +1,6 @@
-// The leader watches the load for the planner (DESIGN D26). That is a task of its own, because a
-// primary that does not answer must not delay a repair.
+// The leader watches the load for the planner (see "Planner and impact" in
+// ClusterEngine/DESIGN.md). That is a task of its own, because a primary that does not answer must
+// not delay a repair.
 
 import ClusterEngine
 import EmberCluster

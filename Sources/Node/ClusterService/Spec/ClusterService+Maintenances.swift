@@ -1,4 +1,5 @@
-// The use cases of maintenances (DESIGN D27): ask for one, renew it, and end it.
+// The use cases of maintenances (see "Maintenances" in ClusterEngine/DESIGN.md): ask for one, renew
+// it, and end it.
 
 import ClusterEngine
 package import EmberCluster

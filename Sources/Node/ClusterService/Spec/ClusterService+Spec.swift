@@ -1,4 +1,5 @@
-// What clients do with the spec (DESIGN D26): replace it, read its plan, and apply that plan.
+// What clients do with the spec (see "Planner and impact" in ClusterEngine/DESIGN.md): replace it,
+// read its plan, and apply that plan.
 
 import ClusterEngine
 package import EmberCluster

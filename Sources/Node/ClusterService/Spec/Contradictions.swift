@@ -1,6 +1,6 @@
-// A request does not fight the spec (DESIGN D26). The autopilot would undo a change that moves a
-// count away from the spec, so a client is refused and learns which field to change. Its own steps
-// never come here.
+// A request does not fight the spec (see "Planner and impact" in ClusterEngine/DESIGN.md). The
+// autopilot would undo a change that moves a count away from the spec, so a client is refused and
+// learns which field to change. Its own steps never come here.
 
 import ClusterEngine
 import EmberCluster

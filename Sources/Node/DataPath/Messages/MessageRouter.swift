@@ -1,6 +1,7 @@
-// Pub/Sub between the nodes of a cluster (DESIGN D22). A node with subscribers opens a link to each
-// other node, and announces its topics there. The other node forwards the messages that match them
-// on the same link. The topics end with the link, and a new link announces all of them again.
+// Pub/Sub between the nodes of a cluster (see "Messages" in DataPath/DESIGN.md). A node with
+// subscribers opens a link to each other node, and announces its topics there. The other node
+// forwards the messages that match them on the same link. The topics end with the link, and a new
+// link announces all of them again.
 //
 // A message takes one link, and is never forwarded further or sent again. So it arrives at most
 // once, and in the order of its publisher.

@@ -1,11 +1,13 @@
-// The slot of a script (DESIGN D21). It is that of the declared keys, or else of the first key that
-// the script touches. There the script meets lease, pause and redirect, as any command does.
+// The slot of a script (see "Scripts" in DataPath/DESIGN.md). It is that of the declared keys, or
+// else of the first key that the script touches. There the script meets lease, pause and redirect,
+// as any command does.
 //
 // If the node cannot go on with a script, it undoes the script and answers for the whole request.
 // So a client may follow `MOVED`, `ASK` and `TRYAGAIN` without doing anything twice.
 //
-// In the keyspace `databases` the slot is the selected database (DESIGN D29). Partitions are locked
-// in their order, so a script that needs a second one is undone, and runs again with all of them.
+// In the keyspace `databases` the slot is the selected database (see "Databases" in
+// Keyspace/DESIGN.md). Partitions are locked in their order, so a script that needs a second one is
+// undone, and runs again with all of them.
 
 import ClusterEngine
 @_spi(Mutants) import EmberCluster

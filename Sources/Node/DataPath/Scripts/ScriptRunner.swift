@@ -1,5 +1,5 @@
 // `EVAL`, `EVALSHA`, `FCALL` and their `_RO` forms, with the replies and the order of checks of
-// Redis 7.0 (DESIGN D21). `ScriptRun` executes the commands of one script.
+// Redis 7.0 (see "Scripts" in DataPath/DESIGN.md). `ScriptRun` executes the commands of one script.
 
 import ClusterEngine
 package import EmberCluster

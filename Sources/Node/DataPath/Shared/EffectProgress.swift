@@ -3,8 +3,9 @@ import Synchronization
 
 /// How far the effects of this node's writes have got: which are written, and which are safe.
 ///
-/// A reply that depends on an effect leaves when that effect is safe (DESIGN D6): replicas have it,
-/// if the cluster's durability asks for that, and the disk, if the node's persistence does.
+/// A reply that depends on an effect leaves when that effect is safe (see "Replicas and failover"
+/// in ShardReplication/DESIGN.md): replicas have it, if the cluster's durability asks for that, and
+/// the disk, if the node's persistence does.
 ///
 /// Writers: the store, and whoever replicates. Readers: the I/O threads.
 package final class EffectProgress: Sendable {
@@ -96,8 +97,9 @@ package final class EffectProgress: Sendable {
 
     // MARK: Sending
 
-    /// Returns when the kernel has the effects up to `offset`, for each replica that keeps up
-    /// (DESIGN D30). The caller must not hold a partition.
+    /// Returns when the kernel has the effects up to `offset`, for each replica that keeps up (see
+    /// "Effects leave before replies" in ShardReplication/DESIGN.md). The caller must not hold a
+    /// partition.
     @inline(__always)
     package func send(through offset: UInt64) {
         if offset > sent.load(ordering: .acquiring) { sendUnsent() }

@@ -1,6 +1,7 @@
 import Synchronization
 
-/// All that the I/O threads of a node share about scripts (DESIGN D21). Any thread may use it.
+/// All that the I/O threads of a node share about scripts (see "Scripts" in DataPath/DESIGN.md).
+/// Any thread may use it.
 package final class ScriptRegistry: Sendable {
     package let cache = ScriptCache()
     package let slow = SlowScripts()

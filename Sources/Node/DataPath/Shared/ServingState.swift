@@ -200,7 +200,7 @@ package final class ServingState: Sendable {
     }
 
     /// `cluster-allow-reads-when-down` of this node: if true, a primary answers reads also without
-    /// a lease, and the data may be old (DESIGN D5). Off by default.
+    /// a lease, and the data may be old (see "Leases" in ClusterEngine/DESIGN.md). Off by default.
     package var allowsReadsWhenDown: Bool {
         get { readsWhenDown.load(ordering: .relaxed) }
         set { readsWhenDown.store(newValue, ordering: .relaxed) }

@@ -2,8 +2,8 @@ import DataPath
 @_spi(Mutants) import EmberCluster
 import Keyspace
 
-/// One primary's work on one key job (DESIGN D25). It walks the shard's slots, and reports those
-/// that it has finished.
+/// One primary's work on one key job (see "Key jobs" in NodeDriver/DESIGN.md). It walks the shard's
+/// slots, and reports those that it has finished.
 ///
 ///     walking ──▶ unsafe ──▶ proposed ──▶ ended      the life of a report
 ///

@@ -5,8 +5,8 @@ import KeyArchive
 import Keyspace
 import RDBFormat
 
-/// One primary's work on the calls of ``PrimaryStream/write(_:by:in:)`` (DESIGN D28). It
-/// takes them in their order, and their keys as far as the gate allows.
+/// One primary's work on the calls of ``PrimaryStream/write(_:by:in:)`` (see "The archive" in
+/// KeyArchive/DESIGN.md). It takes them in their order, and their keys as far as the gate allows.
 ///
 /// It writes only to slots that this node serves alone. It waits for a paused slot, and passes over
 /// the keys of any other.

@@ -1,4 +1,5 @@
-// A small process that watches this one and sends its last message when it dies (DESIGN D5).
+// A small process that watches this one and sends its last message when it dies (see "Leases" in
+// ClusterEngine/DESIGN.md).
 //
 // It is forked and not started as a program of its own, so that it shares all memory with this
 // process and needs almost none itself. That is why it is written in C: the child of a fork may not

@@ -1,5 +1,5 @@
 // Every change passes through here, by its row. It gets `dry_run`, `If-Match`, `Idempotency-Key`
-// and the audit (DESIGN D9).
+// and the audit (see "The HTTP contract" in HTTPAdapter/DESIGN.md).
 
 import APIDocuments
 import ClusterEngine

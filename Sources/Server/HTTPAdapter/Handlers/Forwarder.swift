@@ -1,5 +1,5 @@
-// Any node answers everything (DESIGN D8). If only another node has the answer, the request goes
-// there over the bus, and the client gets that node's reply.
+// Any node answers everything (see "Any node answers" in ClusterService/DESIGN.md). If only another
+// node has the answer, the request goes there over the bus, and the client gets that node's reply.
 
 import APIDocuments
 import ClusterEngine

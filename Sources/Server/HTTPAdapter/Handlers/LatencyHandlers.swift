@@ -1,4 +1,5 @@
-// `/v1/latency`: how long requests wait at each node, and why (DESIGN D38).
+// `/v1/latency`: how long requests wait at each node, and why (see
+// "Health is what clients experience" in RESPAdapter/DESIGN.md).
 
 import APIDocuments
 import ClusterEngine

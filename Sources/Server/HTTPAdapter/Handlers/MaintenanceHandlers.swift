@@ -1,5 +1,6 @@
-// `/v1/maintenance_windows`: the permission to stop nodes (DESIGN D27). A maintenance is an
-// operation, and has a document of its own, because clients wait for its grant and not for its end.
+// `/v1/maintenance_windows`: the permission to stop nodes (see "Maintenances" in
+// ClusterEngine/DESIGN.md). A maintenance is an operation, and has a document of its own, because
+// clients wait for its grant and not for its end.
 
 import APIDocuments
 import ClusterEngine

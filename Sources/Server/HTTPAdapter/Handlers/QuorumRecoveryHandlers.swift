@@ -1,4 +1,5 @@
-// `/v1/quorum_recoveries`: go on without the voters that are lost (DESIGN D40).
+// `/v1/quorum_recoveries`: go on without the voters that are lost (see
+// "Recovering a lost quorum is a request" in ClusterEngine/DESIGN.md).
 
 import APIDocuments
 import ClusterService

@@ -1,5 +1,5 @@
-// Who may call which operation (DESIGN D16). The check runs when the header of a request is there:
-// before its body is read, and before a prepared reply is sent.
+// Who may call which operation (see "Access" in ClusterService/DESIGN.md). The check runs when the
+// header of a request is there: before its body is read, and before a prepared reply is sent.
 
 import ClusterEngine
 import ClusterService

@@ -22,7 +22,8 @@ struct RouteRow: Sendable {
         static let direct = Traits(rawValue: 1 << 4)
     }
 
-    /// The node that has the answer. Any other one forwards the request to it (DESIGN D8).
+    /// The node that has the answer. Any other one forwards the request to it (see
+    /// "Any node answers" in ClusterService/DESIGN.md).
     enum Node: Sendable {
         /// The one that the client has called.
         case local

@@ -10,7 +10,8 @@ import Synchronization
 import WireCodec
 
 /// The message thread: the links of a ``MessageRelay``, made of sockets and an event loop of their
-/// own. So a flood of messages delays neither heartbeats nor replication (DESIGN D22).
+/// own. So a flood of messages delays neither heartbeats nor replication (see "Messages" in
+/// DataPath/DESIGN.md).
 ///
 /// Owner: the event loop (hence unchecked). Only the first group of methods runs on other threads.
 final class MessageLoop: @unchecked Sendable {

@@ -4,8 +4,8 @@ import GossipProtocol
 import HostSystem
 import RESPCodec
 
-/// The subcommands of `CLUSTER` that only read. They answer at once, from this node's view (DESIGN
-/// D8).
+/// The subcommands of `CLUSTER` that only read. They answer at once, from this node's view (see
+/// "Any node answers" in ClusterService/DESIGN.md).
 enum ClusterQueries {
 
     static func info(_ request: Request, into reply: inout ReplyWriter) {

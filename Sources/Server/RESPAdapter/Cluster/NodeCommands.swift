@@ -4,7 +4,7 @@ import EmberCluster
 import RESPCodec
 
 /// The subcommands of `CLUSTER` that change the members. Each answers when its change is committed
-/// and applied on this node (DESIGN D8).
+/// and applied on this node (see "Any node answers" in ClusterService/DESIGN.md).
 enum NodeCommands {
     /// `CLUSTER MEET host port [bus-port]`. Other than in Redis, OK means that both are in one
     /// cluster.

@@ -6,7 +6,7 @@ import Keyspace
 import RESPCodec
 
 /// The subcommands of `CLUSTER` that change who owns a slot. Each answers when its change is
-/// committed and applied on this node (DESIGN D8).
+/// committed and applied on this node (see "Any node answers" in ClusterService/DESIGN.md).
 enum SlotCommands {
     static func add(_ request: Request) throws(CommandError) -> PendingReply {
         let slots = try slots(of: request)

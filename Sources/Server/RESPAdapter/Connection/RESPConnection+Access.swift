@@ -1,4 +1,5 @@
-// Who the client of a connection is, and what it may send (DESIGN D16).
+// Who the client of a connection is, and what it may send (see "Access" in
+// ClusterService/DESIGN.md).
 //
 //     unauthenticated → logged in    by AUTH or a certificate, or while `default` is open
 //     logged in → unauthenticated    RESET

@@ -1,5 +1,5 @@
-// Commands that wait for keys (DESIGN D20). The request stays at the start of the backlog
-// meanwhile. The wait ends in one of three ways:
+// Commands that wait for keys (see "Blocked clients" in Keyspace/DESIGN.md). The request stays at
+// the start of the backlog meanwhile. The wait ends in one of three ways:
 //
 // 1) A write has served the waiter, or the time is over. The reply is written, and the request is
 //    skipped.

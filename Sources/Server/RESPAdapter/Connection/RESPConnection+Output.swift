@@ -1,6 +1,7 @@
 // The way of replies: from the I/O thread's memory to the socket. Replies that depend on effects
-// which are not safe yet are held before they reach NIO (DESIGN D6). Later replies of the same
-// connection wait behind them, whatever they depend on, so the order is kept.
+// which are not safe yet are held before they reach NIO (see "Replicas and failover" in
+// ShardReplication/DESIGN.md). Later replies of the same connection wait behind them, whatever they
+// depend on, so the order is kept.
 
 import ClusterService
 import DataPath

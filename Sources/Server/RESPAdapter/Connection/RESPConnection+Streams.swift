@@ -1,5 +1,5 @@
-// A stream lasts only while its user could begin it (DESIGN D16). Otherwise its connection closes,
-// which also makes a client empty its cache.
+// A stream lasts only while its user could begin it (see "Access" in ClusterService/DESIGN.md).
+// Otherwise its connection closes, which also makes a client empty its cache.
 
 import AccessControl
 import ClusterService

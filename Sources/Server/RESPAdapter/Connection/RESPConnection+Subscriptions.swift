@@ -1,4 +1,4 @@
-// The rules of a connection that subscribes or publishes (DESIGN D22).
+// The rules of a connection that subscribes or publishes (see "Messages" in DataPath/DESIGN.md).
 
 import DataPath
 import EmberCluster

@@ -1,6 +1,6 @@
 // One connection of a Redis client: one handler that does everything on its event loop,
-// synchronously (DESIGN D10). What arrives is parsed where it lies, executed, and the replies to
-// one read are flushed together.
+// synchronously (see "Dependencies" in Platform/DESIGN.md). What arrives is parsed where it lies,
+// executed, and the replies to one read are flushed together.
 
 import DataPath
 import EmberCluster
@@ -190,8 +190,9 @@ final class RESPConnection: ChannelInboundHandler {
         if isInputClosed { endWaits(context) }
     }
 
-    /// Closes a dismissed connection after the replies that may still leave (DESIGN D29). Requests
-    /// that wait get no reply: some clients end at an error, but all connect again.
+    /// Closes a dismissed connection after the replies that may still leave (see "Databases" in
+    /// Keyspace/DESIGN.md). Requests that wait get no reply: some clients end at an error, but all
+    /// connect again.
     func closeDismissed() {
         guard let context else { return }
         blocked.task?.cancel()

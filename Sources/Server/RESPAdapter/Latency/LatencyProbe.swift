@@ -1,6 +1,7 @@
-// What would a request see that arrived now (DESIGN D38)? It would wait until its thread has
-// finished the present turn and the next poll. Then it would wait as long as the requests and
-// replies before it do. A timer of the thread measures both, so commands read no clock for it.
+// What would a request see that arrived now (see "Health is what clients experience" in
+// RESPAdapter/DESIGN.md)? It would wait until its thread has finished the present turn and the next
+// poll. Then it would wait as long as the requests and replies before it do. A timer of the thread
+// measures both, so commands read no clock for it.
 
 import EmberCluster
 import HostSystem

@@ -6,7 +6,8 @@ import HostSystem
 import Logging
 import Synchronization
 
-/// Publishes the latency of the last seconds, and logs when the node becomes slow (DESIGN D38).
+/// Publishes the latency of the last seconds, and logs when the node becomes slow (see
+/// "Health is what clients experience" in RESPAdapter/DESIGN.md).
 ///
 /// It runs on no I/O thread and locks no partition, so it also works while those are stuck.
 struct LatencyWatch {

@@ -1,6 +1,7 @@
 import EmberCluster
 
-/// Decides whether a node *stays* slow (DESIGN D38).
+/// Decides whether a node *stays* slow (see "Health is what clients experience" in
+/// RESPAdapter/DESIGN.md).
 ///
 ///     normal → slow    a slow period ends now
 ///     slow → normal    none has ended for the recovery time

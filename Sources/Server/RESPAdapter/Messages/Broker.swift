@@ -20,7 +20,8 @@ struct PublishBudgets {
     var hasSkippedPatterns: Bool { delivering.hasSkippedPatterns }
 }
 
-/// The subscriptions of this node's clients, and the delivery of messages to them (DESIGN D22).
+/// The subscriptions of this node's clients, and the delivery of messages to them (see "Messages"
+/// in DataPath/DESIGN.md).
 ///
 /// Owner: the mutex. A message enters all buffers under it, so the subscribers of one node see all
 /// messages in one order. The locks of the relay and of the buffers are taken after it.

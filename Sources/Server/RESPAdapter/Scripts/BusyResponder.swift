@@ -1,6 +1,6 @@
 // A slow script keeps its I/O thread from the event loop, and soon all other threads wait for its
-// partition. Clients must still get `-BUSY`, and be able to send `SCRIPT KILL` (DESIGN D21). So a
-// thread reads its sockets by itself while it is in one of three places:
+// partition. Clients must still get `-BUSY`, and be able to send `SCRIPT KILL` (see "Scripts" in
+// DataPath/DESIGN.md). So a thread reads its sockets by itself while it is in one of three places:
 //
 // - in Lua's hook, if it runs the script;
 // - in `PartitionLock`, if it waits for a partition;

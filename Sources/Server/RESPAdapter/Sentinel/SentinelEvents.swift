@@ -1,7 +1,8 @@
 import EmberCluster
 
-/// Turns the views of one node into the events that Sentinel publishes (DESIGN D36). Several
-/// clients read the addresses again only after such an event.
+/// Turns the views of one node into the events that Sentinel publishes (see
+/// "Clients of Sentinel are never stranded" in RESPAdapter/DESIGN.md). Several clients read the
+/// addresses again only after such an event.
 struct SentinelEvents {
     struct Event: Equatable {
         let channel: String

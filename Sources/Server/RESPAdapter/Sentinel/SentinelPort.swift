@@ -8,9 +8,9 @@ import NIOCore
 /// One listener for clients of Sentinel. Its connections are those of any other port, with fewer
 /// commands (``SentinelCommands``).
 ///
-/// While the node cannot name the primary, the port closes all connections without a reply (DESIGN
-/// D36). Some clients give up at a null, and others at an error, but after a failed connection they
-/// ask the next address.
+/// While the node cannot name the primary, the port closes all connections without a reply (see
+/// "Clients of Sentinel are never stranded" in RESPAdapter/DESIGN.md). Some clients give up at a
+/// null, and others at an error, but after a failed connection they ask the next address.
 final class SentinelPort: Sendable {
     /// How often connections are closed while the port refuses clients.
     private static let refusalInterval = Duration.milliseconds(100)

@@ -1,5 +1,6 @@
-// A node answers clients of Redis Sentinel here (DESIGN D29). It decides nothing: every answer
-// follows from one `ClusterView`. The names of fields and flags are those that clients read.
+// A node answers clients of Redis Sentinel here (see "Databases" in Keyspace/DESIGN.md). It decides
+// nothing: every answer follows from one `ClusterView`. The names of fields and flags are those
+// that clients read.
 
 import ClusterEngine
 import EmberCluster

@@ -143,7 +143,8 @@ package final class RESPServer: Sendable {
     /// Commands that have entered `SLOWLOG` since the start.
     package var slowCommands: Int { context.commandLog.total(of: .slow) }
 
-    /// The latencies that clients have had since the start (DESIGN D38).
+    /// The latencies that clients have had since the start (see "Health is what clients experience"
+    /// in RESPAdapter/DESIGN.md).
     package var latencySamples: LatencySamples {
         context.statistics.latencySamples(at: NodeClock.now()).finished
     }

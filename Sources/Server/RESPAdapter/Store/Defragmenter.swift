@@ -5,7 +5,8 @@ import HostSystem
 import Keyspace
 import Synchronization
 
-/// The thread that keeps resident memory close to the memory in use (DESIGN D19).
+/// The thread that keeps resident memory close to the memory in use (see "Copies under load" in
+/// Keyspace/DESIGN.md).
 ///
 /// It moves keys out of slabs that are mostly free, and returns free pages to the kernel. It has a
 /// thread of its own, because it needs the allocator's thread cache off, and may wait for a script.

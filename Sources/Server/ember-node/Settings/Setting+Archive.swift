@@ -1,5 +1,5 @@
-// The settings of the archive (DESIGN D28). Credentials are no settings: they come from the
-// variables and files of AWS.
+// The settings of the archive (see "The archive" in KeyArchive/DESIGN.md). Credentials are no
+// settings: they come from the variables and files of AWS.
 
 import ArchiveReplay
 import ClusterService

@@ -1,4 +1,4 @@
-// The plans of runs in which the nodes have a location (DESIGN D28).
+// The plans of runs in which the nodes have a location (see "The archive" in KeyArchive/DESIGN.md).
 
 import ArchiveReplay
 import ClusterService

@@ -1,4 +1,5 @@
-// The archive's part of processes, and the phases of a run that are about it (DESIGN D28).
+// The archive's part of processes, and the phases of a run that are about it (see "The archive" in
+// KeyArchive/DESIGN.md).
 
 import ClusterEngine
 import ClusterService

@@ -1,4 +1,5 @@
-// Faults of single objects in the location (DESIGN D33).
+// Faults of single objects in the location (see "The archive checks itself" in
+// KeyArchive/DESIGN.md).
 
 import EmberCluster
 import KeyArchive

@@ -1,4 +1,5 @@
-// The plans of runs in which the cluster has a spec, and its nodes run the planner (DESIGN D26).
+// The plans of runs in which the cluster has a spec, and its nodes run the planner (see
+// "Planner and impact" in ClusterEngine/DESIGN.md).
 
 import EmberCluster
 

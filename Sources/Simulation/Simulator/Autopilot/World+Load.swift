@@ -1,4 +1,5 @@
-// The runs in which the planner balances a load (DESIGN D26).
+// The runs in which the planner balances a load (see "Planner and impact" in
+// ClusterEngine/DESIGN.md).
 
 import ClusterEngine
 import ClusterService

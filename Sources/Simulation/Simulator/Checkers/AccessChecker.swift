@@ -4,7 +4,7 @@ import DurableLog
 import EmberCluster
 import RaftConsensus
 
-/// The rules of users, tokens and the audit (DESIGN D16).
+/// The rules of users, tokens and the audit (see "Access" in ClusterService/DESIGN.md).
 ///
 /// - U1: when a revocation has returned, no node accepts the secret, except for those that the
 ///   reply names. That lasts through restarts, and holds for nodes that join later.

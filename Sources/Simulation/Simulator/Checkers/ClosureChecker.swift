@@ -1,7 +1,8 @@
 import ClusterEngine
 import EmberCluster
 
-/// Watches the slots that a restore closes to clients (DESIGN D39).
+/// Watches the slots that a restore closes to clients (see
+/// "An operation can close slots to clients" in DataPath/DESIGN.md).
 ///
 /// B13: from the entry that confirms a closure until the slots open, no primary executes a command
 /// of a client in them. No slot stays closed when the restore has succeeded.

@@ -2,9 +2,9 @@ import ClusterEngine
 import EmberCluster
 import RaftConsensus
 
-/// The rules of ``LastingFaultChecker`` for a cluster whose links are cut (DESIGN D35). They hold
-/// while the leader reaches a majority of the voters. A node is *within reach* if it reaches the
-/// leader directly or through one other node.
+/// The rules of ``LastingFaultChecker`` for a cluster whose links are cut (see "A second route" in
+/// ClusterEngine/DESIGN.md). They hold while the leader reaches a majority of the voters. A node is
+/// *within reach* if it reaches the leader directly or through one other node.
 ///
 /// - H10: a shard serves if its members are within reach, and reach each other.
 /// - H11: a dead primary is replaced if its replicas are in sync and within reach.

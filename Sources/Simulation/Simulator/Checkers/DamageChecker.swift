@@ -2,8 +2,9 @@ import ClusterEngine
 import EmberCluster
 import KeyArchive
 
-/// Compares what the archive says about itself with the faults of the run (DESIGN D33). The
-/// quotations are from "Damaged objects" in `reference/backups.md`.
+/// Compares what the archive says about itself with the faults of the run (see
+/// "The archive checks itself" in KeyArchive/DESIGN.md). The quotations are from "Damaged objects"
+/// in `reference/backups.md`.
 ///
 /// - B11: no manifest calls anything damaged that never was. After the faults, the scrubber finds
 ///   all damage, which leads to a finding and a new backup. Objects that are back count again.

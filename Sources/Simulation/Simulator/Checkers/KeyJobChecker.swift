@@ -3,7 +3,7 @@ import ClusterService
 import EmberCluster
 import ShardReplication
 
-/// Watches the jobs on ``JobKeys`` (DESIGN D25).
+/// Watches the jobs on ``JobKeys`` (see "Key jobs" in NodeDriver/DESIGN.md).
 ///
 /// J1: when a job has succeeded, no primary has a key that it should have deleted or expired.
 /// J2: a count has each key once. Failovers may lose keys, so it has at least those that are left.

@@ -5,7 +5,8 @@ import GossipProtocol
 import RaftConsensus
 import WireCodec
 
-/// Compares a cluster with the faults that last in it (DESIGN D32, D34).
+/// Compares a cluster with the faults that last in it (see "Health needs evidence" in
+/// ClusterEngine/DESIGN.md and "Impaired members" in ClusterEngine/DESIGN.md).
 ///
 /// - H1: a shard that could take writes takes them.
 /// - H2: the verdict is true, and the impaired members are the sick ones.
@@ -16,7 +17,8 @@ import WireCodec
 /// - H7: the autopilot takes no step when all nodes are equally slow.
 /// - H8: a former primary that still runs sends its clients elsewhere.
 /// - H9: a node names the present primary to clients of Sentinel, or knows that it is isolated. A
-///   healthy node that reaches the leader is not isolated (DESIGN D36).
+///   healthy node that reaches the leader is not isolated (see
+///   "Clients of Sentinel are never stranded" in RESPAdapter/DESIGN.md).
 /// - H10 to H12: see ``CutLinkRules``.
 /// - H13: no request is relayed around a link that has never been cut.
 /// - H14: the autopilot hands no shard to a node that is listed as cut off from the leader, or from

@@ -4,7 +4,8 @@ import EmberCluster
 import RaftConsensus
 import ShardReplication
 
-/// Judges maintenances by the log and by the processes that run (DESIGN D27), without their rules.
+/// Judges maintenances by the log and by the processes that run (see "Maintenances" in
+/// ClusterEngine/DESIGN.md), without their rules.
 ///
 /// These hold among all faults:
 /// - N1: two granted maintenances share no node.

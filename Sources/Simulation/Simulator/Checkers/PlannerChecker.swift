@@ -4,7 +4,8 @@ import DurableLog
 import EmberCluster
 import RaftConsensus
 
-/// Judges each step of the planner that the log accepts (DESIGN D26), without calling the planner.
+/// Judges each step of the planner that the log accepts (see "Planner and impact" in
+/// ClusterEngine/DESIGN.md), without calling the planner.
 ///
 /// A leader plans on one view, and then asks the nodes for their memory. So a step is right if one
 /// of the views since the last change of the topology allows it. A node that is down counts as

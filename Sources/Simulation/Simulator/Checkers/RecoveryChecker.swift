@@ -6,8 +6,9 @@ import RaftConsensus
 import ShardReplication
 import WireCodec
 
-/// The recovery of a lost quorum (DESIGN D40). ``LeaseChecker`` follows the primaries of all logs,
-/// and ``KeptWriteChecker`` and ``KeyFileChecker`` follow their writes.
+/// The recovery of a lost quorum (see "Recovering a lost quorum is a request" in
+/// ClusterEngine/DESIGN.md). ``LeaseChecker`` follows the primaries of all logs, and
+/// ``KeptWriteChecker`` and ``KeyFileChecker`` follow their writes.
 ///
 /// - Q1: the survivors never have two logs with a leader.
 /// - Q2: the new log has every entry that a survivor has applied before its promise.

@@ -2,7 +2,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 
-/// Watches the scans of ``ScanClient``s (DESIGN D24).
+/// Watches the scans of ``ScanClient``s (see "Scans" in Keyspace/DESIGN.md).
 ///
 /// K1: a scan lists each key that exists throughout. A failover may lose a key for good, so these
 /// are the keys that still exist at the end of the run. K2: a scan never returns to an earlier

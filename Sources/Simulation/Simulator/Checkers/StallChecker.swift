@@ -3,8 +3,9 @@ import ClusterService
 import EmberCluster
 import WireCodec
 
-/// Machines that stall make the cluster slow, not unavailable (DESIGN D37). The rules hold in the
-/// scenario `stalls`. Where stalls go on, the cluster first gets 30 s to adapt to them.
+/// Machines that stall make the cluster slow, not unavailable (see "Timeouts follow the machines"
+/// in ClusterEngine/DESIGN.md). The rules hold in the scenario `stalls`. Where stalls go on, the
+/// cluster first gets 30 s to adapt to them.
 ///
 /// - L5: a primary refuses no write, and each shard acknowledges one at least every 5 s.
 /// - L6: no shard fails over, unless it has lost its primary.

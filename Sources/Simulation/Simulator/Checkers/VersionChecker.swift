@@ -2,9 +2,9 @@ import ClusterEngine
 import EmberCluster
 import WireCodec
 
-/// Versions live together (DESIGN D14). V1: no node is sent what its binary cannot read. V2: no
-/// node finds its cluster above the levels that its binary knows. That the level rises in the end
-/// is a condition of convergence (L2).
+/// Versions live together (see "Versions" in EmberCluster/DESIGN.md). V1: no node is sent what its
+/// binary cannot read. V2: no node finds its cluster above the levels that its binary knows. That
+/// the level rises in the end is a condition of convergence (L2).
 final class VersionChecker: Checker {
     func refused(_ error: WireError, by node: SimNode, in world: World) {
         guard world.attacker == nil else { return }

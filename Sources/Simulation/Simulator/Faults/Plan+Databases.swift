@@ -1,5 +1,5 @@
-// Plans for the keyspace `databases` (DESIGN D29). They have the faults, the clients and the
-// checkers of the other plans, in a cluster of one shard.
+// Plans for the keyspace `databases` (see "Databases" in Keyspace/DESIGN.md). They have the faults,
+// the clients and the checkers of the other plans, in a cluster of one shard.
 
 import ClusterEngine
 import EmberCluster

@@ -1,4 +1,5 @@
-// The plans of runs in which nodes form their cluster by themselves (DESIGN D18).
+// The plans of runs in which nodes form their cluster by themselves (see "Forming by itself" in
+// ClusterEngine/DESIGN.md).
 
 import ClusterEngine
 import EmberCluster

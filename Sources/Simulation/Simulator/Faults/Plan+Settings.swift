@@ -1,5 +1,6 @@
 // The plans of runs in which nodes differ in their settings, and operators change the length of
-// leases (DESIGN D5) or the number of voters (DESIGN D2).
+// leases (see "Leases" in ClusterEngine/DESIGN.md) or the number of voters (see "One Raft group" in
+// ClusterEngine/DESIGN.md).
 
 import ClusterEngine
 import EmberCluster

@@ -1,4 +1,5 @@
-// The plans of runs in which all nodes are well, and links between them are cut (DESIGN D35).
+// The plans of runs in which all nodes are well, and links between them are cut (see
+// "A second route" in ClusterEngine/DESIGN.md).
 
 import ClusterEngine
 import EmberCluster

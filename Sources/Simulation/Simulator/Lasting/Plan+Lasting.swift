@@ -1,5 +1,5 @@
-// The plans of runs whose faults last to the end (DESIGN D34). The cluster is converged when they
-// begin, and no operator helps it.
+// The plans of runs whose faults last to the end (see "Impaired members" in
+// ClusterEngine/DESIGN.md). The cluster is converged when they begin, and no operator helps it.
 
 import ClusterEngine
 import EmberCluster
@@ -8,9 +8,11 @@ import EmberCluster
 enum LastingMode: Sendable {
     /// ``LastingFaultChecker`` compares the cluster with the faults.
     case judged
-    /// The same checker compares it with the links that are cut (DESIGN D35).
+    /// The same checker compares it with the links that are cut (see "A second route" in
+    /// ClusterEngine/DESIGN.md).
     case cutLinks
-    /// ``StallChecker`` expects that nodes which stall only make the cluster slow (DESIGN D37).
+    /// ``StallChecker`` expects that nodes which stall only make the cluster slow (see
+    /// "Timeouts follow the machines" in ClusterEngine/DESIGN.md).
     case stalls
     /// The run is repeated as ``baseline``, and the results are compared.
     case compared

@@ -6,8 +6,9 @@ import EmberCluster
 
 extension Plan {
     /// A primary acknowledges writes while it is cut off from its replica. It then fails, and
-    /// returns after a spare has taken its place (DESIGN D15). With three nodes the autopilot only
-    /// releases it from its shard, and with four it removes it from the cluster.
+    /// returns after a spare has taken its place (see "What is on disk" in KeyStorage/DESIGN.md).
+    /// With three nodes the autopilot only releases it from its shard, and with four it removes it
+    /// from the cluster.
     static func lateReturn(_ random: inout SplitMix64) -> Plan {
         let spareCount = 1 + random.below(2)
         var plan = converged((shards: 1, replicas: 1, spares: spareCount), .judged, &random)
@@ -28,7 +29,7 @@ extension Plan {
     }
 
     /// A primary executes one command for several timeouts, and must keep its shard. Later one of
-    /// its threads is stuck, and it must lose the shard (DESIGN D5).
+    /// its threads is stuck, and it must lose the shard (see "Leases" in ClusterEngine/DESIGN.md).
     static func longCommand(_ random: inout SplitMix64) -> Plan {
         var plan = converged((shards: 1, replicas: 2, spares: 0), .judged, &random)
         plan.settings.threadTimeout = .seconds(2)

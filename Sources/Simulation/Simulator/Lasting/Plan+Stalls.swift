@@ -1,4 +1,5 @@
-// The plans of runs on machines that stall or lack CPU time (DESIGN D37).
+// The plans of runs on machines that stall or lack CPU time (see "Timeouts follow the machines" in
+// ClusterEngine/DESIGN.md).
 
 import ClusterEngine
 import EmberCluster

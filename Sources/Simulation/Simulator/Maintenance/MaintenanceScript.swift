@@ -1,4 +1,5 @@
-// A script asks any node for a maintenance, and kills the nodes that it is granted (DESIGN D27).
+// A script asks any node for a maintenance, and kills the nodes that it is granted (see
+// "Maintenances" in ClusterEngine/DESIGN.md).
 
 import ClusterEngine
 import ClusterService

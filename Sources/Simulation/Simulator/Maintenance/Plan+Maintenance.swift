@@ -1,4 +1,5 @@
-// The plans of runs in which scripts race for maintenances (DESIGN D27).
+// The plans of runs in which scripts race for maintenances (see "Maintenances" in
+// ClusterEngine/DESIGN.md).
 
 import ClusterEngine
 import EmberCluster

@@ -1,5 +1,5 @@
 // The message thread of a simulated process: the product's `MessageRelay` on virtual links, as
-// `MessageLoop` runs it on sockets (DESIGN D22).
+// `MessageLoop` runs it on sockets (see "Messages" in DataPath/DESIGN.md).
 
 import ClusterEngine
 import ClusterService

@@ -1,4 +1,5 @@
-// Clients that wait for keys, with the product's waiters and its rules for their end (DESIGN D20).
+// Clients that wait for keys, with the product's waiters and its rules for their end (see
+// "Blocked clients" in Keyspace/DESIGN.md).
 //
 // Q1: nothing is popped for a client that has gone. Q2: the waiters of a key are served in the
 // order in which they blocked. Q3: no client waits for a key that has elements.

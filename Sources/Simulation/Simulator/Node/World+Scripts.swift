@@ -1,4 +1,5 @@
-// Clients that send their commands as a script, which the product's runner executes (DESIGN D21).
+// Clients that send their commands as a script, which the product's runner executes (see "Scripts"
+// in DataPath/DESIGN.md).
 //
 // The script replies as a transaction of the same commands would, so all checkers of keys apply. A
 // script that never ends has no reply for them. So they report any trace that it leaves.

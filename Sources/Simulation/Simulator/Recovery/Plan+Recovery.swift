@@ -1,4 +1,5 @@
-// The plans of runs in which the cluster loses its quorum (DESIGN D40).
+// The plans of runs in which the cluster loses its quorum (see
+// "Recovering a lost quorum is a request" in ClusterEngine/DESIGN.md).
 
 import ClusterEngine
 import EmberCluster

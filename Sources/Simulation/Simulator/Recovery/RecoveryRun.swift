@@ -2,7 +2,8 @@ import ClusterEngine
 import EmberCluster
 import RaftConsensus
 
-/// One Raft log. A cluster has several of them once its quorum was recovered (DESIGN D40).
+/// One Raft log. A cluster has several of them once its quorum was recovered (see
+/// "Recovering a lost quorum is a request" in ClusterEngine/DESIGN.md).
 struct LogName: Hashable {
     let cluster: ClusterID
     let timeline: Timeline

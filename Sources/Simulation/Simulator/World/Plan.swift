@@ -39,7 +39,8 @@ package struct Plan: Sendable {
     package var clients = ClientMix()
     /// The share of the steps on open slots, in permille, during which a primary fails.
     package var ambushShare = 0
-    /// The share of runs, in permille, whose replies wait for replicas (DESIGN D6).
+    /// The share of runs, in permille, whose replies wait for replicas (see "Replicas and failover"
+    /// in ShardReplication/DESIGN.md).
     package var synchronousShare = 333
     /// The share of runs with replicas whose cluster has the durability `sync`.
     package var promisingShare = 0

@@ -1,5 +1,6 @@
 // Runs without an operator: all nodes have the same founders, and start while faults occur. After
-// the faults there must be one cluster, in which each node has its role (DESIGN D18).
+// the faults there must be one cluster, in which each node has its role (see "Forming by itself" in
+// ClusterEngine/DESIGN.md).
 
 import ClusterEngine
 import ClusterService

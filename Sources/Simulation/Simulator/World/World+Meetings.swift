@@ -1,6 +1,6 @@
 // Runs that start without a cluster. Many single nodes are asked to meet each other at the same
 // time, in different patterns, while faults occur. After the faults, each node must be a serving
-// member of one cluster (DESIGN D4).
+// member of one cluster (see "Joining" in ClusterEngine/DESIGN.md).
 
 import ClusterEngine
 import ClusterService

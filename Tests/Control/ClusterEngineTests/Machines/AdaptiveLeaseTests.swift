@@ -4,7 +4,8 @@ import Testing
 
 @testable import ClusterEngine
 
-/// The machines that make timeouts follow the stalls of the nodes (DESIGN D37).
+/// The machines that make timeouts follow the stalls of the nodes (see
+/// "Timeouts follow the machines" in ClusterEngine/DESIGN.md).
 @Suite struct AdaptiveLeaseTests {
     private func at(_ milliseconds: Int) -> Instant {
         .zero.advanced(by: .milliseconds(milliseconds))

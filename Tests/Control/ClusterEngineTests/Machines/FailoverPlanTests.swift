@@ -3,7 +3,8 @@ import EmberCluster
 import Testing
 import WireCodec
 
-/// Who becomes the next primary of a shard (DESIGN D6; field reports B3, B4, B5).
+/// Who becomes the next primary of a shard (see "Replicas and failover" in
+/// ShardReplication/DESIGN.md; field reports B3, B4, B5).
 @Suite struct FailoverPlanTests {
     static func node(_ number: Int) -> NodeID {
         NodeID(high: UInt64(number), middle: 0, low: 7)

@@ -2,7 +2,7 @@
 import EmberCluster
 import Testing
 
-/// No step depends on a link that is cut (DESIGN D35).
+/// No step depends on a link that is cut (see "A second route" in ClusterEngine/DESIGN.md).
 @Suite struct CutLinkPlanTests {
     private func cluster(_ shards: String, spares: String = "", replicas: Int = 1) -> PlannedCluster
     {

@@ -2,7 +2,8 @@
 import EmberCluster
 import Testing
 
-/// The planner acts on nodes that are sick or keep failing, and knows when to stop (DESIGN D34).
+/// The planner acts on nodes that are sick or keep failing, and knows when to stop (see
+/// "Impaired members" in ClusterEngine/DESIGN.md).
 @Suite struct ImpairedMemberTests {
     private func cluster(_ shards: String, spares: String = "", replicas: Int = 1) -> PlannedCluster
     {

@@ -2,7 +2,7 @@
 @testable import EmberCluster
 import Testing
 
-/// The rules of maintenances, through the real log (DESIGN D27).
+/// The rules of maintenances, through the real log (see "Maintenances" in ClusterEngine/DESIGN.md).
 @Suite struct MaintenanceTests {
     private func cluster(
         _ shards: String, spares: String = "", isSync: Bool = false

@@ -2,7 +2,8 @@
 @testable import EmberCluster
 import Testing
 
-/// No step of the planner leaves the cluster worse off, or hides a loss (DESIGN D32).
+/// No step of the planner leaves the cluster worse off, or hides a loss (see
+/// "Health needs evidence" in ClusterEngine/DESIGN.md).
 @Suite struct PlannerRiskTests {
     private func cluster(_ shards: String, spares: String = "") -> PlannedCluster {
         var spec = ClusterSpec(replicasPerShard: 1)

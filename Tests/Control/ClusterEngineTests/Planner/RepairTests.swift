@@ -2,7 +2,8 @@
 import EmberCluster
 import Testing
 
-/// The planner keeps the copies of each shard, in different failure domains (DESIGN D26).
+/// The planner keeps the copies of each shard, in different failure domains (see
+/// "Planner and impact" in ClusterEngine/DESIGN.md).
 @Suite struct RepairTests {
     private static let spec = {
         var spec = ClusterSpec(shardCount: 3, replicasPerShard: 1)

@@ -2,7 +2,8 @@
 import EmberCluster
 import Testing
 
-/// The planner reaches the number of shards, and spreads their primaries (DESIGN D26).
+/// The planner reaches the number of shards, and spreads their primaries (see "Planner and impact"
+/// in ClusterEngine/DESIGN.md).
 @Suite struct ShapeTests {
     private func spec(_ shardCount: Int?, _ replicaCount: Int) -> ClusterSpec {
         var spec = ClusterSpec(shardCount: shardCount, replicasPerShard: replicaCount)

@@ -3,7 +3,8 @@ import ClusterService
 import EmberCluster
 import Testing
 
-/// No shard keeps all its copies on one host while the cluster has others (DESIGN D26).
+/// No shard keeps all its copies on one host while the cluster has others (see "Planner and impact"
+/// in ClusterEngine/DESIGN.md).
 @Suite struct SharedHostTests {
     /// All nodes are in one zone.
     ///
