@@ -13,7 +13,6 @@ import {
   foreign,
   resetArchive,
   restore,
-  restoredKeys,
   setSchedule,
   verifyBackup,
 } from "./backup-actions.js";
@@ -29,9 +28,7 @@ import {
   duration,
   plural,
   preciseClock,
-  shortID,
   shortOperationID,
-  words,
 } from "./format.js";
 import { read } from "./live.js";
 import { cluster } from "./model.js";
@@ -349,25 +346,5 @@ function schedulesCard() {
     "Schedules",
     { tools: actionButton(setSchedule()) },
     list.value ? el("div.stacked", table(SCHEDULE_COLUMNS, list.value, options)) : pending(list),
-  );
-}
-
-/** The order and the counts of a backup, a verification or a restore. */
-export function archiveCard({ kind, archive }) {
-  const { backup_id, source_cluster_id, at, origin, pattern, on_conflict } = archive;
-  return card(
-    "Keys",
-    { tools: hasRole("admin") && el("a", { href: "#/backups" }, "All backups") },
-    facts(
-      ["Backup", el("code", { title: backup_id }, shortOperationID(backup_id))],
-      origin && ["Origin", origin],
-      foreign(source_cluster_id) && ["From cluster", el("code", shortID(source_cluster_id))],
-      kind === "restore" && at && ["Point in time", preciseClock(at)],
-      pattern && ["Pattern", el("code", pattern)],
-      on_conflict && ["Existing keys", words(on_conflict)],
-      ["Keys", count(archive.key_count)],
-      ["Size", bytes(archive.byte_count)],
-      ...(kind === "restore" ? restoredKeys(archive) : []),
-    ),
   );
 }

@@ -3,7 +3,7 @@
 import { field, select } from "./change-dialog.js";
 import { el } from "./dom.js";
 import { bytes, count, duration, plural } from "./format.js";
-import { analysisCards } from "./keys.js";
+import { analysisCards } from "./key-tables.js";
 import { read } from "./live.js";
 import { hasRole } from "./session.js";
 import { option } from "./shell.js";

@@ -2,7 +2,7 @@
 
 import { acknowledge, actionButton, steering } from "./actions.js";
 import { withQuery } from "./api.js";
-import { archiveCard } from "./backups.js";
+import { foreign, restoredKeys } from "./backup-actions.js";
 import { el } from "./dom.js";
 import { eventsCard } from "./events.js";
 import { failoverCards, failoverReason, lossSummary } from "./failover.js";
@@ -14,6 +14,8 @@ import {
   count,
   duration,
   plural,
+  preciseClock,
+  shortID,
   shortOperationID,
   slotCount,
   slotRanges,
@@ -24,6 +26,7 @@ import { read } from "./live.js";
 import { maintenanceActions, maintenanceState, scopeName } from "./maintenances.js";
 import { SLOT_COUNT, cluster, hasDatabases } from "./model.js";
 import { route } from "./route.js";
+import { hasRole } from "./session.js";
 import { slotMap } from "./slot-map.js";
 import { pageLinks, table } from "./table.js";
 import {
@@ -305,5 +308,25 @@ function movesCard({ moves }) {
     "Moves",
     { tools: shown.length < moves.length && muted(`${shown.length} of ${moves.length}`) },
     table(MOVE_COLUMNS, shown, { key: (move) => move.source_shard_id + move.target_shard_id }),
+  );
+}
+
+/** The order and the counts of a backup, a verification or a restore. */
+function archiveCard({ kind, archive }) {
+  const { backup_id, source_cluster_id, at, origin, pattern, on_conflict } = archive;
+  return card(
+    "Keys",
+    { tools: hasRole("admin") && el("a", { href: "#/backups" }, "All backups") },
+    facts(
+      ["Backup", el("code", { title: backup_id }, shortOperationID(backup_id))],
+      origin && ["Origin", origin],
+      foreign(source_cluster_id) && ["From cluster", el("code", shortID(source_cluster_id))],
+      kind === "restore" && at && ["Point in time", preciseClock(at)],
+      pattern && ["Pattern", el("code", pattern)],
+      on_conflict && ["Existing keys", words(on_conflict)],
+      ["Keys", count(archive.key_count)],
+      ["Size", bytes(archive.byte_count)],
+      ...(kind === "restore" ? restoredKeys(archive) : []),
+    ),
   );
 }

@@ -98,6 +98,9 @@ static const struct ember_static_file files[] = {
     {"console/key-operations.js", (text){
 #embed "../../../deploy/console/key-operations.js" suffix(, 0)
     }},
+    {"console/key-tables.js", (text){
+#embed "../../../deploy/console/key-tables.js" suffix(, 0)
+    }},
     {"console/keyboard.js", (text){
 #embed "../../../deploy/console/keyboard.js" suffix(, 0)
     }},
