@@ -59,7 +59,8 @@ enum DocumentRules {
     }
 
     private static func isForContributors(_ file: SourceFile) -> Bool {
-        lineLimits[file.path] != nil || file.name == "DESIGN.md" || file.path == "Tests/README.md"
+        lineLimits[file.path] != nil || file.name == "DESIGN.md"
+            || ["Tests/README.md", "deploy/README.md"].contains(file.path)
     }
 
     /// All runs of the components of a path.

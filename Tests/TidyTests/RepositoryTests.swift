@@ -62,6 +62,11 @@ import Testing
         expectNone(DocumentRules.references(in: repository.files))
     }
 
+    @Test func `every cited decision exists`() {
+        expectNone(CitationRules.unknownDecisions(in: repository.files))
+        expectNone(of: CitationRules.numbers)
+    }
+
     @Test func `the manual has one way to call curl`() throws {
         let index = try #require(repository.files.first { $0.path == CurlRules.index })
         let definition = CurlRules.definition(in: index)

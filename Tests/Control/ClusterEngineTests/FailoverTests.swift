@@ -5,8 +5,7 @@ import RaftConsensus
 import Testing
 import WireCodec
 
-/// Shards get another primary (see "Leases" in ClusterEngine/DESIGN.md and "Replicas and failover"
-/// in ShardReplication/DESIGN.md): through real engines, with a model of the data.
+/// Failovers through real engines, with a model of the data.
 @Suite struct FailoverTests {
     /// Node 0 is the primary of the only shard with slots, and node 1 its replica. Nodes 2 and 3
     /// vote too.

@@ -1,6 +1,6 @@
 // Reads must not delay changes, and must cost the same however many clients send them. So a reply
 // is prepared once, on a thread for reads, and goes to all clients that have asked for the same.
-// See "Readers cannot block changes" in DESIGN.md.
+// See "Readers cannot block changes" in HTTPAdapter/DESIGN.md.
 
 import ClusterEngine
 import ClusterService
