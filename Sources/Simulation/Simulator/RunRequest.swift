@@ -38,7 +38,7 @@ package struct RunResult: Hashable, Sendable {
     /// True time that passed, in nanoseconds.
     package let simulated: Int64
     package let events: Int
-    /// The rule that was violated; nil if none was.
+    /// The name of the ``Rule`` that was violated, or `crash`; nil if the run passed.
     package let rule: String?
     /// What the checker said about the violation.
     package let message: String
@@ -47,7 +47,7 @@ package struct RunResult: Hashable, Sendable {
         traceHash = report.traceHash.text
         simulated = report.simulated
         events = report.counters.events
-        rule = report.violation?.rule
+        rule = report.violation?.rule.rawValue
         let message = report.violation.map { "\(seconds($0.time)) \($0.message)" } ?? ""
         // A result is one line.
         self.message = String(message.map { $0.isNewline ? ";" : $0 })

@@ -22,7 +22,7 @@ package enum Simulation {
     /// - Parameters:
     ///   - schedule: In place of the one that the seed draws.
     ///   - tailLength: Lines of trace kept per node; 0 keeps no text, which is faster.
-    ///   - eventLimit: A run with so many events fails by the rule L4.
+    ///   - eventLimit: A run with so many events fails with `tooManyEvents`.
     ///   - sink: Receives every line of the trace.
     package static func run(
         _ scenario: Scenario, seed: UInt64, schedule: Schedule? = nil, tailLength: Int = 0,

@@ -29,7 +29,7 @@ enum EngineTarget: FuzzTarget {
             throw Flaw(
                 "\(scenario.name): \(world.counters.events) events, no more than \(limit) are due")
         }
-        if let violation = world.violation, violation.rule != "L0" {
+        if let violation = world.violation, violation.rule != Rule.setupTimedOut {
             throw Flaw("\(scenario.name): \(violation.rule) \(violation.message)")
         }
     }

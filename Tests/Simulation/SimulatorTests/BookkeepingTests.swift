@@ -9,12 +9,12 @@ import Testing
         let faults = (0..<16).map {
             Fault(at: Int64($0) * 1_000_000_000, .pause($0), for: 2_000_000_000)
         }
-        var shrinker = Shrinker(Schedule(faults), breaking: "I1") { schedule in
+        var shrinker = Shrinker(Schedule(faults), breaking: "twoLeadersInTerm") { schedule in
             let present = schedule.faults.filter { fault in
                 guard case .pause(let node) = fault.action else { return false }
                 return culprits.contains(node) && fault.duration >= 500_000_000
             }
-            return present.count == 2 ? "I1" : nil
+            return present.count == 2 ? "twoLeadersInTerm" : nil
         }
         shrinker.run()
         #expect(shrinker.schedule.faults.map(\.duration) == [500_000_000, 500_000_000])
@@ -23,7 +23,9 @@ import Testing
 
     @Test func `a schedule that breaks another rule is not taken`() {
         let schedule = Schedule([Fault(at: 0, .pause(0), for: 1), Fault(at: 1, .pause(1), for: 1)])
-        var shrinker = Shrinker(schedule, breaking: "I1") { $0.faults.count == 2 ? "I1" : "L1" }
+        var shrinker = Shrinker(schedule, breaking: "twoLeadersInTerm") {
+            $0.faults.count == 2 ? "twoLeadersInTerm" : "quorumStuck"
+        }
         shrinker.run()
         #expect(shrinker.schedule == schedule)
     }

@@ -15,8 +15,10 @@ import WireCodec
         return try #require(plans.first { $0.spareCount == 2 && $0.replicaCount == 1 })
     }
 
-    @Test(arguments: [("slowwrites n0 100000", "H3"), ("fillkeys n2 0", "H4")])
-    func `a sick member that a paused autopilot keeps breaks a rule`(fault: String, rule: String)
+    @Test(arguments: [
+        ("slowwrites n0 100000", Rule.sickPrimaryKept), ("fillkeys n2 0", Rule.sickReplicaKept),
+    ])
+    func `a sick member that a paused autopilot keeps breaks a rule`(fault: String, rule: Rule)
         throws
     {
         var plan = try smallPlan()
@@ -29,9 +31,12 @@ import WireCodec
         #expect(world.violation?.rule == rule, "\(world.violation?.message ?? "")")
     }
 
-    @Test(arguments: [("starve", 25, "H3"), ("restart", 0, "H15"), ("maintain", 14, "H1")])
+    @Test(arguments: [
+        ("starve", 25, Rule.sickPrimaryKept), ("restart", 0, Rule.stoppingReplicaKept),
+        ("maintain", 14, Rule.writableShardRefuses),
+    ])
     func `a second fault that a paused autopilot ignores breaks a rule`(
-        fault: String, pausedAt: Int64, rule: String
+        fault: String, pausedAt: Int64, rule: Rule
     ) throws {
         let scenario = try #require(Scenario.named("second-faults"))
         let seeds = (1...50 as ClosedRange<UInt64>).filter {
@@ -72,7 +77,8 @@ import WireCodec
         world.checkers = [LastingFaultChecker()]
         if !hasRelays { world.attacker = RelayBlocker() }
         world.runToEnd()
-        #expect(world.violation?.rule == (hasRelays ? nil : "H10"))
+        let expected: Rule? = hasRelays ? nil : Rule.reachableShardRefuses
+        #expect(world.violation?.rule == expected)
     }
 
     /// A run whose shard has acknowledged its first write after so many seconds.
@@ -95,6 +101,9 @@ import WireCodec
             world(voters: 1), world(copies: 1), world(servedAfter: 8), world(servedAfter: 7),
         ]
         for run in runs { run.expectNoRisk(comparedWith: baseline) }
-        #expect(runs.map { $0.violation?.rule } == ["A1", "A2", "A3", nil])
+        let expected: [Rule?] = [
+            .autopilotLosesVoters, .autopilotLosesCopies, .autopilotProlongsOutage, nil,
+        ]
+        #expect(runs.map { $0.violation?.rule } == expected)
     }
 }

@@ -29,7 +29,7 @@ import Testing
     @Test func `a run fails when it reaches the limit on events`() throws {
         let scenario = try #require(Scenario.named("raft-3"))
         let report = Simulation.run(scenario, seed: 11, eventLimit: 500)
-        #expect(report.violation?.rule == "L4")
+        #expect(report.violation?.rule == Rule.tooManyEvents)
         #expect(report.counters.events == 500)
     }
 

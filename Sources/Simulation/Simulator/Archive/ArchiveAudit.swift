@@ -31,10 +31,11 @@ struct ArchiveAudit {
 
     // MARK: Moments
 
-    /// B1, B2 and B3 for a time of the window.
+    /// Checks a time of the window.
     func check(at time: Int64, _ random: inout SplitMix64) async throws(ArchiveError) {
         guard let reading = try await location.reading(at: time, in: catalog) else {
-            return world.fail("B1", "\(time) is in the window \(catalog.window), and is not found")
+            return world.fail(
+                .restoredKeysWrong, "\(time) is in the window \(catalog.window), and is not found")
         }
         let sources = watched.indices.flatMap { halves(of: $0, at: reading.cuts) }
         // The manual promises that "recovery of keys is accurate to about 100 ms". Once a slot has
@@ -70,16 +71,17 @@ struct ArchiveAudit {
         }
     }
 
-    /// B1 for the reading that undoes a flush and those that follow it.
+    /// Checks the reading that undoes a flush and those that follow it.
     func check(flushAt time: Int64, _ random: inout SplitMix64) async throws(ArchiveError) {
         let later = catalog.flushes(following: time)
         guard let reading = try await location.reading(at: time, in: catalog, except: later) else {
-            return world.fail("B1", "the flush at \(time) is listed, and is not found")
+            return world.fail(
+                .restoredKeysWrong, "the flush at \(time) is listed, and is not found")
         }
         try await check(reading, &random)
     }
 
-    /// B2. The recorded streams say who had got the slot by then. No earlier holder may count.
+    /// The recorded streams say who had got the slot by then. No earlier holder may count.
     private func checkOwner(of index: Int, in reading: ArchiveReading) {
         let last = holders[index].last { holder in
             holder.shards.allSatisfy { shard in
@@ -93,10 +95,11 @@ struct ArchiveAudit {
         }
         let known = halves(of: index, at: reading.cuts).map(\.cut.mark.revision).max() ?? 0
         guard let last, known < last.revision else { return }
-        world.fail("B2", "\(describe(reading)) does not know \(last) of slot number \(index)")
+        world.fail(
+            .wrongRestoreMark, "\(describe(reading)) does not know \(last) of slot number \(index)")
     }
 
-    /// B1 and B3.
+    /// Compares the restored keys with the recorded ones.
     func check(_ reading: ArchiveReading, _ random: inout SplitMix64) async throws(ArchiveError) {
         _ = try await location.state(of: reading, in: catalog)
         let found = try await read(reading, &random)
@@ -116,7 +119,9 @@ struct ArchiveAudit {
                 continue
             }
             let cuts = halves.map { "\($0.cut.text)" + ($0.leaving < .max ? " (has left)" : "") }
-            world.fail("B1", "\(describe(reading)), slot \(slot) from \(cuts): \(difference)")
+            world.fail(
+                .restoredKeysWrong, "\(describe(reading)), slot \(slot) from \(cuts): \(difference)"
+            )
         }
         checkSavedKeys(found, of: reading)
     }
@@ -143,7 +148,7 @@ struct ArchiveAudit {
         return []
     }
 
-    /// B2. Marks that follow no effects may be left out.
+    /// Marks that follow no effects may be left out.
     private func check(_ cut: StreamCut, at time: Int64, mustBeLast: Bool) {
         // A primary also archives the marks that its predecessors have left it.
         let marks = recorder.path(to: cut.position).flatMap {
@@ -151,7 +156,10 @@ struct ArchiveAudit {
         }
         guard cut.mark.time <= time,
             let cut = marks.first(where: { $0.offset == cut.offset && $0.mark == cut.mark })
-        else { return world.fail("B2", "\(time) is cut at \(cut.text), which is no earlier mark") }
+        else {
+            return world.fail(
+                .wrongRestoreMark, "\(time) is cut at \(cut.text), which is no earlier mark")
+        }
         guard mustBeLast else { return }
         let path = recorder.survivingPath(of: cut.shard)
         let isLost = !path.contains { $0.history == cut.history && $0.offset >= cut.offset }
@@ -172,11 +180,11 @@ struct ArchiveAudit {
                     && ($0.effectEnd > cut.offset || isLost && step.history != cut.history)
             }
             guard let later else { continue }
-            world.fail("B2", "\(time) is cut at \(cut.text), not at \(later.cut.text)")
+            world.fail(.wrongRestoreMark, "\(time) is cut at \(cut.text), not at \(later.cut.text)")
         }
     }
 
-    /// B3.
+    /// A key that was there all the time must be restored.
     private func checkSavedKeys(_ found: [[DumpedKey]], of reading: ArchiveReading) {
         guard let run = world.storage.archive, let savedAt = run.savedAt,
             reading.time >= savedAt + skew
@@ -195,13 +203,15 @@ struct ArchiveAudit {
                 continue
             }
             let cuts = reading.cuts.map(\.text)
-            world.fail("B3", "\(describe(reading)) lacks \(KeyComparison.text(name)); \(cuts)")
+            world.fail(
+                .permanentKeyMissing,
+                "\(describe(reading)) lacks \(KeyComparison.text(name)); \(cuts)")
         }
     }
 
     // MARK: Backups
 
-    /// B4 and B3.
+    /// A backup has each slot once, as it was at its offset.
     func check(_ backup: ListedBackup, _ random: inout SplitMix64) async throws(ArchiveError) {
         let parts = try await location.index(of: backup, in: catalog).parts
         func slots(_ halves: BackupPart.Half...) -> (count: Int, union: SlotSet) {
@@ -209,7 +219,9 @@ struct ArchiveAudit {
             return (sets.reduce(0) { $0 + $1.count }, sets.reduce(SlotSet()) { $0.union($1) })
         }
         guard slots(.whole, .source) == (HashSlot.count, .all), slots(.source) == slots(.target)
-        else { return world.fail("B4", "backup \(backup.id) has not each slot once: \(parts)") }
+        else {
+            return world.fail(.backupWrong, "backup \(backup.id) has not each slot once: \(parts)")
+        }
 
         let reading = ArchiveReading(backup.id, of: catalog.cluster, at: backup.startedAt)
         let found = try await read(reading, &random)
@@ -223,7 +235,7 @@ struct ArchiveAudit {
                 contents.append(recorder.keys(of: index, at: at))
             }
             if let difference = comparison.difference(of: found[index], from: contents) {
-                world.fail("B4", "backup \(backup.id), slot \(slot): \(difference)")
+                world.fail(.backupWrong, "backup \(backup.id), slot \(slot): \(difference)")
             }
         }
         checkSavedKeys(found, of: reading)
@@ -265,7 +277,8 @@ struct ArchiveAudit {
                 guard let index = watched.firstIndex(of: slot),
                     !finished.contains(slot)
                 else {
-                    world.fail("B1", "\(KeyComparison.text(key.name)) comes out of turn")
+                    world.fail(
+                        .restoredKeysWrong, "\(KeyComparison.text(key.name)) comes out of turn")
                     continue
                 }
                 found[index].append(
@@ -274,7 +287,9 @@ struct ArchiveAudit {
             finished = finished.union(batch.finished)
             return true
         }
-        if finished != slots { world.fail("B1", "\(describe(reading)) ends with \(finished)") }
+        if finished != slots {
+            world.fail(.restoredKeysWrong, "\(describe(reading)) ends with \(finished)")
+        }
         return found
     }
 

@@ -57,7 +57,7 @@ struct SimObjectStore: ObjectStore, @unchecked Sendable {
     private func put(_ bytes: [UInt8], as name: String) {
         let original = bucket.originals.removeValue(forKey: name)
         if let former = original ?? bucket.objects[name], former != bytes {
-            world.fail("B5", "the object \(name) is replaced by other bytes")
+            world.fail(.archiveObjectLost, "the object \(name) is replaced by other bytes")
         }
         trace("stored \(bytes.count) bytes as", name)
         bucket.objects[name] = bytes

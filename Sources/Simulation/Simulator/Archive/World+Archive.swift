@@ -129,7 +129,7 @@ extension World {
             storage.archive?.recorder.capture(in: self)
             return rest.isEmpty
         }
-        if !isDone { fail("L0", "nobody takes the saved keys: \(differences)") }
+        if !isDone { fail(.setupTimedOut, "nobody takes the saved keys: \(differences)") }
     }
 
     private func addMoments(to archive: ArchiveRun) {
@@ -144,7 +144,7 @@ extension World {
             }
         }
         let isDone = run(for: Self.archiveLimit) { archive.moments.count == 3 }
-        if !isDone { fail("B6", "a healthy cluster has made only \(archive.moments)") }
+        if !isDone { fail(.archiveStuck, "a healthy cluster has made only \(archive.moments)") }
     }
 
     private func awaitWindow(through end: Int64) {
@@ -157,13 +157,13 @@ extension World {
         }
         guard !isDone, let state = reference?.state else { return }
         let jobs = state.archiveJobs.map { "\($0.id) \($0.job.phase) \($0.job.blockers)" }
-        fail("B6", "the window does not reach \(end): \(state.archive), jobs \(jobs)")
+        fail(.archiveStuck, "the window does not reach \(end): \(state.archive), jobs \(jobs)")
     }
 
     // MARK: After the faults
 
-    /// B6: once all is healed, the window reaches the present, the jobs end, and garbage goes.
-    /// Then the continuous archive is turned off, so that the cluster can come to rest.
+    /// Once all is healed, the window reaches the present, the jobs end, and garbage goes. Then the
+    /// continuous archive is turned off, so that the cluster can come to rest.
     func finishArchive() {
         guard let archive = storage.archive, violation == nil else { return }
         enter("archive heals")
@@ -184,17 +184,21 @@ extension World {
             run(for: 500_000_000)
             garbage = checker.garbage(among: former, in: self)
         }
-        if let name = garbage.first { fail("B6", "no manifest lists \(name), and it stays") }
+        if let name = garbage.first {
+            fail(.archiveStuck, "no manifest lists \(name), and it stays")
+        }
         configure(\.archivesContinuously, to: false)
     }
 
-    /// B11. The limit is many times the interval in which the scrubber reads all objects.
+    /// The limit is many times the interval in which the scrubber reads all objects.
     private func awaitScrubber(through end: Int64) {
         let deadline = time + Self.archiveLimit
         while violation == nil,
             let work = checker(DamageChecker.self)?.openWork(toReach: end, in: self)
         {
-            guard time < deadline else { return fail("B11", "long after the faults, \(work)") }
+            guard time < deadline else {
+                return fail(.scrubberMisjudges, "long after the faults, \(work)")
+            }
             run(for: 500_000_000)
         }
     }
@@ -207,7 +211,9 @@ extension World {
             propose(.configure(SettingsChange(field, value)), at: node)
             run(for: 5_000_000_000, until: isSet)
         }
-        if !isSet() { fail("L2", "a setting of the archive is not changed: \(differences)") }
+        if !isSet() {
+            fail(.notConverged, "a setting of the archive is not changed: \(differences)")
+        }
     }
 }
 

@@ -37,13 +37,13 @@ extension World {
         spawn { [self] in await recover(shard, pausing: pause) }
     }
 
-    /// B6: the recovery comes to an end once the other faults are over.
+    /// The recovery comes to an end once the other faults are over.
     func finishLostShard() {
         guard let shard = storage.archive?.lostShard?.id, violation == nil else { return }
         let isDone = run(for: 60_000_000_000) { [self] in hasRecovered(shard) }
         guard !isDone else { return }
         let job = reference?.state.lastRecovery(of: shard).map { "\($0.status), \($0.phase)" }
-        fail("B6", "shard \(shard) is not recovered (\(job ?? "no job")): \(differences)")
+        fail(.archiveStuck, "shard \(shard) is not recovered (\(job ?? "no job")): \(differences)")
     }
 
     /// A node that has just started has applied nothing, so it has no slots either.

@@ -64,8 +64,8 @@ extension World {
         }
     }
 
-    /// P8: the hottest shard comes near the larger of the mean and the hottest slot. P9: no slot
-    /// moves twice for that. P10: noise in the reports moves nothing afterwards.
+    /// The hottest shard comes near the larger of the mean and the hottest slot. No slot moves
+    /// twice for that. Noise in the reports moves nothing afterwards.
     func balanceLoad() {
         guard let autopilot = plan.autopilot, let loadPlan = autopilot.load, violation == nil
         else { return }
@@ -79,13 +79,16 @@ extension World {
         guard isDone, let state = reference?.state,
             let excess = autopilotRun.load?.excess(in: state)
         else {
-            return fail("P8", "no balance within ten windows: \(openWork), \(differences)")
+            return fail(
+                .loadNotBalanced, "no balance within ten windows: \(openWork), \(differences)")
         }
-        if excess > Self.excessLimit { fail("P8", "the hottest shard has \(excess) % too much") }
+        if excess > Self.excessLimit {
+            fail(.loadNotBalanced, "the hottest shard has \(excess) % too much")
+        }
         var moved = SlotSet()
         for slots in state.completedMoves {
             let again = moved.intersection(slots)
-            if !again.isEmpty { fail("P9", "\(again.count) slots have moved twice") }
+            if !again.isEmpty { fail(.slotMovedTwice, "\(again.count) slots have moved twice") }
             moved = moved.union(slots)
         }
         enter("noise after \(moved.count) slots have moved, with \(excess) % too much")
@@ -95,7 +98,9 @@ extension World {
         if run(
             for: loadPlan.noiseDuration.wholeNanoseconds, until: { counters.plannerSteps > steps })
         {
-            fail("P10", "the planner takes a step after \(seconds(time - begin)) s of noise")
+            fail(
+                .noiseMovesSlots,
+                "the planner takes a step after \(seconds(time - begin)) s of noise")
         }
     }
 

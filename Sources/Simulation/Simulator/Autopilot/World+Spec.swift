@@ -28,19 +28,19 @@ extension World {
             return state.nodes.count { !$0.zone.isEmpty && !$0.hostLabel.isEmpty } == nodes.count
                 && state.shards.reduce(0) { $0 + $1.replicas.count } == plan.replicaCount
         }
-        guard hasAll else { return fail("L0", "no spares within 30 s: \(differences)") }
+        guard hasAll else { return fail(.setupTimedOut, "no spares within 30 s: \(differences)") }
         // The operators who make the replicas must see that they are done.
         run(for: 100_000_000)
         startLoad()
         propose(.automate(.specify(autopilot.spec)), at: nodes[0])
         let hasSpec = run(for: 10_000_000_000) { [self] in reference?.state.automation.spec != nil }
-        if !hasSpec { fail("L0", "no spec within 10 s: \(differences)") }
+        if !hasSpec { fail(.setupTimedOut, "no spec within 10 s: \(differences)") }
     }
 
     // MARK: After the faults
 
-    /// P7: a healthy cluster reaches its spec, or its plan names a true blocker. It stays so for
-    /// longer than the planner waits for anything.
+    /// A healthy cluster reaches its spec, or its plan names a true blocker. It stays so for longer
+    /// than the planner waits for anything.
     func reachSpec() {
         guard let autopilot = plan.autopilot, autopilot.maintenances != .aloneWithoutSpec,
             violation == nil
@@ -54,7 +54,9 @@ extension World {
         var open: [String] = []
         while time - restsSince < restTime {
             guard time < end else {
-                return fail("P7", "not in its spec within 180 s: \(open.joined(separator: "; "))")
+                return fail(
+                    .specNotReached, "not in its spec within 180 s: \(open.joined(separator: "; "))"
+                )
             }
             run(for: 500_000_000)
             guard violation == nil else { return }

@@ -61,7 +61,9 @@ extension World {
             let shards = reference?.state.shards.count { $0.hasOtherInSync } ?? 0
             return shards == plan.spareCount
         }
-        if !isDone, violation == nil { fail("L0", "some shards have no replica: \(differences)") }
+        if !isDone, violation == nil {
+            fail(.setupTimedOut, "some shards have no replica: \(differences)")
+        }
         // The voters are spread, and everybody has a lease.
         run(for: 20_000_000_000)
     }

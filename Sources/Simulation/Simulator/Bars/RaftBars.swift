@@ -64,7 +64,7 @@ package struct RaftBars: Sendable {
     // MARK: Nothing happens
 
     /// Elections in so many election timeouts in which no process and no connection fails, with
-    /// clocks at the bound of what they may differ by (L3).
+    /// clocks at the bound of what they may differ by.
     ///
     /// - Parameter flaps: One node that does not lead is cut off from all others every few seconds,
     ///   for longer than an election timeout.

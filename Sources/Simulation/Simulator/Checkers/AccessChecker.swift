@@ -6,11 +6,11 @@ import RaftConsensus
 
 /// The rules of users, tokens and the audit (see "Access" in ClusterService/DESIGN.md).
 ///
-/// - U1: when a revocation has returned, no node accepts the secret, except for those that the
-///   reply names. That lasts through restarts, and holds for nodes that join later.
-/// - U2: in the end every member accepts the secrets that nobody has revoked, and no revoked one.
-/// - U3: each change of users has one record, and so has each request that was acknowledged. No
-///   request has two.
+/// - When a revocation has returned, no node accepts the secret, except for those that the reply
+///   names. That lasts through restarts, and holds for nodes that join later.
+/// - In the end every member accepts the secrets that nobody has revoked, and no revoked one.
+/// - Each change of users has one record, and so has each request that was acknowledged. No request
+///   has two.
 final class AccessChecker: Checker {
     /// A password, or a token.
     struct Secret: Hashable {
@@ -81,7 +81,8 @@ final class AccessChecker: Checker {
         guard checked.updateValue(table, forKey: node.index) !== table else { return }
         for (secret, pending) in revocations
         where secret.isAccepted(by: table) && !pending.contains(process.identity.node) {
-            return world.fail("U1", "n\(node.index) accepts a revoked secret of \(secret.user)")
+            return world.fail(
+                .revokedSecretAccepted, "n\(node.index) accepts a revoked secret of \(secret.user)")
         }
     }
 
@@ -95,7 +96,8 @@ final class AccessChecker: Checker {
             if !lasting.allSatisfy({ $0.isAccepted(by: table) })
                 || revocations.contains(where: { $0.secret.isAccepted(by: table) })
             {
-                world.fail("U2", "n\(node.index) never got the latest users and tokens")
+                world.fail(
+                    .usersNotConverged, "n\(node.index) never got the latest users and tokens")
             }
         }
         checkAudit(state.audit.changes.elements, in: world)
@@ -104,10 +106,12 @@ final class AccessChecker: Checker {
     private func checkAudit(_ records: [AuditRecord], in world: World) {
         for request in acknowledged + records.map(\.action) {
             let count = records.count { $0.action == request }
-            if count != 1 { return world.fail("U3", "\(request) has \(count) records") }
+            if count != 1 {
+                return world.fail(.auditRecordWrong, "\(request) has \(count) records")
+            }
         }
         if let index = changes.subtracting(records.map(\.revision)).min() {
-            world.fail("U3", "entry \(index) has changed users without a record")
+            world.fail(.auditRecordWrong, "entry \(index) has changed users without a record")
         }
     }
 }

@@ -9,8 +9,8 @@ struct LogID: Hashable {
     let index: LogIndex
 }
 
-/// I3 and I6: what is applied at an index is the same everywhere and for ever, and so is the state
-/// it leads to. I7: commit and applied never go back within a process.
+/// What is applied at an index is the same everywhere and for ever, and so is the state it leads
+/// to. Commit and applied never go back within a process.
 final class ApplyChecker: Checker {
     /// How far a process has come.
     private struct Progress {
@@ -37,7 +37,7 @@ final class ApplyChecker: Checker {
         }
         if summary.applied < last.applied || summary.commitIndex < last.commit {
             world.fail(
-                "I7",
+                .logProgressGoesBack,
                 "n\(node.index) went back from applied \(last.applied), commit \(last.commit) to "
                     + "\(summary.applied), \(summary.commitIndex)")
         }
@@ -55,7 +55,8 @@ final class ApplyChecker: Checker {
             let logID = LogID(cluster: engine.identity.cluster, index: entry.index)
             let hash = entry.traceHash
             if let other = entries[logID], other != hash {
-                world.fail("I3", "n\(node.index) applies another entry at \(entry.index)")
+                world.fail(
+                    .appliedEntriesDiffer, "n\(node.index) applies another entry at \(entry.index)")
             }
             entries[logID] = hash
         }
@@ -67,7 +68,8 @@ final class ApplyChecker: Checker {
         var hash = TraceHash()
         hash.add(engine.state.wireBytes)
         if let other = states[logID], other != hash.value {
-            world.fail("I6", "n\(node.index) has another state at \(engine.applied)")
+            world.fail(
+                .appliedStatesDiffer, "n\(node.index) has another state at \(engine.applied)")
         }
         states[logID] = hash.value
     }

@@ -12,17 +12,17 @@ import ShardReplication
 /// manual says that "damage deletes nothing", so these audits put the damaged objects back, and
 /// excuse nothing. The last audit leaves them damaged.
 ///
-/// - B1: a time of the window restores each slot as its owner had it at its mark. A slot that has
-///   left is as it was last, and an open slot has both halves.
-/// - B2: that mark is the last one not after the time, in the history that served. Marks have the
-///   time of their clock, follow each write soon, and stand before each flush.
-/// - B3: a key that was there all the time is in every backup and at every time.
-/// - B4: a backup has each slot once, as it was at its offset. No write before a restore point has
+/// - A time of the window restores each slot as its owner had it at its mark. A slot that has left
+///   is as it was last, and an open slot has both halves.
+/// - That mark is the last one not after the time, in the history that served. Marks have the time
+///   of their clock, follow each write soon, and stand before each flush.
+/// - A key that was there all the time is in every backup and at every time.
+/// - A backup has each slot once, as it was at its offset. No write before a restore point has
 ///   begun after a write behind it.
-/// - B5: the location has all that the last manifest lists, and no object changes.
-/// - B6: see ``World/finishArchive()``.
-/// - B7: see ``WindowChecker``.
-/// - B8: the archive holds up no write.
+/// - The location has all that the last manifest lists, and no object changes.
+/// - ``World/finishArchive()`` checks that the archive catches up.
+/// - ``WindowChecker`` checks gaps and retention.
+/// - The archive holds up no write.
 ///
 /// Confined to the thread that runs the world.
 final class ArchiveChecker: Checker, @unchecked Sendable {
@@ -118,12 +118,13 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         // A mark of the kind `point` may carry the time of another primary.
         let clock = node.clock.wallMilliseconds(at: world.time)
         if cut.mark.kind != .point, cut.mark.time > clock + ArchivePlan.setback / 4 * 3 {
-            world.fail("B2", "the \(cut.text) has not followed its clock back to \(clock)")
+            world.fail(
+                .wrongRestoreMark, "the \(cut.text) has not followed its clock back to \(clock)")
         }
         // Marks of one millisecond are spread over the next ones.
         let error = abs(cut.mark.time - world.wallMilliseconds)
         guard error > world.largestWallError + 50 else { return }
-        world.fail("B2", "the \(cut.text) is written at \(world.wallMilliseconds)")
+        world.fail(.wrongRestoreMark, "the \(cut.text) is written at \(world.wallMilliseconds)")
     }
 
     /// The node has removed all keys, or those of a database, in this event. The stream is recorded
@@ -135,7 +136,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         // Flushes share a mark until the clock has passed it.
         let isShared = last.cut.mark.time >= node.clock.wallMilliseconds(at: world.time)
         if last.cut.mark.kind == .flush, isShared || last.effectEnd == stream.effectEnd { return }
-        world.fail("B2", "n\(node.index) removes all keys without a mark")
+        world.fail(.wrongRestoreMark, "n\(node.index) removes all keys without a mark")
     }
 
     private func checkMarkDelay(at node: SimNode, in world: World) {
@@ -148,7 +149,8 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         since = max(mayMark ? since : world.time, process.busyUntil, process.dataThread.lastTask)
         unmarkedSince[node.index] = process.replicator.assignment?.isPrimary == true ? since : nil
         guard world.time > since + Self.markDelayLimit else { return }
-        world.fail("B2", "n\(node.index) has written no mark since \(seconds(since)) s")
+        world.fail(
+            .wrongRestoreMark, "n\(node.index) has written no mark since \(seconds(since)) s")
     }
 
     /// Files that are kept for the archive give way before a write has to wait for room.
@@ -158,7 +160,9 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         let since = heldUpSince[node.index] ?? world.time
         heldUpSince[node.index] = isHeldUp ? since : nil
         guard isHeldUp, world.time > since + Self.releaseLimit else { return }
-        world.fail("B8", "n\(node.index) has kept files and no room since \(seconds(since)) s")
+        world.fail(
+            .archiveBlocksWrites,
+            "n\(node.index) has kept files and no room since \(seconds(since)) s")
     }
 
     /// Clients go on while only the location fails. A slow command may hold all of them up.
@@ -168,18 +172,20 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         guard world.time > max(last.end, busyUntil) + Self.silenceLimit,
             world.plan.failsOnlyInArchive
         else { return }
-        world.fail("B8", "no client has written since \(seconds(last.end)) s")
+        world.fail(.archiveBlocksWrites, "no client has written since \(seconds(last.end)) s")
     }
 
     func finished(in world: World) {
         guard world.plan.archive != nil else { return }
         if comparison.counts.unknown * 2 >= comparison.counts.all {
-            world.fail("B1", "too few restored slots could be compared: \(comparison.counts)")
+            world.fail(
+                .restoredKeysWrong, "too few restored slots could be compared: \(comparison.counts)"
+            )
         }
         guard world.plan.clients.data > 0, world.plan.failsOnlyInArchive, writes.isEmpty else {
             return
         }
-        world.fail("B8", "no client has written anything")
+        world.fail(.archiveBlocksWrites, "no client has written anything")
     }
 
     // MARK: The location
@@ -200,8 +206,8 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
                 if isRepaired { try await checkObjects(of: catalog, at: location) }
                 try await body(catalog, location)
             } catch {
-                if isRepaired, case .missing = error { world.fail("B5", "\(error)") }
-                world.fail("B1", "the archive cannot be read: \(error)")
+                if isRepaired, case .missing = error { world.fail(.archiveObjectLost, "\(error)") }
+                world.fail(.restoredKeysWrong, "the archive cannot be read: \(error)")
             }
         }
     }
@@ -311,7 +317,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
     private func checkWindow(of catalog: Catalog, in world: World) {
         let now = world.wallMilliseconds + world.largestWallError + 50
         if let end = catalog.recordedWindow.last?.end, end > now {
-            world.fail("B2", "the window ends at \(end), which is in the future")
+            world.fail(.wrongRestoreMark, "the window ends at \(end), which is in the future")
         }
     }
 
@@ -330,7 +336,7 @@ final class ArchiveChecker: Checker, @unchecked Sendable {
         }
         guard lastBegin > firstEnd else { return }
         world.fail(
-            "B4",
+            .backupWrong,
             "\(point.id) has a write of \(seconds(lastBegin)) s, and lacks one of "
                 + "\(seconds(firstEnd)) s")
     }

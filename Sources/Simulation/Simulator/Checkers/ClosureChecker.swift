@@ -4,8 +4,8 @@ import EmberCluster
 /// Watches the slots that a restore closes to clients (see
 /// "An operation can close slots to clients" in DataPath/DESIGN.md).
 ///
-/// B13: from the entry that confirms a closure until the slots open, no primary executes a command
-/// of a client in them. No slot stays closed when the restore has succeeded.
+/// From the entry that confirms a closure until the slots open, no primary executes a command of a
+/// client in them. No slot stays closed when the restore has succeeded.
 final class ClosureChecker: Checker {
     /// Only its state is used. No node knows of an opening that this state lacks.
     private var log = LogReplay()
@@ -22,11 +22,14 @@ final class ClosureChecker: Checker {
         guard let closure = log.state?.closures.first(where: { $0.slots.contains(slot) }),
             closure.isInForce
         else { return }
-        world.fail("B13", "n\(node.index) has served slot \(slot), which \(closure.id) has closed")
+        world.fail(
+            .slotClosureBroken,
+            "n\(node.index) has served slot \(slot), which \(closure.id) has closed")
     }
 
     func finished(in world: World) {
         guard let closure = log.state?.closures.first else { return }
-        world.fail("B13", "the run is over, and the slots of \(closure.id) are still closed")
+        world.fail(
+            .slotClosureBroken, "the run is over, and the slots of \(closure.id) are still closed")
     }
 }

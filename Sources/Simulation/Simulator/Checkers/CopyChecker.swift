@@ -3,8 +3,8 @@ import EmberCluster
 import Keyspace
 import ShardReplication
 
-/// D12: two stores at one place of a shard's stream have the same keys, whatever way they took to
-/// it: step by step, through a copy, from a disk, or over a failover. So no replica ever meets an
+/// Two stores at one place of a shard's stream have the same keys, whatever way they took to it:
+/// step by step, through a copy, from a disk, or over a failover. So no replica ever meets an
 /// effect that it cannot execute.
 final class CopyChecker: Checker {
     /// Each watched slot has its own digest, so a key in the wrong database shows.
@@ -34,7 +34,7 @@ final class CopyChecker: Checker {
         }
         guard known.slots != slots else { return }
         world.fail(
-            "D12",
+            .replicaDiffers,
             "n\(node.index) and n\(known.node) have different keys at \(offset) since "
                 + "\(history.since)")
     }
@@ -42,7 +42,8 @@ final class CopyChecker: Checker {
     func unlinked(_ node: SimNode, in world: World) {
         for link in node.process?.replicator.ended ?? [] {
             switch link.end {
-            case .malformed, .storesDiffer: world.fail("D12", "n\(node.index): \(link.end)")
+            case .malformed, .storesDiffer:
+                world.fail(.replicaDiffers, "n\(node.index): \(link.end)")
             default: break
             }
         }

@@ -6,9 +6,9 @@ import RaftConsensus
 /// ClusterEngine/DESIGN.md). They hold while the leader reaches a majority of the voters. A node is
 /// *within reach* if it reaches the leader directly or through one other node.
 ///
-/// - H10: a shard serves if its members are within reach, and reach each other.
-/// - H11: a dead primary is replaced if its replicas are in sync and within reach.
-/// - H12: the log lists the links between nodes within reach that need a relay, and no others.
+/// - A shard serves if its members are within reach, and reach each other.
+/// - A dead primary is replaced if its replicas are in sync and within reach.
+/// - The log lists the links between nodes within reach that need a relay, and no others.
 struct CutLinkRules {
     typealias Problem = LastingFaultChecker.Problem
 
@@ -52,7 +52,7 @@ struct CutLinkRules {
     private func problems(of shard: Shard) -> [Problem] {
         var found: [Problem] = []
         // The text names the leader, so each leader gets the whole time.
-        func add(_ rule: String, _ text: String, limit: Int64 = Self.serviceLimit) {
+        func add(_ rule: Rule, _ text: String, limit: Int64 = Self.serviceLimit) {
             let subject = "under \(census.world.describe(leader)), shard \(shard.id.short)"
             found.append(Problem(rule: rule, text: "\(subject) \(text)", limit: limit))
         }
@@ -66,15 +66,19 @@ struct CutLinkRules {
             let awaitsReplica =
                 census.state.settings.requiresReplicas
                 && shard.replicas.allSatisfy { census.wasEverCut($0, shard.primary) }
-            add("H10", "takes no writes", limit: awaitsReplica ? 12 : Self.serviceLimit)
+            add(
+                .reachableShardRefuses, "takes no writes",
+                limit: awaitsReplica ? 12 : Self.serviceLimit)
         }
         if !census.isHealthy(shard.primary), !shard.replicas.isEmpty,
             shard.replicas.allSatisfy({ isWithinReach($0) && census.view.isInSync($0, in: shard) })
         {
-            add("H11", "keeps its dead primary")
+            add(.deadPrimaryKept, "keeps its dead primary")
         }
         for node in census.nodesNotNamingPrimary(of: shard) {
-            add("H9", "has a primary that \(census.world.describe(node)) does not name", limit: 5)
+            add(
+                .sentinelNamesWrongPrimary,
+                "has a primary that \(census.world.describe(node)) does not name", limit: 5)
         }
         return found
     }
@@ -87,7 +91,7 @@ struct CutLinkRules {
             guard isCut != (census.state.cutLinks[link] != nil) else { return nil }
             let ends = link.ends.map { census.world.describe($0) }
             let text = "the link \(ends) is \(isCut ? "cut, and not" : "whole, and still") listed"
-            return Problem(rule: "H12", text: text, limit: Self.listingLimit)
+            return Problem(rule: .cutLinksMisreported, text: text, limit: Self.listingLimit)
         }
     }
 }

@@ -6,9 +6,9 @@ import KeyArchive
 /// "The archive checks itself" in KeyArchive/DESIGN.md). The quotations are from "Damaged objects"
 /// in `reference/backups.md`.
 ///
-/// - B11: no manifest calls anything damaged that never was. After the faults, the scrubber finds
-///   all damage, which leads to a finding and a new backup. Objects that are back count again.
-/// - B12: no catalog breaks its invariants, before or after retention.
+/// - No manifest calls anything damaged that never was. After the faults, the scrubber finds all
+///   damage, which leads to a finding and a new backup. Objects that are back count again.
+/// - No catalog breaks its invariants, before or after retention.
 ///
 /// Confined to the thread that runs the world.
 final class DamageChecker: Checker, @unchecked Sendable {
@@ -19,18 +19,21 @@ final class DamageChecker: Checker, @unchecked Sendable {
     func stored(_ catalog: Catalog, in world: World) {
         guard let run = world.storage.archive else { return }
         if let violation = catalog.violation {
-            world.fail("B12", "in manifest \(catalog.number), \(violation)")
+            world.fail(.catalogInconsistent, "in manifest \(catalog.number), \(violation)")
         }
         if let error = catalog.maintenanceError, error.hasPrefix(Catalog.inconsistency) {
-            world.fail("B12", "manifest \(catalog.number) says that \(error)")
+            world.fail(.catalogInconsistent, "manifest \(catalog.number) says that \(error)")
         }
         for damage in catalog.damage where !run.hasDamaged(damage.object) {
-            world.fail("B11", "manifest \(catalog.number) wrongly says that \(damage.message)")
+            world.fail(
+                .scrubberMisjudges, "manifest \(catalog.number) wrongly says that \(damage.message)"
+            )
         }
         for backup in catalog.backups where backup.isDamaged {
             let folder = catalog.folder(of: backup).path
             if run.damagedObjects.contains(where: { $0.name.hasPrefix(folder) }) { continue }
-            world.fail("B11", "manifest \(catalog.number) wrongly calls \(backup.id) damaged")
+            world.fail(
+                .scrubberMisjudges, "manifest \(catalog.number) wrongly calls \(backup.id) damaged")
         }
     }
 

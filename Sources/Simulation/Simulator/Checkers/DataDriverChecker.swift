@@ -7,7 +7,7 @@ import NodeDriver
 import ShardReplication
 import WireCodec
 
-/// D13: the rules between the threads of a node, and the data plane's own invariants.
+/// Checks the rules between the threads of a node, and the data plane's own invariants.
 ///
 /// - A command is admitted only when the data thread knows that it is the primary, and has
 ///   not stopped the data for a failover.
@@ -40,10 +40,12 @@ final class DataDriverChecker: Checker {
     func admitted(isWrite: Bool, by node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0, let process = node.process else { return }
         if process.replicator.assignment?.isPrimary != true {
-            world.fail("D13", "n\(node.index) admits a command before its data has the role")
+            world.fail(
+                .threadsOutOfOrder, "n\(node.index) admits a command before its data has the role")
         }
         if process.replicator.isPaused {
-            world.fail("D13", "n\(node.index) admits a command while its data is stopped")
+            world.fail(
+                .threadsOutOfOrder, "n\(node.index) admits a command while its data is stopped")
         }
         // A long command has passed the gate earlier.
         guard isWrite, process.gate.refreshedAt == node.clock.now(at: world.time) else { return }
@@ -53,7 +55,8 @@ final class DataDriverChecker: Checker {
             let sent = process.replicator.store.log.fedOffset(of: link.id) ?? link.sent
             let unsent = end - min(end, sent)
             guard unsent > process.backlogByteLimit else { continue }
-            world.fail("D13", "n\(node.index) admits a write with \(unsent) bytes unsent")
+            world.fail(
+                .writersOutrunReplica, "n\(node.index) admits a write with \(unsent) bytes unsent")
         }
     }
 
@@ -63,7 +66,8 @@ final class DataDriverChecker: Checker {
             let member = members[node.index]?.first(where: { $0.node == last.node }),
             isAwaited(member, by: process)
         else { return }
-        world.fail("D13", "the writers of n\(node.index) have outrun a replica in sync")
+        world.fail(
+            .writersOutrunReplica, "the writers of n\(node.index) have outrun a replica in sync")
     }
 
     private func isAwaited(_ member: InSyncMember?, by process: SimProcess) -> Bool {
@@ -74,7 +78,7 @@ final class DataDriverChecker: Checker {
     func reported(_ report: StreamReport, by node: SimNode, in world: World) {
         guard let process = node.process, report != .empty, !process.held.isEmpty
         else { return }
-        world.fail("D13", "n\(node.index) reports its data while replies wait")
+        world.fail(.threadsOutOfOrder, "n\(node.index) reports its data while replies wait")
     }
 
     /// The leader's published state still shows the state before the entry.
@@ -92,7 +96,9 @@ final class DataDriverChecker: Checker {
             guard replicator.store.keyspace.generation(of: slot) != state.generations[slot] else {
                 continue
             }
-            world.fail("D6", "\(replicator.node.short) takes over without the keys of slot \(slot)")
+            world.fail(
+                .successorLacksSlot,
+                "\(replicator.node.short) takes over without the keys of slot \(slot)")
         }
     }
 
@@ -105,6 +111,7 @@ final class DataDriverChecker: Checker {
         let known = Set(holders).count
         guard count > known else { return }
         world.fail(
-            "D13", "WAIT at n\(node.index) counts \(count) replicas, and \(known) have had it")
+            .waitCountsTooMany,
+            "WAIT at n\(node.index) counts \(count) replicas, and \(known) have had it")
     }
 }

@@ -3,8 +3,8 @@ import EmberCluster
 import ShardReplication
 import WireCodec
 
-/// F8: the data of a member goes no further than it has reported, until the leader has chosen the
-/// next primary. Otherwise somebody with less than others may be chosen.
+/// The data of a member goes no further than it has reported, until the leader has chosen the next
+/// primary. Otherwise somebody with less than others may be chosen.
 ///
 /// A member that does not hear of the choice goes on after a while.
 final class DataPauseChecker: Checker {
@@ -34,7 +34,7 @@ final class DataPauseChecker: Checker {
         }
         guard replicator.store.offset > end else { return }
         world.fail(
-            "F8",
+            .dataMovesAfterReport,
             "n\(node.index) has reported \(end) bytes, and goes on to \(replicator.store.offset)")
     }
 }

@@ -16,7 +16,7 @@ final class DurabilityChecker: Checker {
         let hardState = durable.hardState
         if message.term > hardState.term, !message.isPreVote {
             return world.fail(
-                "C1",
+                .termOrVoteNotDurable,
                 "\(world.describe(node)) speaks in \(message.term), and has \(hardState.term) on "
                     + "disk")
         }
@@ -24,10 +24,12 @@ final class DurabilityChecker: Checker {
         if hardState.term > message.term { return }
         switch message.body {
         case .vote where hardState.votedFor != sender:
-            world.fail("C1", "\(world.describe(node)) campaigns without its own vote on disk")
+            world.fail(
+                .termOrVoteNotDurable,
+                "\(world.describe(node)) campaigns without its own vote on disk")
         case .voteReply(let reply) where reply.isGranted && hardState.votedFor != receiver:
             world.fail(
-                "C1",
+                .termOrVoteNotDurable,
                 "\(world.describe(node)) votes for \(receiver) in \(message.term), and has "
                     + "\(hardState.votedFor.map(\.description) ?? "no vote") on disk")
         case .appendReply(let reply):
@@ -35,7 +37,7 @@ final class DurabilityChecker: Checker {
                 return
             }
             world.fail(
-                "C3",
+                .ackNotDurable,
                 "\(world.describe(node)) acknowledges \(match), and has \(durable.lastIndex) on "
                     + "disk")
         default: break
@@ -46,7 +48,7 @@ final class DurabilityChecker: Checker {
         guard let process = node.process, process.summary.applied > process.store.durable.lastIndex
         else { return }
         world.fail(
-            "C9",
+            .appliedNotDurable,
             "\(world.describe(node)) has applied \(process.engine.applied), and has "
                 + "\(process.store.durable.lastIndex) on disk")
     }

@@ -4,7 +4,7 @@ import EmberCluster
 import NodeDriver
 import RaftConsensus
 
-/// I5: when a leader counts an entry as committed, it is on the platters of a majority of every
+/// When a leader counts an entry as committed, it is on the platters of a majority of every
 /// configuration in force, not only in their caches. Read with the real recovery code.
 final class DurableCommitChecker: Checker {
     /// The content of a platter, as of one number of disk operations.
@@ -63,7 +63,7 @@ final class DurableCommitChecker: Checker {
         }
         if !isDurable {
             world.fail(
-                "I5",
+                .commitNotDurable,
                 "\(entry.index) of \(entry.term) is committed by n\(node.index), and too few of "
                     + "\(configuration) have it on disk")
         }

@@ -1,5 +1,5 @@
-// I13: a change that is proposed more than once is applied once, and the caller gets the result of
-// that entry. The checker reads stamps from the log, and results from the state.
+// A change that is proposed more than once is applied once, and the caller gets the result of that
+// entry. The checker reads stamps from the log, and results from the state.
 
 import ClusterEngine
 import EmberCluster
@@ -55,7 +55,8 @@ final class ExactlyOnceChecker: Checker {
         }
         guard let (position, maker) = repeated.min(by: { $0.index < $1.index }) else { return }
         world.fail(
-            "I13", "\(world.describe(node)) makes the change of \(maker) once more at \(position)")
+            .proposalNotExactlyOnce,
+            "\(world.describe(node)) makes the change of \(maker) once more at \(position)")
     }
 
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
@@ -76,13 +77,14 @@ final class ExactlyOnceChecker: Checker {
             proposal.client == process.engine.proposalClient
         else {
             return world.fail(
-                "I13",
+                .proposalNotExactlyOnce,
                 "\(world.describe(node)) answers call \(id.rawValue) with \(logID.index), which is "
                     + "not the entry that made its change")
         }
         if !acknowledged.insert(proposal).inserted {
             world.fail(
-                "I13", "\(world.describe(node)) answers for the change of \(logID.index) twice")
+                .proposalNotExactlyOnce,
+                "\(world.describe(node)) answers for the change of \(logID.index) twice")
         }
     }
 

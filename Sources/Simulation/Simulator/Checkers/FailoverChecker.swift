@@ -5,8 +5,9 @@ import RaftConsensus
 import ShardReplication
 import WireCodec
 
-/// F3: a member without the data of a shard becomes its primary only if nobody has the data. F4:
-/// each history has one primary, and epochs do not go back. (F1 is a matter of leases: I12.)
+/// A member without the data of a shard becomes its primary only if nobody has the data. Each
+/// history has one primary, and epochs do not go back. (``LeaseChecker`` checks that a former
+/// primary stops serving.)
 final class FailoverChecker: Checker {
     private struct History: Hashable {
         let log: LogName
@@ -39,7 +40,8 @@ final class FailoverChecker: Checker {
         let former = node.process?.engine.state.failovers[index.rawValue]?.formerPrimary
         let candidates = failover.account.candidates.map(\.node)
         if let former, !candidates.contains(former) {
-            return world.fail("F3", "\(failover.successor.id.short) gets a shard without its data")
+            return world.fail(
+                .successorLacksData, "\(failover.successor.id.short) gets a shard without its data")
         }
         let fork = node.process?.engine.state.failovers[failover.primarySince]?.fork
         let chosen = failover.account.candidates.first?.position
@@ -49,7 +51,7 @@ final class FailoverChecker: Checker {
             // A successor beyond the fork lacks only what the last primary has written.
             if isBeyondFork, member.position?.history != failover.primarySince { continue }
             world.fail(
-                "F3",
+                .successorLacksData,
                 "\(failover.successor.id.short) gets a shard whose data \(member.node.short) has")
         }
     }
@@ -64,7 +66,9 @@ final class FailoverChecker: Checker {
                 $0.published.view.selfID == member.node && $0.published.view.boot == member.boot
             }
             if process?.replicator.store.histories != nil {
-                world.fail("F3", "\(id.short) comes back to a shard that \(member.node.short) has")
+                world.fail(
+                    .successorLacksData,
+                    "\(id.short) comes back to a shard that \(member.node.short) has")
             }
         }
     }
@@ -78,7 +82,7 @@ final class FailoverChecker: Checker {
                 position.offset > chosen.offset
             else { continue }
             world.fail(
-                "F3",
+                .successorLacksData,
                 "\(failover.successor.id.short) gets a shard, and \(other.node.short) has more")
             return false
         }
@@ -133,11 +137,15 @@ final class FailoverChecker: Checker {
         for shard in state.shards {
             after[shard.id] = shard.epoch
             if let last = before[shard.id], shard.epoch < last {
-                world.fail("F4", "the epoch of \(shard.id) goes back to \(shard.epoch.rawValue)")
+                world.fail(
+                    .primariesOutOfOrder,
+                    "the epoch of \(shard.id) goes back to \(shard.epoch.rawValue)")
             }
             let history = History(log: log, shard: shard.id, since: shard.primarySince)
             if primaries[history, default: shard.primary] != shard.primary {
-                world.fail("F4", "two primaries of \(shard.id) since \(shard.primarySince)")
+                world.fail(
+                    .primariesOutOfOrder, "two primaries of \(shard.id) since \(shard.primarySince)"
+                )
             }
             primaries[history] = shard.primary
         }

@@ -2,7 +2,7 @@ import EmberCluster
 import NodeDriver
 import ShardReplication
 
-/// D30: the end of a process loses no acknowledged write of a replica that keeps up.
+/// The end of a process loses no acknowledged write of a replica that keeps up.
 ///
 /// - When a write is acknowledged, its effect is on the connection of each such replica. A replica
 ///   keeps up from when its connection has taken the whole stream until the connection is full.
@@ -54,7 +54,7 @@ final class FeedChecker: Checker {
             let sent = follower.start + follower.way.effectByteCount
             if sent < position.offset {
                 world.fail(
-                    "D30",
+                    .replicaMissesLastWrites,
                     "n\(node.index) acknowledges the write that ended at \(position.offset), and "
                         + "sent \(sent) bytes to n\(follower.link[.opener].node), which keeps up"
                 )
@@ -89,7 +89,7 @@ final class FeedChecker: Checker {
         default: return
         }
         world.fail(
-            "D30",
+            .replicaMissesLastWrites,
             "n\(node.index) stops at \(replicator.store.offset), and its dead primary has sent and "
                 + "acknowledged the write that ended at \(position.offset)")
     }

@@ -3,9 +3,9 @@ import EmberCluster
 import ShardReplication
 import WireCodec
 
-/// D18: nodes with the same founders never make two clusters, and a founding has the promise of
-/// every founder. The first layout spreads each shard over the zones. A node that was removed stays
-/// out. A later node becomes the primary of slots only after it has copied their keys.
+/// Nodes with the same founders never make two clusters, and a founding has the promise of every
+/// founder. The first layout spreads each shard over the zones. A node that was removed stays out.
+/// A later node becomes the primary of slots only after it has copied their keys.
 final class FormingChecker: Checker {
     /// The cluster of each node that is more than blank, by the identity on its disk.
     private var homes: [Int: (node: NodeID, cluster: ClusterID)] = [:]
@@ -29,14 +29,16 @@ final class FormingChecker: Checker {
             guard let missing = founders.first(where: { !promised.contains($0.busPort) }) else {
                 return
             }
-            world.fail("D18", "a cluster is founded without the promise of \(missing.resp)")
+            world.fail(
+                .unsafeForming, "a cluster is founded without the promise of \(missing.resp)")
         default: break
         }
         // Wiped founders could make a second cluster with it.
         if case .message(.request(_, .formation(let status, _)), _) = action, status.stage.isBlank,
             let id = node.identity?.node, removed.contains(id)
         {
-            world.fail("D18", "\(world.describe(node)) was removed, and calls itself blank")
+            world.fail(
+                .unsafeForming, "\(world.describe(node)) was removed, and calls itself blank")
         }
     }
 
@@ -55,7 +57,7 @@ final class FormingChecker: Checker {
             removed.insert(identity.node)
             homes[node.index] = nil
         } else if removed.contains(identity.node) {
-            world.fail("D18", "\(world.describe(node)) was removed, and has joined again")
+            world.fail(.unsafeForming, "\(world.describe(node)) was removed, and has joined again")
         } else if !identity.isFounder || !engine.state.isBlank {
             homes[node.index] = (identity.node, identity.cluster)
             checkOneCluster(node, identity.cluster, in: world)
@@ -75,7 +77,8 @@ final class FormingChecker: Checker {
                 world.nodes.contains(where: { $0.identity?.node == primary })
             else { continue }
             world.fail(
-                "D18", "\(primary.short) is the primary of \(shard) without a copy of its keys")
+                .unsafeForming,
+                "\(primary.short) is the primary of \(shard) without a copy of its keys")
         }
     }
 
@@ -85,7 +88,8 @@ final class FormingChecker: Checker {
                 other.identity?.node == home.node, other.identity?.cluster == home.cluster
             else { continue }
             world.fail(
-                "D18", "\(world.describe(node)) and \(world.describe(other)) are in two clusters")
+                .unsafeForming,
+                "\(world.describe(node)) and \(world.describe(other)) are in two clusters")
         }
     }
 
@@ -95,7 +99,9 @@ final class FormingChecker: Checker {
         for shard in state.shards {
             let zones = ([shard.primary] + shard.replicas).compactMap { state.nodes[$0]?.zone }
             if Set(zones).count < zones.count {
-                world.fail("D18", "the members of shard \(shard.id) are in the zones \(zones)")
+                world.fail(
+                    .layoutIgnoresZones,
+                    "the members of shard \(shard.id) are in the zones \(zones)")
             }
         }
     }

@@ -4,9 +4,9 @@ import DataPath
 import EmberCluster
 import RaftConsensus
 
-/// D21: every node has the libraries that the log has up to its applied entry, also a new node and
-/// one that has installed a snapshot. Its I/O threads get the same ones. No entry replaces a
-/// library unless it says so, and no two libraries have a function with the same name.
+/// Every node has the libraries that the log has up to its applied entry, also a new node and one
+/// that has installed a snapshot. Its I/O threads get the same ones. No entry replaces a library
+/// unless it says so, and no two libraries have a function with the same name.
 final class FunctionChecker: Checker {
     /// The code of each library, by name.
     private typealias Libraries = [String: [UInt8]]
@@ -31,7 +31,9 @@ final class FunctionChecker: Checker {
             for library in loaded {
                 let former = libraries.updateValue(library.code, forKey: library.name)
                 if policy == .append, former ?? library.code != library.code {
-                    world.fail("D21", "entry \(index) replaces the library \(library.name)")
+                    world.fail(
+                        .functionLibrariesWrong,
+                        "entry \(index) replaces the library \(library.name)")
                 }
             }
         }
@@ -47,14 +49,17 @@ final class FunctionChecker: Checker {
         let table = engine.state.functions
         let expected = histories[engine.state.id]?.last { $0.index <= engine.applied }
         if Self.libraries(in: table) != expected?.libraries ?? [:] {
-            world.fail("D21", "n\(node.index) has other libraries at \(engine.applied)")
+            world.fail(
+                .functionLibrariesWrong, "n\(node.index) has other libraries at \(engine.applied)")
         }
         let names = table.libraries.flatMap(\.functions).map { $0.name.lowercased() }
         if Set(names).count < names.count {
-            world.fail("D21", "n\(node.index) has two functions with one name: \(names)")
+            world.fail(
+                .functionLibrariesWrong, "n\(node.index) has two functions with one name: \(names)")
         }
         if published.serving.functions.table != published.view.functions {
-            world.fail("D21", "the I/O threads of n\(node.index) have old libraries")
+            world.fail(
+                .functionLibrariesWrong, "the I/O threads of n\(node.index) have old libraries")
         }
     }
 
@@ -64,7 +69,9 @@ final class FunctionChecker: Checker {
             guard let published = node.process?.published, published.view.state.id == cluster,
                 Self.libraries(in: published.serving.functions.table) != last.libraries
             else { continue }
-            world.fail("D21", "n\(node.index) never got the libraries of entry \(last.index)")
+            world.fail(
+                .functionLibrariesWrong,
+                "n\(node.index) never got the libraries of entry \(last.index)")
         }
     }
 

@@ -96,7 +96,7 @@ final class GossipRuleChecker: Checker {
 
     // MARK: Rules
 
-    /// 1.5: a node that was stopped notices it before anything runs out.
+    /// A node that was stopped notices it before anything runs out.
     private func checkAwakening(of node: SimNode, in world: World) {
         // While a new process checks for a clone, gossip does not run.
         // Nor does it on a node outside the cluster. The manual: "A removed member that comes back
@@ -121,7 +121,8 @@ final class GossipRuleChecker: Checker {
             guard wokeAt.advanced(by: .milliseconds(300)) < now else { return }
             lastSteps[node.index]?.wokeAt = nil
             if stalls == stallsBefore[node.index] {
-                world.fail("1.5", "\(world.describe(node)) has slept and does not know it")
+                world.fail(
+                    .stallNotNoticed, "\(world.describe(node)) has slept and does not know it")
             }
         } else if last.at.advanced(by: .seconds(2 * world.timings.gossipSlowdown)) < now {
             lastSteps[node.index]?.wokeAt = now
@@ -139,14 +140,14 @@ final class GossipRuleChecker: Checker {
                 announced[bootID] = max(known, rumor.incarnation)
             } else if rumor.incarnation > known {
                 world.fail(
-                    "S8",
+                    .incarnationForged,
                     "\(world.describe(node)) reports \(rumor.subject.short) in incarnation "
                         + "\(rumor.incarnation), which it has not claimed itself")
             }
         }
     }
 
-    /// S9: every packet to an accused node contains the accusation.
+    /// Every packet to an accused node contains the accusation.
     private func checkAccused(
         _ packet: GossipPacket, from node: SimNode, to receiver: Int, at address: NodeAddress,
         in world: World
@@ -161,7 +162,7 @@ final class GossipRuleChecker: Checker {
         let isReported = packet.rumors.contains { $0.subject == target && $0.health != .alive }
         if !isReported {
             world.fail(
-                "S9",
+                .suspectNotNotified,
                 "\(world.describe(node)) holds n\(receiver) for \(belief) and does not notify it")
         }
     }
@@ -187,20 +188,20 @@ final class GossipRuleChecker: Checker {
         checkTruth(of: bootID, at: node, in: world)
     }
 
-    /// S13: nobody is dead before it was suspected here, or a rumor has said that its time to
-    /// refute ran out elsewhere. The full state of a peer is no such rumor.
+    /// Nobody is dead before it was suspected here, or a rumor has said that its time to refute ran
+    /// out elsewhere. The full state of a peer is no such rumor.
     private func checkOrigin(
         of bootID: BootID, from old: MemberHealth, at node: SimNode, in world: World
     ) {
         guard old == .alive, reportedDead[node.index]?[bootID] == nil else { return }
         world.fail(
-            "S13",
+            .deadWithoutSuspicion,
             "\(world.describe(node)) holds \(bootID.node.short) for dead, which nobody has said "
                 + "in a rumor")
     }
 
-    /// S7: a node that was healthy for a long time, in a healthy network, is not declared dead,
-    /// even by an unhealthy node.
+    /// A node that was healthy for a long time, in a healthy network, is not declared dead, even by
+    /// an unhealthy node.
     private func checkTruth(of bootID: BootID, at node: SimNode, in world: World) {
         guard
             let subject = world.nodes.first(where: {
@@ -211,7 +212,8 @@ final class GossipRuleChecker: Checker {
         let troubled = max(networkTrouble, trouble[subject.index] ?? 0)
         guard world.time - troubled > Self.recovery * world.timings.gossipSlowdown else { return }
         world.fail(
-            "S7", "\(world.describe(node)) holds n\(subject.index) for dead, which is well")
+            .healthyNodeDeclaredDead,
+            "\(world.describe(node)) holds n\(subject.index) for dead, which is well")
     }
 
     /// Longer than a suspicion lasts, in nanoseconds.

@@ -2,10 +2,10 @@
 
 import EmberCluster
 
-/// Checks that the topology is linearizable (W1). Keys must be linearizable in one store while it
-/// owns their slot (W2). In the whole cluster, a slot that changes its owner loses its keys, but an
-/// old value must never return (W3). Nearly all operations must be judged, and clients must learn
-/// what became of nearly all (W5).
+/// Checks that the topology is linearizable. Keys must be linearizable in one store while it owns
+/// their slot. In the whole cluster, a slot that changes its owner loses its keys, but an old value
+/// must never return. Nearly all operations must be judged, and clients must learn what became of
+/// nearly all.
 final class HistoryChecker: Checker {
     /// Operations in percent for which the search for an order may be given up.
     private static let undecidedLimit = 5
@@ -15,19 +15,25 @@ final class HistoryChecker: Checker {
 
     func finished(in world: World) {
         let operations = world.history.operations
-        if let violation = topologyViolation(in: operations) { world.fail("W1", violation) }
-        if let violation = revival(in: operations) { world.fail("W3", violation) }
-        if let violation = keyViolation(in: operations) { world.fail("W2", violation) }
+        if let violation = topologyViolation(in: operations) {
+            world.fail(.topologyNotLinearizable, violation)
+        }
+        if let violation = revival(in: operations) { world.fail(.oldValueReturns, violation) }
+        if let violation = keyViolation(in: operations) {
+            world.fail(.keysNotLinearizable, violation)
+        }
         let counters = world.counters
         // Each fault can leave every client with one.
         if counters.undecided > 10 + counters.operations / 10 {
             world.fail(
-                "W5",
+                .tooFewOperationsJudged,
                 "nobody knows what became of \(counters.undecided) of \(counters.operations) "
                     + "operations")
         }
         guard undecidedCount * 100 > judgedCount * Self.undecidedLimit else { return }
-        world.fail("W5", "\(undecidedCount) of \(judgedCount) operations could not be judged")
+        world.fail(
+            .tooFewOperationsJudged,
+            "\(undecidedCount) of \(judgedCount) operations could not be judged")
     }
 
     /// The shortest beginning of the history that is not linearizable; nil if all is.
@@ -67,8 +73,8 @@ final class HistoryChecker: Checker {
         return nil
     }
 
-    /// Describes a violation of (W2): keys in one process of a node, during its ownership of their
-    /// slot, that do not behave like one store. Nil if there is none.
+    /// Describes a violation of `keysNotLinearizable`: keys in one process of a node, during its
+    /// ownership of their slot, that do not behave like one store. Nil if there is none.
     private func keyViolation(in history: [History.Operation]) -> String? {
         struct Scope: Hashable {
             let key: Int

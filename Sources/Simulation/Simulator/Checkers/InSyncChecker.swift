@@ -3,8 +3,8 @@ import EmberCluster
 import RaftConsensus
 import ShardReplication
 
-/// F3: a node that never had all keys of a shard is not in its in-sync set. F4: only the latest
-/// primary changes that set.
+/// A node that never had all keys of a shard is not in its in-sync set. Only the latest primary
+/// changes that set.
 final class InSyncChecker: Checker {
     private struct Scope: Hashable {
         let cluster: ClusterID
@@ -62,10 +62,13 @@ final class InSyncChecker: Checker {
                 && world.recovery.keeps(LogIndex($0), of: $1, in: timeline)
         }
         if let next = later.keys.min() {
-            world.fail("F4", "the primary since \(since) of \(scope.shard) is heard after \(next)")
+            world.fail(
+                .primariesOutOfOrder,
+                "the primary since \(since) of \(scope.shard) is heard after \(next)")
         }
         for member in members where !complete.contains(Copy(scope: scope, member: member)) {
-            world.fail("F3", "\(member.node.short) is in sync, and has never had all keys")
+            world.fail(
+                .successorLacksData, "\(member.node.short) is in sync, and has never had all keys")
         }
     }
 }

@@ -3,14 +3,14 @@ import EmberCluster
 import RaftConsensus
 import ShardReplication
 
-/// F7: an acknowledged write is lost only if every member that had to have it has lost its keys of
-/// that time.
+/// An acknowledged write is lost only if every member that had to have it has lost its keys of that
+/// time.
 ///
 /// In `sync` these are the members that were in sync when the next primary was chosen. In `async`
 /// it is the primary, if nobody else was. None is lost while nodes stop only under a maintenance.
 ///
-/// Q7: a node that returns after a recovery takes no write away that a survivor has acknowledged
-/// since, in any durability.
+/// A node that returns after a recovery takes no write away that a survivor has acknowledged since,
+/// in any durability.
 final class KeptWriteChecker: Checker {
     private struct Write {
         let offset: UInt64
@@ -121,7 +121,9 @@ final class KeptWriteChecker: Checker {
                 checkReturned(node, with: histories, lacking: firstRecovered, of: origin, in: world)
             }
             if let lost, world.autopilotRun.hasOnlyMaintenances {
-                world.fail("F7", "\(current.shard) loses a write of \(seconds(lost.time)) s")
+                world.fail(
+                    .acknowledgedWriteLost,
+                    "\(current.shard) loses a write of \(seconds(lost.time)) s")
             }
             guard let lost else { continue }
             var intact = world.nodes.filter { !mayHaveLost(lost, of: origin, at: $0) }
@@ -139,7 +141,7 @@ final class KeptWriteChecker: Checker {
                 })
             else { continue }
             world.fail(
-                "F7",
+                .acknowledgedWriteLost,
                 "n\(node.index) leads \(current.shard) since \(current.since) without the write "
                     + "that ended at \(lost.offset) since \(origin.since); the primary has up to "
                     + "\(end), and n\(holder.index) had it")
@@ -165,7 +167,7 @@ final class KeptWriteChecker: Checker {
             if world.recovery.keeps(LogIndex(last), of: choice, in: write.timeline) { return }
         }
         world.fail(
-            "Q7",
+            .returnLosesWrite,
             "n\(node.index) has returned, and leads \(origin.shard) without the writes of "
                 + "n\(writer.index) from \(seconds(write.time)) s on")
     }

@@ -37,13 +37,14 @@ extension KeyChecker {
         }
     }
 
-    /// F3: a handover loses nothing, and a failover loses no more than its record says.
+    /// A handover loses nothing, and a failover loses no more than its record says.
     ///
     /// The offsets are those of the former primary's part of the stream.
     func judge(_ failover: Failover, ofWritesFrom start: UInt64, to end: UInt64, in world: World) {
         let isRestarted = hasRestarted(failover, in: world)
         // The manual: "With `sync`, `lost_bytes` is 0 if the new primary has every acknowledged
-        // write; a primary that died may have executed more". F7 checks the acknowledged ones.
+        // write; a primary that died may have executed more". ``KeptWriteChecker`` checks the
+        // acknowledged ones.
         let mayHaveMore =
             isRestarted && world.storage.hasPromises && failover.account.lostBytes == 0
         guard
@@ -56,7 +57,7 @@ extension KeyChecker {
         let limit = failover.account.mode == .graceful ? 0 : failover.account.lostBytes ?? .max
         guard lost > limit else { return }
         world.fail(
-            "F3",
+            .successorLacksData,
             "\(lost) bytes of \(failover.shard) are lost by a failover that names "
                 + "\(failover.account.lostBytes.map { "\($0)" } ?? "no number")")
     }

@@ -16,13 +16,13 @@ struct Origin: Hashable {
 
 /// Follows every key over all nodes that serve it.
 ///
-/// W4: each reply is what one store would answer that has executed exactly the commands of this
-/// history, and those of the former ones up to the fork. F1: nobody serves an older history once
-/// another primary has begun. F3: a handover loses nothing. M1: nobody serves a slot as it was
-/// before a move, once its next shard has served it. W9: a volatile policy evicts only keys that
-/// have an expiry time. W10: with databases, a spare executes no command on keys.
-/// B14: nobody serves a slot of a lost shard before its keys are back. For W4, these keys continue
-/// the lost shard's history at the cut that was restored.
+/// Each reply is what one store would answer that has executed exactly the commands of this
+/// history, and those of the former ones up to the fork. Nobody serves an older history once
+/// another primary has begun. A handover loses nothing. Nobody serves a slot as it was before a
+/// move, once its next shard has served it. A volatile policy evicts only keys that have an expiry
+/// time. With databases, a spare executes no command on keys. Nobody serves a slot of a lost shard
+/// before its keys are back. For the expected replies, these keys continue the lost shard's history
+/// at the cut that was restored.
 final class KeyChecker: Checker {
     /// A key while one shard has its slot.
     private struct Stay: Hashable {
@@ -110,7 +110,8 @@ final class KeyChecker: Checker {
             !routing.isPaused(slot)
         {
             return world.fail(
-                "W10", "n\(node.index) has no databases, and says \(Self.text(reply))")
+                .spareExecutesCommand,
+                "n\(node.index) has no databases, and says \(Self.text(reply))")
         }
         guard let assignment = process.replicator.assignment,
             let streamPosition = process.replicator.store.position
@@ -123,14 +124,15 @@ final class KeyChecker: Checker {
         if parts[origin] == nil { parts[origin] = beginning(of: origin, process, in: world) }
         if case .primary = assignment.role { compareAge(of: origin, since: begin, node, in: world) }
         guard let steps = KeyStep.steps(of: commands, reply) else {
-            return world.fail("W4", "n\(node.index) replies \(Self.text(reply))")
+            return world.fail(.wrongReply, "n\(node.index) replies \(Self.text(reply))")
         }
         // All keys are of one slot.
         let slot = commands.joined().first { $0.first == UInt8(ascii: "{") }
             .map { keySlot($0, in: database) }
         let arrival = slot.map { stay(of: $0, by: process.gate.routing.owned.generations) } ?? 0
         if let slot, let recovery = recovered[slot, arrival], recovery.isClosed {
-            return world.fail("B14", "n\(node.index) serves slot \(slot) before its keys are back")
+            return world.fail(
+                .lostSlotServedEarly, "n\(node.index) serves slot \(slot) before its keys are back")
         }
         if case .primary = assignment.role, let slot {
             compareMoves(of: slot, since: begin, arrival: arrival, node, in: world)
@@ -169,7 +171,9 @@ final class KeyChecker: Checker {
         if world.plan.workload.evictionPolicy.isVolatile, content != .unknown, content != .nothing,
             content.expiry == nil
         {
-            world.fail("W9", "n\(node.index) evicts \(Self.text(name)), which does not expire")
+            world.fail(
+                .persistentKeyEvicted,
+                "n\(node.index) evicts \(Self.text(name)), which does not expire")
         }
         parts[origin]?.versions[key, default: []].append((streamPosition.offset, .nothing))
     }
@@ -206,7 +210,7 @@ final class KeyChecker: Checker {
             var content = before
             if let expected = step.check(on: &content, now: now, latest: latest) {
                 world.fail(
-                    "W4",
+                    .wrongReply,
                     "n\(node.index) answers \(step.name) \(Self.text(key.key)) "
                         + "of slot \(key.slot) with "
                         + "\(Self.text(step.reply)), not \(Self.text(expected)), at \(offset) "
@@ -306,7 +310,7 @@ final class KeyChecker: Checker {
         }
         guard let next = later.keys.map(\.since).min() else { return }
         world.fail(
-            "F1",
+            .formerPrimaryServes,
             "n\(node.index) serves as the primary since \(origin.since), when the one since "
                 + "\(next) has served")
     }
@@ -439,7 +443,7 @@ final class KeyChecker: Checker {
         }
         if let next = later.keys.min() {
             world.fail(
-                "M1",
+                .formerOwnerServes,
                 "n\(node.index) serves slot \(slot) as before its move of \(next)")
         }
         if arrivals[arrival]?.firstReplies[slot] == nil {

@@ -7,7 +7,7 @@ import Keyspace
 import ShardReplication
 import WireCodec
 
-/// D15, over all disks of a shard. It reads the files as a new process would.
+/// Checks the key files on all disks of a shard. It reads the files as a new process would.
 ///
 /// - A node gives up an acknowledged write only if another disk has it, or it sets the write aside.
 ///   That also holds for a node that comes back as a spare.
@@ -53,7 +53,7 @@ final class KeyFileChecker: Checker {
         guard node.volume.keys.foreignByteCount > 0,
             files(of: node).held?.contains(position) != true
         else { return }
-        world.fail("D15", "n\(node.index) acknowledges a write that its files lack")
+        world.fail(.keyFilesUnsafe, "n\(node.index) acknowledges a write that its files lack")
     }
 
     func reported(_ report: StreamReport, by node: SimNode, in world: World) {
@@ -63,7 +63,8 @@ final class KeyFileChecker: Checker {
             let found = files(of: node).held, found.histories.current.shard == shard
         else { return }
         world.fail(
-            "D15", "n\(node.index) reports no data, and its files have \(found.offset) bytes")
+            .keyFilesUnsafe,
+            "n\(node.index) reports no data, and its files have \(found.offset) bytes")
     }
 
     private func isPaused(_ node: SimNode) -> Bool { node.process?.replicator.isPaused == true }
@@ -86,7 +87,7 @@ final class KeyFileChecker: Checker {
         else { return }
         let position = HistoryPosition(history: before.histories.current, offset: before.offset)
         guard held[node.index]?.contains(position) != true else { return }
-        world.fail("D15", "n\(node.index) has lost flushed records, and has not noticed")
+        world.fail(.keyFilesUnsafe, "n\(node.index) has lost flushed records, and has not noticed")
     }
 
     // MARK: Removed nodes
@@ -118,7 +119,8 @@ final class KeyFileChecker: Checker {
         if entries.contains(where: { $0.id.reason == .orphaned }) || files(of: node).setsAside {
             return
         }
-        world.fail("D15", "n\(node.index) was removed while it was down, and discards its keys")
+        world.fail(
+            .keyFilesUnsafe, "n\(node.index) was removed while it was down, and discards its keys")
     }
 
     // MARK: Copies
@@ -134,7 +136,7 @@ final class KeyFileChecker: Checker {
         if damaged.contains(node.index), let role = process.replicator.assignment, role.isPrimary {
             let isEmptied = role.role == .primary(isFollowed: false) && store.copyCount > 0
             if !isEmptied || !process.published.view.state.slots.slots(of: role.shard).isEmpty {
-                world.fail("D15", "n\(node.index) leads with damaged files")
+                world.fail(.keyFilesUnsafe, "n\(node.index) leads with damaged files")
             }
         }
         if !store.isDamaged { damaged.remove(node.index) }
@@ -177,7 +179,8 @@ final class KeyFileChecker: Checker {
             replicator.store.completeData(of: shard) == nil,
             files(of: node).held?.histories.current.shard == shard
         else { return }
-        world.fail("D15", "n\(node.index) does not stand for its complete files during a copy")
+        world.fail(
+            .keyFilesUnsafe, "n\(node.index) does not stand for its complete files during a copy")
     }
 
     private func judge(_ before: Held, replacedBy now: Held, at node: SimNode, in world: World) {
@@ -197,7 +200,7 @@ final class KeyFileChecker: Checker {
                 })
             else { continue }
             world.fail(
-                "D15",
+                .keyFilesUnsafe,
                 "n\(node.index) destroys the last copy of the write that ended at \(write.offset) "
                     + "since \(history.since)")
         }

@@ -5,10 +5,10 @@ import ShardReplication
 
 /// Watches the jobs on ``JobKeys`` (see "Key jobs" in NodeDriver/DESIGN.md).
 ///
-/// J1: when a job has succeeded, no primary has a key that it should have deleted or expired.
-/// J2: a count has each key once. Failovers may lose keys, so it has at least those that are left.
-/// J3: a job changes no key of another database.
-/// A later failover may lose changes as it loses other writes, so the checks end with it.
+/// When a job has succeeded, no primary has a key that it should have deleted or expired. A count
+/// has each key once. Failovers may lose keys, so it has at least those that are left. A job
+/// changes no key of another database. A later failover may lose changes as it loses other writes,
+/// so the checks end with it.
 final class KeyJobChecker: Checker {
     private struct Check: Hashable {
         let job: JobID
@@ -52,7 +52,8 @@ final class KeyJobChecker: Checker {
         guard JobKeys.counted.names(in: world.plan).last.map(isKept) == true,
             !names.allSatisfy(isKept)
         else { return }
-        world.fail("J3", "job \(record.id) has changed keys of database \(spared)")
+        world.fail(
+            .keyJobChangesOtherDatabase, "job \(record.id) has changed keys of database \(spared)")
     }
 
     private func check(
@@ -65,20 +66,21 @@ final class KeyJobChecker: Checker {
             guard let name = persistent.first else { return }
             let text = String(decoding: name, as: UTF8.self)
             return world.fail(
-                "J1", "job \(record.id) has succeeded, and n\(node.index) has \(text)")
+                .keyJobIncomplete, "job \(record.id) has succeeded, and n\(node.index) has \(text)")
         }
         present[record.id, default: []].formUnion(persistent)
         let least = present[record.id]?.count ?? 0
         let most = keys.names(in: world.plan).count
         let count = Int(record.result.matchedCount)
         guard count < least || count > most else { return }
-        world.fail("J2", "job \(record.id) has counted \(count) of \(least) to \(most) keys")
+        world.fail(
+            .keyJobMiscounts, "job \(record.id) has counted \(count) of \(least) to \(most) keys")
     }
 
     func finished(in world: World) {
         for job in world.reference?.state.jobs.filter({ $0.kind.keyJobRequest != nil }) ?? []
         where job.status != .succeeded {
-            world.fail("J1", "job \(job.id) has ended as \(job.status)")
+            world.fail(.keyJobIncomplete, "job \(job.id) has ended as \(job.status)")
         }
     }
 }

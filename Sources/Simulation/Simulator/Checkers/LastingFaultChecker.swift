@@ -8,28 +8,28 @@ import WireCodec
 /// Compares a cluster with the faults that last in it (see "Health needs evidence" in
 /// ClusterEngine/DESIGN.md and "Impaired members" in ClusterEngine/DESIGN.md).
 ///
-/// - H1: a shard that could take writes takes them.
-/// - H2: the verdict is true, and the impaired members are the sick ones.
-/// - H3: a sick primary with a healthy replica in sync loses its shard.
-/// - H4: a replica that is sick, dead or cut off is replaced, if there is a healthy spare.
-/// - H5: the autopilot gives no shard back to a node that has lost it to its fault.
-/// - H6: a flapping node causes at most two failovers.
-/// - H7: the autopilot takes no step when all nodes are equally slow.
-/// - H8: a former primary that still runs sends its clients elsewhere.
-/// - H9: a node names the present primary to clients of Sentinel, or knows that it is isolated. A
-///   healthy node that reaches the leader is not isolated (see
-///   "Clients of Sentinel are never stranded" in RESPAdapter/DESIGN.md).
-/// - H10 to H12: see ``CutLinkRules``.
-/// - H13: no request is relayed around a link that has never been cut.
-/// - H14: the autopilot hands no shard to a node that is listed as cut off from the leader, or from
+/// - A shard that could take writes takes them.
+/// - The verdict is true, and the impaired members are the sick ones.
+/// - A sick primary with a healthy replica in sync loses its shard.
+/// - A replica that is sick, dead or cut off is replaced, if there is a healthy spare.
+/// - The autopilot gives no shard back to a node that has lost it to its fault.
+/// - A flapping node causes at most two failovers.
+/// - The autopilot takes no step when all nodes are equally slow.
+/// - A former primary that still runs sends its clients elsewhere.
+/// - A node names the present primary to clients of Sentinel, or knows that it is isolated. A
+///   healthy node that reaches the leader is not isolated (see "Clients of Sentinel are never
+///   stranded" in RESPAdapter/DESIGN.md).
+/// - ``CutLinkRules`` has the rules for cut links.
+/// - No request is relayed around a link that has never been cut.
+/// - The autopilot hands no shard to a node that is listed as cut off from the leader, or from
 ///   another member of the shard.
-/// - H15: a spare replaces a replica before its clean stops add up to twice the wait.
+/// - A spare replaces a replica before its clean stops add up to twice the wait.
 ///
-/// H1 to H4 and H8 to H12 are broken by a problem that persists beyond its limit. A new fault
-/// starts all limits again.
+/// A ``Problem`` breaks its rule only if it persists beyond its limit. A new fault starts all
+/// limits again.
 final class LastingFaultChecker: Checker {
     struct Problem: Hashable {
-        let rule: String
+        let rule: Rule
         let text: String
         /// In seconds.
         let limit: Int64
@@ -74,7 +74,7 @@ final class LastingFaultChecker: Checker {
         }
     }
 
-    private func fail(_ rule: String, _ text: String, _ census: FaultCensus) {
+    private func fail(_ rule: Rule, _ text: String, _ census: FaultCensus) {
         census.world.fail(rule, "\(text): \(census) | \(census.shownPlan)")
     }
 
@@ -86,7 +86,7 @@ final class LastingFaultChecker: Checker {
         guard hasQuorum else { return [] }
         return census.shards.flatMap { problems(of: $0, in: census) }
             + (misjudgedNodes(in: census) + wrongVerdicts(in: census)).map {
-                Problem(rule: "H2", text: $0, limit: Self.reactionTime)
+                Problem(rule: .healthVerdictWrong, text: $0, limit: Self.reactionTime)
             }
     }
 
@@ -94,15 +94,17 @@ final class LastingFaultChecker: Checker {
 
     private func problems(of shard: Shard, in census: FaultCensus) -> [Problem] {
         var found: [Problem] = []
-        func add(_ rule: String, _ text: String, extraTime: Int64 = 0) {
+        func add(_ rule: Rule, _ text: String, extraTime: Int64 = 0) {
             let limit = Self.reactionTime + extraTime
             found.append(Problem(rule: rule, text: "shard \(shard.id.short) \(text)", limit: limit))
         }
         for node in census.formerPrimariesClaiming(shard) {
-            add("H8", "is still claimed by \(census.world.describe(node))")
+            add(.formerPrimaryClaimsShard, "is still claimed by \(census.world.describe(node))")
         }
         for node in census.nodesNotNamingPrimary(of: shard) {
-            add("H9", "has a primary that \(census.world.describe(node)) does not name")
+            add(
+                .sentinelNamesWrongPrimary,
+                "has a primary that \(census.world.describe(node)) does not name")
         }
         let backoff = backoff(of: shard, in: census)
         let mayAct = !census.isMassFailure
@@ -113,7 +115,7 @@ final class LastingFaultChecker: Checker {
                 || mayAct && census.hasSpare(for: primary)
         }
         if couldServe || census.isWidespread, !census.isServed(shard) {
-            add("H1", "could take writes, and takes none", extraTime: backoff)
+            add(.writableShardRefuses, "could take writes, and takes none", extraTime: backoff)
         }
         guard mayAct, let spec = census.state.automation.spec else { return found }
         // "If the shard would then refuse writes for lack of a replica, the handover waits for a
@@ -121,7 +123,7 @@ final class LastingFaultChecker: Checker {
         let waitsForSpare = census.sickness(of: shard.primary) == .fsyncOverdue && !couldServe
         if census.sickness(of: shard.primary) != nil, !good.isEmpty, !waitsForSpare {
             add(
-                "H3", "keeps its sick primary \(census.world.describe(shard.primary))",
+                .sickPrimaryKept, "keeps its sick primary \(census.world.describe(shard.primary))",
                 extraTime: backoff)
         }
         // A flapping replica is a copy for most of the time, and one in a window is not replaced.
@@ -135,7 +137,7 @@ final class LastingFaultChecker: Checker {
         {
             let replicas = shard.replicas.map { census.world.describe($0) }
             add(
-                "H4", "gets no spare beside \(replicas)",
+                .sickReplicaKept, "gets no spare beside \(replicas)",
                 extraTime: spec.repairWait.components.seconds + backoff)
         }
         return found
@@ -165,7 +167,9 @@ final class LastingFaultChecker: Checker {
                 let earlier = stops[id].map { time - $0.end < wait ? $0.total : 0 } ?? 0
                 stops[id] = (earlier + elapsed, time)
                 guard earlier > 2 * wait, census.hasSpare(for: shard.primary) else { continue }
-                fail("H15", "\(census.world.describe(id)) keeps stopping, and stays", census)
+                fail(
+                    .stoppingReplicaKept, "\(census.world.describe(id)) keeps stopping, and stays",
+                    census)
             }
         }
     }
@@ -238,7 +242,9 @@ final class LastingFaultChecker: Checker {
         else { return }
         // "A relay can also be used for a moment after a node has restarted" (`autopilot.md`).
         guard node.bootCount == world.nodes[target].bootCount else { return }
-        world.fail("H13", "n\(node.index) relays a request to n\(target) although their link works")
+        world.fail(
+            .workingLinkRelayed,
+            "n\(node.index) relays a request to n\(target) although their link works")
     }
 
     private func checkLinks(of step: Job, by node: SimNode, in world: World) {
@@ -250,7 +256,9 @@ final class LastingFaultChecker: Checker {
         let takesWrites = view.state.outage(of: shard) == nil
         let partners = [shard.primary] + (takesWrites ? [view.selfID] + shard.replicas : [])
         guard partners.contains(where: { view.state.isCut(successor, from: $0) }) else { return }
-        world.fail("H14", "a node with a cut link gets a shard: \(world.describe(step: step))")
+        world.fail(
+            .cutOffNodePromoted,
+            "a node with a cut link gets a shard: \(world.describe(step: step))")
     }
 
     // MARK: Failovers
@@ -265,21 +273,25 @@ final class LastingFaultChecker: Checker {
         else { return }
         failovers[id, default: []].append(record.id)
         guard let entries = failovers[id], entries.count > 2 else { return }
-        fail("H6", "\(census.world.describe(id)) has caused the failovers \(entries)", census)
+        fail(
+            .tooManyFailovers, "\(census.world.describe(id)) has caused the failovers \(entries)",
+            census)
     }
 
     func planned(_ step: Job, by node: SimNode, in world: World) {
         if world.plan.lasting == .cutLinks { checkLinks(of: step, by: node, in: world) }
         guard world.plan.lasting == .judged, let census = FaultCensus(of: world) else { return }
         let text = world.describe(step: step)
-        if census.isWidespread { fail("H7", "all nodes are equally slow, yet: \(text)", census) }
+        if census.isWidespread {
+            fail(.widespreadFaultChased, "all nodes are equally slow, yet: \(text)", census)
+        }
         guard case .failover(let request) = step.kind,
             let shard = census.state.shards[request.shard]
         else { return }
         if let successor = request.successor, deposed.contains(successor),
             !census.isHealthy(successor), census.isHealthy(shard.primary)
         {
-            fail("H5", "a faulty node gets its shard back: \(text)", census)
+            fail(.faultyNodeLeadsAgain, "a faulty node gets its shard back: \(text)", census)
         }
     }
 }

@@ -2,7 +2,7 @@ import ClusterEngine
 import EmberCluster
 import RaftConsensus
 
-/// I1: at most one leader per term of a log, ever.
+/// At most one leader per term of a log, ever.
 final class LeaderChecker: Checker {
     private struct Reign: Hashable {
         let log: LogName
@@ -20,7 +20,7 @@ final class LeaderChecker: Checker {
             return
         }
         if other != identity.raftID {
-            world.fail("I1", "\(other) and \(identity.raftID) both lead \(reign.term)")
+            world.fail(.twoLeadersInTerm, "\(other) and \(identity.raftID) both lead \(reign.term)")
         }
     }
 }

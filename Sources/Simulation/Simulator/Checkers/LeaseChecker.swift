@@ -3,9 +3,9 @@ import ClusterService
 import DataPath
 import EmberCluster
 
-/// I12: no two nodes hold the lease of one shard, and no two would serve one slot, at one true
-/// instant, whatever their clocks show. D6: a reply that had to wait leaves only from the primary
-/// that executed its command, under a lease.
+/// No two nodes hold the lease of one shard, and no two would serve one slot, at one true instant,
+/// whatever their clocks show. A reply that had to wait leaves only from the primary that executed
+/// its command, under a lease.
 ///
 /// A node that a recovery has left behind is compared only with the nodes of its own log.
 final class LeaseChecker: Checker {
@@ -60,7 +60,8 @@ final class LeaseChecker: Checker {
         // The next primary has the effects of a handover's last replies.
         let mayLeave = isHeld || process.published.effects.marks.handedOver > 0
         if !mayLeave || shard?.configEpoch != revision || state.seal != nil {
-            world.fail("D6", "n\(node.index) lets a reply of \(revision) go, \(lease)")
+            world.fail(
+                .heldReplyWithoutLease, "n\(node.index) lets a reply of \(revision) go, \(lease)")
         }
     }
 
@@ -70,7 +71,7 @@ final class LeaseChecker: Checker {
         guard let process = node.process, now >= lease.until,
             now >= process.published.leaseDeadline
         else { return }
-        world.fail("D5", "n\(node.index) lets a reply go after its lease")
+        world.fail(.replyAfterLease, "n\(node.index) lets a reply go after its lease")
     }
 
     /// A thread may serve a slot with an older topology than the control plane's. Nobody else may
@@ -83,7 +84,8 @@ final class LeaseChecker: Checker {
                 !world.recovery.separates(
                     node, in: state.timeline, from: other, in: theirs.timeline)
             else { continue }
-            world.fail("I12", "n\(node.index) serves slot \(slot), which n\(other.index) has")
+            world.fail(
+                .leasesOverlap, "n\(node.index) serves slot \(slot), which n\(other.index) has")
         }
     }
 
@@ -97,12 +99,13 @@ final class LeaseChecker: Checker {
             else { continue }
             if theirs.shard == grant.shard {
                 world.fail(
-                    "I12",
+                    .leasesOverlap,
                     "n\(node.index) and n\(other.index) both hold the lease of \(grant.shard)")
             }
             let shared = theirs.slots.intersection(grant.slots)
             if !shared.isEmpty {
-                world.fail("I12", "n\(node.index) and n\(other.index) both serve \(shared)")
+                world.fail(
+                    .leasesOverlap, "n\(node.index) and n\(other.index) both serve \(shared)")
             }
         }
     }

@@ -2,8 +2,8 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 
-/// D38: once the other faults are over, every node knows exactly which members lock clients out.
-/// That also holds if a lockout has begun or ended while its node or the leader was away.
+/// Once the other faults are over, every node knows exactly which members lock clients out. That
+/// also holds if a lockout has begun or ended while its node or the leader was away.
 final class LockoutChecker: Checker {
     /// For an election, a full window of reports and the entry; in nanoseconds.
     static let delayLimit: Int64 = 15_000_000_000
@@ -26,7 +26,7 @@ final class LockoutChecker: Checker {
         let listed = view.state.nodes(with: .lockedOut)
         guard listed != expected || ClusterSummary(view).health == .healthy else { return }
         world.fail(
-            "D38",
+            .lockoutsMisreported,
             "\(world.describe(node)) lists \(listed.map(world.describe)) as locking clients out, "
                 + "but they are \(expected.map(world.describe))")
     }

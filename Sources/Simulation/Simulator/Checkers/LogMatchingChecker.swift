@@ -1,5 +1,5 @@
-// I2: entries of one index and term are the same entry, and so is everything before them. Each log
-// is followed by a chain of hashes, as it is written.
+// Entries of one index and term are the same entry, and so is everything before them. Each log is
+// followed by a chain of hashes, as it is written.
 
 import ClusterEngine
 import DurableLog
@@ -102,8 +102,8 @@ final class LogMatchingChecker: Checker {
         chains[node.index] = chain
     }
 
-    /// R17: the last membership entry of the log is in force, committed or not. A truncated entry
-    /// no longer counts.
+    /// The last membership entry of the log is in force, committed or not. A truncated entry no
+    /// longer counts.
     func stepped(_ node: SimNode, in world: World) {
         // A node that changes its cluster writes no more entries to its old log.
         guard let process = node.process, !process.logWriter.isAdopting,
@@ -113,7 +113,7 @@ final class LogMatchingChecker: Checker {
             let last = chain.configurations.last?.configuration, last != summary.raftConfiguration
         else { return }
         world.fail(
-            "R17",
+            .wrongMembershipInForce,
             "\(world.describe(node)) goes by \(summary.raftConfiguration), and its log by \(last)")
     }
 
@@ -147,7 +147,7 @@ final class LogMatchingChecker: Checker {
             known[position] = other ?? Writing(hash: hash, author: node.index)
             if let other, other.hash != hash {
                 world.fail(
-                    "I2",
+                    .logsDiffer,
                     "\(world.describe(node)) holds another \(entry.index) of \(entry.term), or "
                         + "other entries before it, than somebody else")
             }
@@ -163,8 +163,8 @@ final class LogMatchingChecker: Checker {
         return hash.value
     }
 
-    /// R9: entries go only because the leader has others in their place. A message that is shorter
-    /// than the log, or late, is no reason.
+    /// Entries go only because the leader has others in their place. A message that is shorter than
+    /// the log, or late, is no reason.
     private func checkTruncation(
         at index: LogIndex, _ write: RaftWrite<ClusterCommand>, of chain: Chain, _ node: SimNode,
         in world: World
@@ -173,7 +173,7 @@ final class LogMatchingChecker: Checker {
         let new = write.entries.first.flatMap { $0.index == index ? $0.term : nil }
         guard new == nil || new == old else { return }
         world.fail(
-            "R9",
+            .truncationWithoutConflict,
             "\(world.describe(node)) drops \(index) of \(old), which nothing contradicts")
     }
 }

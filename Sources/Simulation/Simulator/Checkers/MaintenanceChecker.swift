@@ -8,18 +8,18 @@ import ShardReplication
 /// ClusterEngine/DESIGN.md), without their rules.
 ///
 /// These hold among all faults:
-/// - N1: two granted maintenances share no node.
-/// - N2: a grant leaves each shard a primary, and a connected replica in sync if its writes need
-///   one, unless the client has accepted less.
-/// - N3: no job adds, releases or removes a covered node, or brings its shard slots.
-/// - N4: no maintenance expires before its time.
+/// - Two granted maintenances share no node.
+/// - A grant leaves each shard a primary, and a connected replica in sync if its writes need one,
+///   unless the client has accepted less.
+/// - No job adds, releases or removes a covered node, or brings its shard slots.
+/// - No maintenance expires before its time.
 ///
 /// These hold while nodes stop only under a maintenance:
-/// - N5: each shard has a live primary that is not covered, and a live replica with all data if its
-///   writes need one. Most voters live. (That no write is lost is part of F7.)
-/// - N6: no node leads when it is granted.
-/// - N7: a single node is not refused if its shard can do without it.
-/// - N9: with `sync`, an in-sync replica is granted only after it has connected to its primary.
+/// - Each shard has a live primary that is not covered, and a live replica with all data if its
+///   writes need one. Most voters live. (That no write is lost is part of `acknowledgedWriteLost`.)
+/// - No node leads when it is granted.
+/// - A single node is not refused if its shard can do without it.
+/// - With `sync`, an in-sync replica is granted only after it has connected to its primary.
 final class MaintenanceChecker: Checker {
     private struct Copy: Hashable {
         let shard: ShardID
@@ -42,11 +42,11 @@ final class MaintenanceChecker: Checker {
     private var log = LogReplay()
     /// When the time to live of each maintenance began last, in true time.
     private var renewals: [JobID: Int64] = [:]
-    /// For N5: the processes that have got all data of their present shards.
+    /// For `maintenanceCausesOutage`: the processes that have got all data of their present shards.
     private var copies: Set<Copy> = []
     /// When each replica last ran with a link to its primary, by ``unpausedTime``.
     private var connectedAt: [InSyncMember: Int64] = [:]
-    /// For N9: the assignments of all primaries that each node has had a link to.
+    /// For `grantedBeforeLink`: the assignments of all primaries that each node has had a link to.
     private var followed: [NodeID: Set<ReplicationAssignment>] = [:]
     /// The replicas that were in sync and connected when a leader proposed a grant.
     private var reliableReplicas: [Proposal: Set<NodeID>] = [:]
@@ -69,8 +69,8 @@ final class MaintenanceChecker: Checker {
     }
 
     /// The manual: "A window does not protect you from other failures." A replica may fail or fall
-    /// behind while the grant is being committed, so N2 counts the replicas at the moment of the
-    /// proposal.
+    /// behind while the grant is being committed, so `grantEndangersShard` counts the replicas at
+    /// the moment of the proposal.
     func proposed(_ command: ClusterCommand, by process: SimProcess) {
         guard case .updateJob(let id, .maintenance(.grant(_, let time))) = command.action else {
             return
@@ -90,7 +90,8 @@ final class MaintenanceChecker: Checker {
             ids.count == 1, let spec = world.plan.autopilot?.spec,
             spec.replicasPerShard >= (world.storage.hasPromises ? 2 : 1)
         else { return }
-        world.fail("N7", "\(world.describe(ids[0])) is refused: \(blockers.map(\.message))")
+        world.fail(
+            .needlessRefusal, "\(world.describe(ids[0])) is refused: \(blockers.map(\.message))")
     }
 
     // MARK: The log
@@ -107,7 +108,9 @@ final class MaintenanceChecker: Checker {
         where entry.after.maintenance(maintenance.id)?.state == .expired {
             let age = world.time - renewals[maintenance.id, default: 0]
             if age * Self.clockRateLimit / 100 < maintenance.request.timeToLive.wholeNanoseconds {
-                world.fail("N4", "maintenance \(maintenance.id) expires after \(seconds(age)) s")
+                world.fail(
+                    .maintenanceExpiresEarly,
+                    "maintenance \(maintenance.id) expires after \(seconds(age)) s")
             }
         }
         if case .createJob(let job) = entry.command.action, entry.outcome == .job(job.id),
@@ -125,19 +128,25 @@ final class MaintenanceChecker: Checker {
         let wallTime = maintenance.record.grant?.time ?? 0
         let reliable = reliableReplicas[Proposal(maintenance: maintenance.id, wallTime: wallTime)]
         for id in maintenance.nodes {
-            func fail(_ rule: String, _ problem: String) {
+            func fail(_ rule: Rule, _ problem: String) {
                 world.fail(rule, "entry \(entry.index) grants \(world.describe(id)), \(problem)")
             }
-            if entry.before.nodesUnderMaintenance[id] != nil { fail("N1", "which is granted") }
+            if entry.before.nodesUnderMaintenance[id] != nil {
+                fail(.grantsOverlap, "which is granted")
+            }
             if world.autopilotRun.hasOnlyMaintenances, world.leader?.identity?.node == id {
-                fail("N6", "which leads")
+                fail(.leaderGranted, "which leads")
             }
             guard tolerance < .outage,
                 let shard = state.nodes[id].flatMap({ state.shards[$0.shard] }),
                 state.holdsKeys(shard.id)
             else { continue }
-            if covered[shard.primary] != nil { fail("N2", "and its primary is covered") }
-            if state.runningFailover(of: shard.id) != nil { fail("N2", "during a handover") }
+            if covered[shard.primary] != nil {
+                fail(.grantEndangersShard, "and its primary is covered")
+            }
+            if state.runningFailover(of: shard.id) != nil {
+                fail(.grantEndangersShard, "during a handover")
+            }
             // The manual: with `sync`, a shard "has a second in-sync member that is connected to
             // the primary, so that it accepts writes". A shard without slots takes no writes.
             if tolerance == .none, state.settings.requiresReplicas, state.hasSlots(shard),
@@ -145,7 +154,7 @@ final class MaintenanceChecker: Checker {
                     reliable?.contains($0) == true && covered[$0] == nil
                 })
             {
-                fail("N2", "and leaves its shard no connected replica in sync")
+                fail(.grantEndangersShard, "and leaves its shard no connected replica in sync")
             }
             let hasConnected = followed[id, default: []].contains {
                 $0.shard == shard.id && $0.since == shard.primarySince
@@ -153,7 +162,7 @@ final class MaintenanceChecker: Checker {
             if world.autopilotRun.hasOnlyMaintenances, state.settings.durability == .sync,
                 state.hasSlots(shard), shard.isInSync(anyOf: [id]), !hasConnected
             {
-                fail("N9", "which has not connected to its primary")
+                fail(.grantedBeforeLink, "which has not connected to its primary")
             }
         }
     }
@@ -168,7 +177,8 @@ final class MaintenanceChecker: Checker {
         }
         let covered = state.nodesUnderMaintenance
         guard let id = affected.first(where: { covered[$0] != nil }) else { return }
-        world.fail("N3", "\(world.describe(id)) is covered: \(world.describe(step: job))")
+        world.fail(
+            .coveredNodeChanged, "\(world.describe(id)) is covered: \(world.describe(step: job))")
     }
 
     // MARK: The processes
@@ -208,16 +218,18 @@ final class MaintenanceChecker: Checker {
         for shard in state.shards where state.hasSlots(shard) {
             let name = "\(world.describe(shard.primary)), the primary of shard \(shard.id.short),"
             guard let boot = boots[shard.primary] else {
-                return world.fail("N5", "\(name) is down")
+                return world.fail(.maintenanceCausesOutage, "\(name) is down")
             }
-            if covered[shard.primary] != nil { world.fail("N5", "\(name) is covered") }
+            if covered[shard.primary] != nil {
+                world.fail(.maintenanceCausesOutage, "\(name) is covered")
+            }
             // It has all data after a handover too, before its successor lists it.
             copies.insert(Copy(shard: shard.id, node: shard.primary, boot: boot))
             let hasReplica = shard.replicas.contains { id in
                 boots[id].map { copies.contains(Copy(shard: shard.id, node: id, boot: $0)) } == true
             }
             if state.settings.requiresReplicas, !hasReplica {
-                world.fail("N5", "\(name) has no live replica with its data")
+                world.fail(.maintenanceCausesOutage, "\(name) has no live replica with its data")
             }
         }
         guard let group = world.leader?.process?.summary.raftConfiguration else { return }
@@ -225,7 +237,7 @@ final class MaintenanceChecker: Checker {
         for voters in [group.voters, group.outgoingVoters] where !voters.isEmpty {
             let count = voters.count(where: live.contains)
             if count <= voters.count / 2 {
-                world.fail("N5", "only \(count) of \(voters.count) voters live")
+                world.fail(.maintenanceCausesOutage, "only \(count) of \(voters.count) voters live")
             }
         }
     }

@@ -3,8 +3,8 @@ import EmberCluster
 import RaftConsensus
 import WireCodec
 
-/// D4: a node that has sealed itself for another cluster serves nobody until it is admitted. A
-/// member that hears from a node that is removed for good notifies it, and ignores its message.
+/// A node that has sealed itself for another cluster serves nobody until it is admitted. A member
+/// that hears from a node that is removed for good notifies it, and ignores its message.
 /// `autopilot.md` exempts those that the planner removes: "A removed member that comes back joins
 /// as a spare".
 final class MembershipChecker: Checker {
@@ -35,7 +35,7 @@ final class MembershipChecker: Checker {
         guard let process = node.process else { return }
         if let outcast = outcasts.removeValue(forKey: node.index) {
             world.fail(
-                "D4",
+                .removedNodeNotNotified,
                 "\(world.describe(node)) hears \(outcast.node), which was removed, and does not "
                     + "notify it")
         }
@@ -43,7 +43,8 @@ final class MembershipChecker: Checker {
             process.summary.leaseDeadline > node.clock.now(at: world.time)
         else { return }
         world.fail(
-            "D4", "\(world.describe(node)) may serve, and is sealed for \(seal.target)")
+            .sealedNodeServes, "\(world.describe(node)) may serve, and is sealed for \(seal.target)"
+        )
     }
 
     func ended(_ node: SimNode, in world: World) { outcasts[node.index] = nil }

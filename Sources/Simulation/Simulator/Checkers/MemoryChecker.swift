@@ -6,9 +6,9 @@ import Keyspace
 
 /// Compares each node's memory with its limit.
 ///
-/// W7: a node takes a write that fits, and refuses one that does not. M4: keys from another shard
-/// leave a tenth of the limit free, unless the node evicts for them. W8: a node evicts only in
-/// slots that it may write, and refuses no write while it could evict.
+/// A node takes a write that fits, and refuses one that does not. Keys from another shard leave a
+/// tenth of the limit free, unless the node evicts for them. A node evicts only in slots that it
+/// may write, and refuses no write while it could evict.
 final class MemoryChecker: Checker {
     /// The smallest block of a key.
     private static let keyBytesMin = 32
@@ -31,7 +31,9 @@ final class MemoryChecker: Checker {
         let memory = process.keyspace.memory()
         let used = memory.used - memory.snapshots
         guard used > limit + Self.slack else { return }
-        world.fail("W7", "n\(node.index) takes a write with \(used) bytes used of \(limit)")
+        world.fail(
+            .memoryLimitMisapplied,
+            "n\(node.index) takes a write with \(used) bytes used of \(limit)")
     }
 
     func refusedForMemory(_ commands: [[[UInt8]]], by node: SimNode, in world: World) {
@@ -44,7 +46,8 @@ final class MemoryChecker: Checker {
         if commands.dropFirst().contains(where: mayOutgrowRequest) { size += size / 4 }
         let free = (process.memoryLimit ?? .max) - process.keyspace.bytesUsed()
         if size > free { return checkCandidates(for: size, at: node, process, in: world) }
-        world.fail("W7", "n\(node.index) refuses \(size) bytes, and has \(free) free")
+        world.fail(
+            .memoryLimitMisapplied, "n\(node.index) refuses \(size) bytes, and has \(free) free")
     }
 
     private func mayOutgrowRequest(_ command: [[UInt8]]) -> Bool {
@@ -66,7 +69,8 @@ final class MemoryChecker: Checker {
         guard count > 0, !policy.isVolatile || expiringByteCount(of: process) >= missing else {
             return
         }
-        world.fail("W8", "n\(node.index) refuses \(size) bytes, and could evict \(count) keys")
+        world.fail(
+            .wrongEviction, "n\(node.index) refuses \(size) bytes, and could evict \(count) keys")
     }
 
     /// The least memory of the keys with an expiry time, from what a client can see of them: their
@@ -94,7 +98,7 @@ final class MemoryChecker: Checker {
         if gates.contains(where: { $0.holdsLease(at: now) && $0.routing.isOwnedHere(slot) }) {
             return
         }
-        world.fail("W8", "n\(node.index) evicts in slot \(slot), which it may not write")
+        world.fail(.wrongEviction, "n\(node.index) evicts in slot \(slot), which it may not write")
     }
 
     func dataStepped(_ node: SimNode, in world: World) {
@@ -109,6 +113,8 @@ final class MemoryChecker: Checker {
         let excess = limit / 32 + Self.slack + keyspace.memory().snapshots
         let allowed = evicts ? limit + excess : limit - limit / 10
         guard byteCount > before, used > allowed else { return }
-        world.fail("M4", "n\(node.index) takes keys of a move with \(used) bytes used of \(limit)")
+        world.fail(
+            .moveExceedsMemory,
+            "n\(node.index) takes keys of a move with \(used) bytes used of \(limit)")
     }
 }

@@ -1,9 +1,9 @@
 import DataPath
 import EmberCluster
 
-/// D22: the messages of one node arrive in their order, and none twice. A confirmed subscription
-/// gets every later message of each node that was alive, for as long as their link lasts. A
-/// confirmation leaves such a node out only after 2 s.
+/// The messages of one node arrive in their order, and none twice. A confirmed subscription gets
+/// every later message of each node that was alive, for as long as their link lasts. A confirmation
+/// leaves such a node out only after 2 s.
 ///
 /// ``World/expectMessages()`` checks that the subscriptions return after faults.
 final class MessageChecker: Checker {
@@ -46,7 +46,8 @@ final class MessageChecker: Checker {
             overdue[node.index, default: []].insert(peer)
             let now = node.clock.now(at: world.time)
             if (thread.unconfirmed.first?.since ?? now).duration(to: now) < .seconds(2) {
-                world.fail("D22", "n\(node.index) gives \(peer.short) up before 2 s")
+                world.fail(
+                    .messageDeliveryBroken, "n\(node.index) gives \(peer.short) up before 2 s")
             }
         case .published(let number, let channel):
             publishers[number] = node.index
@@ -68,7 +69,8 @@ final class MessageChecker: Checker {
                 continue
             }
             guard let link = thread.link(to: peer.node) else {
-                return world.fail("D22", "n\(node.index) confirms without \(peer.node.short)")
+                return world.fail(
+                    .messageDeliveryBroken, "n\(node.index) confirms without \(peer.node.short)")
             }
             promises.append(Promise(topic: topic, peer: peer.node, link: link))
         }
@@ -77,15 +79,20 @@ final class MessageChecker: Checker {
     /// A message that is due must arrive before any later one.
     private func check(_ number: Int, at node: SimNode, in world: World) {
         guard let publisher = publishers[number] else {
-            return world.fail("D22", "n\(node.index) gets message \(number), which nobody has sent")
+            return world.fail(
+                .messageDeliveryBroken,
+                "n\(node.index) gets message \(number), which nobody has sent")
         }
         let route = Route(publisher: publisher, subscriber: node.index)
         if let last = lastDelivered.updateValue(number, forKey: route), last >= number {
             world.fail(
-                "D22", "n\(node.index) gets message \(number) of n\(publisher) after \(last)")
+                .messageDeliveryBroken,
+                "n\(node.index) gets message \(number) of n\(publisher) after \(last)")
         }
         if let missed = due[route]?.first(where: { $0.number < number && $0.link.isIntact }) {
-            world.fail("D22", "n\(node.index) has missed message \(missed.number) of n\(publisher)")
+            world.fail(
+                .messageDeliveryBroken,
+                "n\(node.index) has missed message \(missed.number) of n\(publisher)")
         }
         due[route]?.removeAll { $0.number <= number }
     }

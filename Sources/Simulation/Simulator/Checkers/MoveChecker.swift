@@ -9,10 +9,10 @@ import SlotMigration
 
 /// Watches slots that change hands. ``KeyChecker`` follows their keys.
 ///
-/// M2: the next primary of a target has the moved keys, if a node that had to keep them could be
-/// chosen. M3: a target never finds other keys than its source has; the product would only try
-/// again. M7: a primary has arriving keys only while a link brings them. M8: slots move only
-/// between the primaries that have copied them. M9: a target sends no client back to the source.
+/// The next primary of a target has the moved keys, if a node that had to keep them could be
+/// chosen. A target never finds other keys than its source has; the product would only try again. A
+/// primary has arriving keys only while a link brings them. Slots move only between the primaries
+/// that have copied them. A target sends no client back to the source.
 final class MoveChecker: Checker {
     /// A target has asked the log for slots.
     private struct Claim: Identifiable {
@@ -66,7 +66,9 @@ final class MoveChecker: Checker {
             guard let move = pauses[id]?.move else { return }
             for shard in [move.source, move.target] where lastFailovers[timeline]?[shard] ?? 0 > id
             {
-                world.fail("M8", "the slots of pause \(id) move after a failover of \(shard)")
+                world.fail(
+                    .moveAfterFailover, "the slots of pause \(id) move after a failover of \(shard)"
+                )
             }
         default: break
         }
@@ -81,7 +83,7 @@ final class MoveChecker: Checker {
         else { return }
         checkStaging(at: node, process, in: world)
         if process.mover.totals.mismatchCount > 0 {
-            world.fail("M3", "n\(node.index) has got other keys than their source has")
+            world.fail(.movedKeysDiffer, "n\(node.index) has got other keys than their source has")
         }
         for claim in claims where claim.history.shard == histories.current.shard {
             // `lost-quorum.md`: "You also lose the latest changes of the topology".
@@ -100,7 +102,9 @@ final class MoveChecker: Checker {
     private func checkStaging(at node: SimNode, _ process: SimProcess, in world: World) {
         for slot in History.watchedSlots where process.keyspace.isArriving(slot) {
             if process.mover.receivers.contains(where: { $0.batch.contains(slot) }) { continue }
-            world.fail("M7", "n\(node.index) waits for keys of slot \(slot), and nobody sends any")
+            world.fail(
+                .stagedKeysAbandoned,
+                "n\(node.index) waits for keys of slot \(slot), and nobody sends any")
         }
     }
 
@@ -113,7 +117,8 @@ final class MoveChecker: Checker {
         guard routing.owned.generations[slot] < claim.id, case .moved = routing.route(slot),
             !routing.isClaimed(slot)
         else { return }
-        world.fail("M9", "n\(node.index) has got slot \(slot), and sends its clients away")
+        world.fail(
+            .targetRedirects, "n\(node.index) has got slot \(slot), and sends its clients away")
     }
 
     private func checkKeys(
@@ -135,7 +140,7 @@ final class MoveChecker: Checker {
         let hasDisk = (fit + [successor.node]).contains { $0 == claim.disk }
         guard hasDisk || successor == claim.replica && fit.contains(successor.node) else { return }
         world.fail(
-            "M2",
+            .movedKeysLost,
             "n\(node.index) leads without the keys of pause \(claim.id): it has \(end) bytes of "
                 + "\(claim.offset)")
     }

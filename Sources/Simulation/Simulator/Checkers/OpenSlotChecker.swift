@@ -8,10 +8,10 @@ import ShardReplication
 
 /// Follows the keys of ``OpenSlotClient``s between the two sides of open slots.
 ///
-/// O1: a client reads what it wrote last. Only the shard that executed a write may lose it, by
-/// getting another primary, and only where the cluster's settings allow that. A move loses nothing
-/// and brings nothing back. O2: the source writes no key of which the target has a copy. O3: in the
-/// end each key is at the owner of its slot, with such a value.
+/// A client reads what it wrote last. Only the shard that executed a write may lose it, by getting
+/// another primary, and only where the cluster's settings allow that. A move loses nothing and
+/// brings nothing back. The source writes no key of which the target has a copy. In the end each
+/// key is at the owner of its slot, with such a value.
 final class OpenSlotChecker: Checker {
     private struct Write {
         /// Nil for a removal.
@@ -46,7 +46,7 @@ final class OpenSlotChecker: Checker {
                 copies.keys(in: call.slot, limit: .max).contains(command[1])
             else { continue }
             world.fail(
-                "O2",
+                .copiedKeyWritten,
                 "n\(node.index) writes \(Self.text(command[1])), and n\(target.index) has a copy")
         }
     }
@@ -61,7 +61,9 @@ final class OpenSlotChecker: Checker {
         }
         guard call.commands.count == 1, call.commands[0][0] == Array("GET".utf8) else { return }
         let lines = reply.split(separator: 10).map { Array($0.dropLast()) }
-        check(lines.count > 1 ? lines[1] : nil, of: call.commands[0][1], "O1", at: node, in: world)
+        check(
+            lines.count > 1 ? lines[1] : nil, of: call.commands[0][1], .openSlotReadWrong, at: node,
+            in: world)
     }
 
     func finished(in world: World) {
@@ -73,13 +75,13 @@ final class OpenSlotChecker: Checker {
             else { continue }
             let payload = keyspace.dump([key], in: slot, byteLimit: 1, now: 0).keys.first?.payload
             let value = payload?.withUnsafeBytes { try? ValuePayload.value(in: $0).bytes }
-            check(value, of: key, "O3", at: node.index, in: world)
+            check(value, of: key, .openSlotKeyLost, at: node.index, in: world)
         }
     }
 
     /// Writes behind the value that is read are lost for good.
     private func check(
-        _ value: [UInt8]?, of key: [UInt8], _ rule: String, at node: Int, in world: World
+        _ value: [UInt8]?, of key: [UInt8], _ rule: Rule, at node: Int, in world: World
     ) {
         let all = writes[key] ?? []
         // What follows a lost write may be lost with it: it may have been made at the other side.

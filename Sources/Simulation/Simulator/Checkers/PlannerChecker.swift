@@ -11,18 +11,18 @@ import RaftConsensus
 /// of the views since the last change of the topology allows it. A node that is down counts as
 /// such once gossip has said so, or has had the time to.
 ///
-/// - P1: no step leaves keys with fewer copies in sync than the spec has, or lowers the number of
+/// - No step leaves keys with fewer copies in sync than the spec has, or lowers the number of
 ///   voters. The exception is one `async` shard at a time whose copies share a host. A failover is
 ///   forced only if an impaired primary has failed to hand over twice.
-/// - P2: a member is replaced or removed only after the wait, and not under a maintenance.
-/// - P3: no step is taken in a pause, for a spec that was replaced, without the mode for it, or
-///   while more than a third of the nodes are down.
-/// - P4: a primary that an operator has chosen stays for the hold, and no other shard evens it out
-///   in the first minutes.
-/// - P5: a repair takes a spare in a failure domain that the shard lacks, if there is one.
-/// - P6: a cluster that is converged, or at rest, takes no step.
+/// - A member is replaced or removed only after the wait, and not under a maintenance.
+/// - No step is taken in a pause, for a spec that was replaced, without the mode for it, or while
+///   more than a third of the nodes are down.
+/// - A primary that an operator has chosen stays for the hold, and no other shard evens it out in
+///   the first minutes.
+/// - A repair takes a spare in a failure domain that the shard lacks, if there is one.
+/// - A cluster that is converged, or at rest, takes no step.
 final class PlannerChecker: Checker {
-    private typealias Objection = (rule: String, text: String)
+    private typealias Objection = (rule: Rule, text: String)
 
     /// A leader's knowledge when it proposed a step.
     private struct Decision {
@@ -34,7 +34,8 @@ final class PlannerChecker: Checker {
         let longDown: Set<NodeID>
     }
 
-    /// Gossip finds a death in this time, if nothing else is wrong (S7). In nanoseconds.
+    /// Gossip finds a death in this time, if nothing else is wrong (`deathNotDetected`). In
+    /// nanoseconds.
     private static let detectionTime: Int64 = 10_000_000_000
     /// The wall time of a view is an estimate. In milliseconds.
     private static let wallTolerance: Int64 = 100
@@ -121,7 +122,8 @@ final class PlannerChecker: Checker {
             }
         }
         guard let latest = censuses.last, case .step(let goal, _)? = step.purpose else {
-            return world.fail("P3", "\(world.describe(step: step)) has no spec, or no goal")
+            return world.fail(
+                .stepNotAllowed, "\(world.describe(step: step)) has no spec, or no goal")
         }
         var found = objection(to: step, goal, decision, by: latest, after: state, in: world)
         if found == nil, censuses.allSatisfy({ objection(to: step, goal, by: $0) != nil }) {
@@ -139,19 +141,23 @@ final class PlannerChecker: Checker {
         to step: Job, _ goal: ClusterSpec.Goal, _ decision: Decision, by census: SpecCensus,
         after state: ClusterState, in world: World
     ) -> Objection? {
-        if isAtRest { return ("P6", "comes after the cluster was at rest") }
+        if isAtRest { return (.needlessStep, "comes after the cluster was at rest") }
         if state.automation.specRevision != census.state.automation.specRevision {
-            return ("P3", "is for the spec that entry \(state.automation.specRevision) replaced")
+            return (
+                .stepNotAllowed,
+                "is for the spec that entry \(state.automation.specRevision) replaced"
+            )
         }
         if state.pause(of: .autopilot, at: decision.wallTime + Self.wallTolerance) != nil {
-            return ("P3", "is taken in a pause")
+            return (.stepNotAllowed, "is taken in a pause")
         }
         switch step.kind {
         case .membership(let change) where change.action != .add && state.holdsKeys(change.shard):
             guard let shard = state.shards[change.shard] else { return nil }
             let count = shard.inSync.count { $0.node != change.node && census.isPresent($0.node) }
             let needed = census.neededCopyCount(of: shard, without: change.node, for: goal)
-            return count < needed ? ("P1", "leaves \(count) copies in the log") : nil
+            return count < needed
+                ? (Rule.stepReducesSafety, "leaves \(count) copies in the log") : nil
         case .failover(let request) where request.mode != .graceful:
             // "After two failed handovers the autopilot uses a `forced` failover" (`spec.md`).
             let failedCount = state.jobs.count { job in
@@ -162,7 +168,7 @@ final class PlannerChecker: Checker {
             }
             let isAllowed =
                 request.mode == .forced && failedCount >= 2 && isRelief(request, in: state)
-            return isAllowed ? nil : ("P1", "may lose writes")
+            return isAllowed ? nil : (Rule.stepReducesSafety, "may lose writes")
         case .failover(let request) where goal == .primaries:
             // "An impaired primary immediately hands its shard over to a healthy replica that is in
             // sync" (`spec.md`).
@@ -181,7 +187,9 @@ final class PlannerChecker: Checker {
                     && abs(step.createdAt - end)
                         < (chosen.shard == request.shard ? hold : quietTime)
             }
-            return choice.map { ("P4", "overrules operation \($0.id) within its hold") }
+            return choice.map {
+                (Rule.operatorOverruled, "overrules operation \($0.id) within its hold")
+            }
         default: return nil
         }
     }
@@ -201,14 +209,18 @@ final class PlannerChecker: Checker {
             PlanRequest(specRevision: census.state.automation.specRevision))
         let mode = census.spec.mode(of: goal)
         if mode == .off || mode == .advise && !running.contains(where: { $0.kind == applying }) {
-            return ("P3", "is taken in the mode \(mode)")
+            return (.stepNotAllowed, "is taken in the mode \(mode)")
         }
-        if census.isMassFailure { return ("P3", "is taken with \(census.downCount) nodes down") }
-        if census.needsCutLink(step.kind) { return ("P1", "needs a link that is cut") }
+        if census.isMassFailure {
+            return (.stepNotAllowed, "is taken with \(census.downCount) nodes down")
+        }
+        if census.needsCutLink(step.kind) {
+            return (.stepReducesSafety, "needs a link that is cut")
+        }
         // "Slots move when a shard is this many percent above the mean" (`autopilot.md`). The
         // census knows no load; `World.balanceLoad()` judges these steps.
         if goal != .load, running.allSatisfy({ $0.kind == applying }), census.isConverged {
-            return ("P6", "changes a cluster that is converged")
+            return (.needlessStep, "changes a cluster that is converged")
         }
         switch step.kind {
         case .membership(let change): return objection(to: change, goal, by: census)
@@ -218,7 +230,10 @@ final class PlannerChecker: Checker {
                     census.state.shards[id].map { census.copies(of: $0).count } ?? 0
                 }
                 guard counts[1] < min(counts[0], census.copyCount) else { continue }
-                return ("P1", "takes keys with \(counts[0]) copies to a shard with \(counts[1])")
+                return (
+                    .stepReducesSafety,
+                    "takes keys with \(counts[0]) copies to a shard with \(counts[1])"
+                )
             }
             return nil
         default: return nil
@@ -230,18 +245,18 @@ final class PlannerChecker: Checker {
     ) -> Objection? {
         guard let node = census.state.nodes[change.node],
             let shard = census.state.shards[change.shard]
-        else { return ("P3", "is for another topology") }
+        else { return (.stepNotAllowed, "is for another topology") }
         if change.action == .remove, !census.isLost(node) {
-            return ("P2", "removes a node that was not down for the wait")
+            return (.memberReplacedEarly, "removes a node that was not down for the wait")
         }
         if change.action == .remove, [3, 5].contains(census.state.nodes.count) {
-            return ("P1", "lowers the number of voters")
+            return (.stepReducesSafety, "lowers the number of voters")
         }
         guard census.state.holdsKeys(shard.id) else { return nil }
         guard change.action == .add else {
             let count = census.copies(of: shard).count { $0 != node.id }
             let needed = census.neededCopyCount(of: shard, without: node.id, for: goal)
-            return count < needed ? ("P1", "leaves \(count) copies") : nil
+            return count < needed ? (Rule.stepReducesSafety, "leaves \(count) copies") : nil
         }
         // For a maintenance, "the autopilot makes the spare an extra replica" (`maintenance.md`).
         guard goal == .copies, !census.lacksCopyForMaintenance(shard) else { return nil }
@@ -256,7 +271,7 @@ final class PlannerChecker: Checker {
             return max(0, census.copyCount - reliable)
         }
         if lack(shard) == 0, !census.lacksFollower(shard) {
-            return ("P2", "replaces a member that was not down for the wait")
+            return (.memberReplacedEarly, "replaces a member that was not down for the wait")
         }
         // "A replica that is being replaced does not count for the failure domains of its shard"
         // (`autopilot.md`), and the census does not know whether its wait is over.
@@ -266,6 +281,8 @@ final class PlannerChecker: Checker {
         guard lack(shard) == 1, !better.contains(node.id),
             better.count >= census.serving.map(lack).reduce(0, +)
         else { return nil }
-        return ("P5", "passes over \(better.map(\.short)) in another failure domain")
+        return (
+            .failureDomainIgnored, "passes over \(better.map(\.short)) in another failure domain"
+        )
     }
 }

@@ -4,9 +4,9 @@ import EmberCluster
 import RaftConsensus
 import WireCodec
 
-/// I7 and I8 across restarts: a term that a member has spoken in and a vote that it has given, as
-/// far as anybody has heard of them, are on its disk when it comes back; one vote per term. One
-/// that comes back without its log makes no promise any more.
+/// Across restarts, a term that a member has spoken in and a vote that it has given, as far as
+/// anybody has heard of them, are on its disk when it comes back; one vote per term. One that comes
+/// back without its log makes no promise any more.
 final class PromiseChecker: Checker {
     private struct Member: Hashable {
         let log: LogName
@@ -35,12 +35,13 @@ final class PromiseChecker: Checker {
         let member = Member(log: log, id: from)
         var promise = promises[member] ?? Promise(term: .zero)
         if message.term < promise.term {
-            world.fail("I7", "\(from) speaks in \(message.term) after \(promise.term)")
+            world.fail(.termGoesBack, "\(from) speaks in \(message.term) after \(promise.term)")
         }
         if message.term > promise.term { promise = Promise(term: message.term) }
         if let vote {
             if let other = promise.vote, other != vote {
-                world.fail("I8", "\(from) votes for \(other) and \(vote) in \(message.term)")
+                world.fail(
+                    .voteNotKept, "\(from) votes for \(other) and \(vote) in \(message.term)")
             }
             promise.vote = vote
         }
@@ -55,11 +56,12 @@ final class PromiseChecker: Checker {
         let found = recovered.hardState
         if found.term < promise.term {
             world.fail(
-                "I7", "\(identity.raftID) spoke in \(promise.term) and comes back in \(found.term)")
+                .termGoesBack,
+                "\(identity.raftID) spoke in \(promise.term) and comes back in \(found.term)")
         }
         if found.term == promise.term, let vote = promise.vote, found.votedFor != vote {
             world.fail(
-                "I8",
+                .voteNotKept,
                 "\(identity.raftID) voted for \(vote) in \(found.term) and comes back with "
                     + "\(found.votedFor.map { "\($0)" } ?? "no vote")")
         }

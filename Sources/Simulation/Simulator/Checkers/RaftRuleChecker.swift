@@ -1,4 +1,4 @@
-// Rules of Raft that can be seen at one node at a time (R2, R3, R4, R5, R7, R17, I4, I9, I10).
+// Rules of Raft that can be seen at one node at a time.
 
 import ClusterEngine
 import EmberCluster
@@ -190,8 +190,8 @@ final class RaftRuleChecker: Checker {
 
     // MARK: Rules
 
-    /// R14: a node answers a call only after it has applied the entry. A call that runs out of time
-    /// gets a known decision anyway, and the service layer waits until that is visible.
+    /// A node answers a call only after it has applied the entry. A call that runs out of time gets
+    /// a known decision anyway, and the service layer waits until that is visible.
     private func checkVisible(
         _ answer: EngineAnswer, to id: CallID, at node: SimNode, in world: World
     ) {
@@ -205,23 +205,23 @@ final class RaftRuleChecker: Checker {
         let deadline = begin?.advanced(by: process.engine.settings.callTimeout)
         if let deadline, deadline <= node.clock.now(at: world.time) { return }
         world.fail(
-            "R14",
+            .answerTooEarly,
             "\(world.describe(node)) answers for \(revision), and has applied "
                 + "\(process.engine.applied)")
     }
 
-    /// R14: until a leader has committed in its own term, it does not know what is committed.
+    /// Until a leader has committed in its own term, it does not know what is committed.
     private func checkReadIndex(_ index: LogIndex, at node: SimNode, in world: World) {
         // A read that was confirmed in an earlier term may be answered in this one.
         guard reigns[node.index] == 1, let engine = node.process?.engine, engine.isLeader,
             let term = Self.term(at: index, of: engine), term < engine.term
         else { return }
         world.fail(
-            "R14",
+            .answerTooEarly,
             "\(world.describe(node)) leads \(engine.term) and lets read at \(index) of \(term)")
     }
 
-    /// R2: nobody begins a term before a quorum has said that it would vote.
+    /// Nobody begins a term before a quorum has said that it would vote.
     ///
     /// - Parameter configurations: Those that the candidate may have counted by.
     private func checkSupport(
@@ -235,23 +235,23 @@ final class RaftRuleChecker: Checker {
         }
         guard !isSupported, let last = configurations.last else { return }
         world.fail(
-            "R2",
+            .campaignWithoutPreVote,
             "\(campaign.candidate) campaigns in \(campaign.term) with the pre-votes of "
                 + "\(granted.count) of \(last.voters)")
     }
 
-    /// R3: a node that has just heard a leader supports no other candidate.
+    /// A node that has just heard a leader supports no other candidate.
     private func checkLeaderStickiness(of node: SimNode, with campaign: Campaign, in world: World) {
         guard let silence = untimely[node.index]?[campaign],
             held[node.index]?.contains(campaign) != true
         else { return }
         world.fail(
-            "R3",
+            .voteDespiteLiveLeader,
             "\(world.describe(node)) would vote for \(campaign.candidate), \(silence) after it "
                 + "heard its leader")
     }
 
-    /// R4: a node answers a sender whose term is behind. Otherwise a node that has raised its term
+    /// A node answers a sender whose term is behind. Otherwise a node that has raised its term
     /// alone would never get a leader again. A node that has lost its log does not answer.
     private func checkAnswer(of node: SimNode, _ process: SimProcess, in world: World) {
         guard let owed = owed.removeValue(forKey: node.index), process.logWriter.isIdle,
@@ -262,7 +262,8 @@ final class RaftRuleChecker: Checker {
             // A vote or term on its way to the disk holds every message back.
             process.store.durable.hardState == process.engine.hardState
         else { return }
-        world.fail("R4", "\(world.describe(node)) leaves \(owed.to) in its old term")
+        world.fail(
+            .staleTermUnanswered, "\(world.describe(node)) leaves \(owed.to) in its old term")
     }
 
     /// Whether the peer's process has ended, and the node has heard of that from its witness.
@@ -289,7 +290,7 @@ final class RaftRuleChecker: Checker {
                 || Self.term(at: committed.index, of: engine) == committed.term
             if !isHeld {
                 world.fail(
-                    "I4",
+                    .leaderLacksCommittedEntry,
                     "\(world.describe(node)) leads \(engine.term) without \(committed.index) of "
                         + "\(committed.term), which was committed")
             }
@@ -298,7 +299,8 @@ final class RaftRuleChecker: Checker {
         let status = engine.raftStatus
         if status.isConfigurationCommitted, !status.configuration.isVoter(status.id) {
             world.fail(
-                "I10", "\(world.describe(node)) leads \(engine.term), and is known to have no vote")
+                .nonVoterElected,
+                "\(world.describe(node)) leads \(engine.term), and is known to have no vote")
         }
     }
 
@@ -311,7 +313,7 @@ final class RaftRuleChecker: Checker {
             term != sample.term
         else { return }
         world.fail(
-            "R7",
+            .olderTermCommitted,
             "\(world.describe(node)) leads \(sample.term) and commits \(sample.commit) of \(term)")
     }
 
@@ -324,7 +326,7 @@ final class RaftRuleChecker: Checker {
         guard old != new else { return }
         if let term = Self.term(at: sample.commit, of: process.engine), term < sample.term {
             world.fail(
-                "R17",
+                .membershipChangeTooEarly,
                 "\(world.describe(node)) changes the members before it has committed in "
                     + "\(sample.term)")
         }
@@ -332,7 +334,8 @@ final class RaftRuleChecker: Checker {
         let leavesJoint = old.isJoint && !new.isJoint && new.voters == old.voters
         guard new.voters == old.voters || entersJoint || leavesJoint else {
             return world.fail(
-                "I9", "\(world.describe(node)) goes from \(old) to \(new) in one step")
+                .jointConsensusSkipped,
+                "\(world.describe(node)) goes from \(old) to \(new) in one step")
         }
     }
 
@@ -357,7 +360,7 @@ final class RaftRuleChecker: Checker {
             let contact = contacts[(contacts.count - 1) / 2]
             if contact.advanced(by: limit) < sample.at {
                 world.fail(
-                    "R5",
+                    .leaderWithoutQuorum,
                     "\(world.describe(node)) leads \(sample.term) without having heard a quorum "
                         + "since \(contact.duration(to: sample.at))")
             }

@@ -10,12 +10,12 @@ import WireCodec
 /// ClusterEngine/DESIGN.md). ``LeaseChecker`` follows the primaries of all logs, and
 /// ``KeptWriteChecker`` and ``KeyFileChecker`` follow their writes.
 ///
-/// - Q1: the survivors never have two logs with a leader.
-/// - Q2: the new log has every entry that a survivor has applied before its promise.
-/// - Q3: while the quorum lives, no node promises a recovery or forces one.
-/// - Q4: within 10 s plus `max_lease_ms` of a request that no fault disturbs, each shard with a
+/// - The survivors never have two logs with a leader.
+/// - The new log has every entry that a survivor has applied before its promise.
+/// - While the quorum lives, no node promises a recovery or forces one.
+/// - Within 10 s plus `max_lease_ms` of a request that no fault disturbs, each shard with a
 ///   surviving member in sync is served.
-/// - Q5: a node that was named as lost serves for at most 2 s after it reaches a survivor again.
+/// - A node that was named as lost serves for at most 2 s after it reaches a survivor again.
 final class RecoveryChecker: Checker {
     /// The shards that a recovery has not served yet.
     private struct Outage {
@@ -56,7 +56,7 @@ final class RecoveryChecker: Checker {
                 !world.recovery.keeps(known.index, of: known.log.timeline, in: force.timeline)
             else { continue }
             world.fail(
-                "Q2",
+                .recoveryLosesEntry,
                 "n\(node.index) forces a log that ends at \(force.lastKept), and n\(other.index) "
                     + "has applied \(known.index)")
         }
@@ -92,7 +92,9 @@ final class RecoveryChecker: Checker {
             applied[node.index] = (summary.log, summary.applied)
         }
         if world.recovery.lossCount == 0, summary.isFenced || !world.recovery.forces.isEmpty {
-            world.fail("Q3", "n\(node.index) begins a recovery while the cluster has its quorum")
+            world.fail(
+                .recoveryDespiteQuorum,
+                "n\(node.index) begins a recovery while the cluster has its quorum")
         }
         if summary.isLeader { compareLeaders(with: node, summary, in: world) }
         checkOutage(at: node, process, in: world)
@@ -105,7 +107,9 @@ final class RecoveryChecker: Checker {
             guard let theirs = other.process?.summary, theirs.isLeader,
                 theirs.identity.cluster == world.cluster, theirs.timeline != summary.timeline
             else { continue }
-            world.fail("Q1", "the survivors n\(node.index) and n\(other.index) lead different logs")
+            world.fail(
+                .survivorsSplit,
+                "the survivors n\(node.index) and n\(other.index) lead different logs")
         }
     }
 
@@ -122,7 +126,8 @@ final class RecoveryChecker: Checker {
             request?.lossCount == world.recovery.lossCount, request?.time == outage.requestedAt
         else { return }
         world.fail(
-            "Q4", "nobody serves \(shard) after the request of \(seconds(outage.requestedAt)) s")
+            .recoveryIncomplete,
+            "nobody serves \(shard) after the request of \(seconds(outage.requestedAt)) s")
     }
 
     private func servedShard(of node: SimNode, in world: World) -> ShardID? {
@@ -170,7 +175,9 @@ final class RecoveryChecker: Checker {
             contacts[node.index] = since
             guard world.time - since > Self.fenceLimit, servedShard(of: node, in: world) != nil
             else { continue }
-            world.fail("Q5", "n\(node.index) serves, and has been back since \(seconds(since)) s")
+            world.fail(
+                .lostNodeServesOn,
+                "n\(node.index) serves, and has been back since \(seconds(since)) s")
         }
     }
 }

@@ -7,10 +7,10 @@ import ShardReplication
 
 /// Watches the jobs of the archive, and restores of the ``SavedKeys`` into the live cluster.
 ///
-/// B9: when a restore has succeeded, each primary has the keys of its moment that match the
-/// pattern. Keys that were to be kept, and those that do not match, are untouched, and nothing else
-/// is left behind. That holds for a slot until a replica takes it over that was not in sync.
-/// B10: no job fails, unless an operator, retention or a fault has taken what it reads.
+/// When a restore has succeeded, each primary has the keys of its moment that match the pattern.
+/// Keys that were to be kept, and those that do not match, are untouched, and nothing else is left
+/// behind. That holds for a slot until a replica takes it over that was not in sync. No job fails,
+/// unless an operator, retention or a fault has taken what it reads.
 final class RestoreChecker: Checker {
     private struct Check: Hashable {
         let history: EmberCluster.History
@@ -99,7 +99,7 @@ final class RestoreChecker: Checker {
                 if let name = error.damagedObject, world.storage.archive?.hasDamaged(name) == true {
                     continue
                 }
-                world.fail("B10", "job \(former.id) has failed: \(error)")
+                world.fail(.archiveJobFails, "job \(former.id) has failed: \(error)")
             default: continue
             }
         }
@@ -119,6 +119,7 @@ final class RestoreChecker: Checker {
         let names = SavedKeys.allCases.map { $0.names(in: keyspace)[index] }
         let found = keys.filter { names.contains($0.key) || !$0.key.starts(with: tag) }
         guard let difference = comparison.difference(of: found, from: halves) else { return }
-        world.fail("B9", "a restore has succeeded, and at n\(node.index) \(difference)")
+        world.fail(
+            .restoreIncomplete, "a restore has succeeded, and at n\(node.index) \(difference)")
     }
 }

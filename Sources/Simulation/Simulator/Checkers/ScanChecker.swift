@@ -4,9 +4,9 @@ import EmberCluster
 
 /// Watches the scans of ``ScanClient``s (see "Scans" in Keyspace/DESIGN.md).
 ///
-/// K1: a scan lists each key that exists throughout. A failover may lose a key for good, so these
-/// are the keys that still exist at the end of the run. K2: a scan never returns to an earlier
-/// slot, and it ends when the cluster is healed.
+/// A scan lists each key that exists throughout. A failover may lose a key for good, so these are
+/// the keys that still exist at the end of the run. A scan never returns to an earlier slot, and it
+/// ends when the cluster is healed.
 final class ScanChecker: Checker {
     /// The keys that the present scan of each client has listed.
     private var listed: [Int: Set<[UInt8]>] = [:]
@@ -19,7 +19,7 @@ final class ScanChecker: Checker {
         listed[client]?.formUnion(page.keys.map(\.name.bytes))
         if let next = page.cursor {
             guard let cursor, next.slot.index < cursor.slot.index else { return }
-            return world.fail("K2", "the cursor \(next.text) follows \(cursor.text)")
+            return world.fail(.scanDoesNotAdvance, "the cursor \(next.text) follows \(cursor.text)")
         }
         let keys = listed.removeValue(forKey: client) ?? []
         for key in ScanClient.keys where !keys.contains(key) && missed[key] == nil {
@@ -29,7 +29,7 @@ final class ScanChecker: Checker {
 
     func finished(in world: World) {
         if let client = listed.keys.min() {
-            return world.fail("K2", "the scan of client \(client) does not end")
+            return world.fail(.scanDoesNotAdvance, "the scan of client \(client) does not end")
         }
         guard !missed.isEmpty, let state = world.reference?.state else { return }
         for key in ScanClient.keys {
@@ -40,7 +40,7 @@ final class ScanChecker: Checker {
             else { continue }
             let name = String(decoding: key, as: UTF8.self)
             return world.fail(
-                "K1",
+                .scanMissesKey,
                 "n\(node.index) has \(name); a scan ended without it at \(time / 1_000_000) ms")
         }
     }

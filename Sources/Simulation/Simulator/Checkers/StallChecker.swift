@@ -7,12 +7,12 @@ import WireCodec
 /// in ClusterEngine/DESIGN.md). The rules hold in the scenario `stalls`. Where stalls go on, the
 /// cluster first gets 30 s to adapt to them.
 ///
-/// - L5: a primary refuses no write, and each shard acknowledges one at least every 5 s.
-/// - L6: no shard fails over, unless it has lost its primary.
-/// - L7: a killed primary is replaced within 10 s, and a cut-off or starved one within 20 s.
-/// - L8: the lease is raised while several nodes stall, and is back at its minimum 30 minutes
-///   later. One node alone never raises it.
-/// - L9: no slow node is taken for a cut link, so no request is relayed unless packets are lost.
+/// - A primary refuses no write, and each shard acknowledges one at least every 5 s.
+/// - No shard fails over, unless it has lost its primary.
+/// - A killed primary is replaced within 10 s, and a cut-off or starved one within 20 s.
+/// - The lease is raised while several nodes stall, and is back at its minimum 30 minutes later.
+///   One node alone never raises it.
+/// - No slow node is taken for a cut link, so no request is relayed unless packets are lost.
 final class StallChecker: Checker {
     /// In nanoseconds, as are all times here.
     private static let second: Int64 = 1_000_000_000
@@ -54,7 +54,9 @@ final class StallChecker: Checker {
         guard isAdapted(world), !haveDisksHung else { return }
         for shard in world.autopilotRun.service.shards where shard.id != loss?.shard {
             guard world.time - shard.servedAt > Self.replyTimeout else { continue }
-            fail("L5", "shard \(shard.id.short) has acknowledged no write for 5 s", census)
+            fail(
+                .stallBlocksWrites, "shard \(shard.id.short) has acknowledged no write for 5 s",
+                census)
         }
     }
 
@@ -69,7 +71,9 @@ final class StallChecker: Checker {
         if case .reply(let bytes, _, _, _) = reply {
             text = String(decoding: bytes.dropLast(2), as: UTF8.self)
         }
-        if !text.hasPrefix("-MOVED") { fail("L5", "a write at n\(node) gets \(text)", census) }
+        if !text.hasPrefix("-MOVED") {
+            fail(.stallBlocksWrites, "a write at n\(node) gets \(text)", census)
+        }
     }
 
     /// "A relay can also be used for a moment after a lost packet" (`autopilot.md`).
@@ -78,7 +82,7 @@ final class StallChecker: Checker {
             world.plan.network.loss == 0, world.plan.network.corruption == 0, loss == nil,
             let census = FaultCensus(of: world)
         else { return }
-        fail("L9", "n\(node.index) relays a request, although no link is cut", census)
+        fail(.slowNodeRelayed, "n\(node.index) relays a request, although no link is cut", census)
     }
 
     private func note(_ action: Fault.Action, in census: FaultCensus) {
@@ -98,7 +102,9 @@ final class StallChecker: Checker {
             lastFailover = record.id
             let isHandover = mayHandOver && stalls != nil && record.account.cause == .requested
             guard isAdapted(world), record.shard != loss?.shard, !isHandover else { continue }
-            fail("L6", "\(world.describe(record.formerPrimary)) loses its shard", census)
+            fail(
+                .needlessFailover, "\(world.describe(record.formerPrimary)) loses its shard", census
+            )
         }
         guard let lost = loss, !lost.isReplaced,
             let primary = census.state.shards[lost.shard]?.primary
@@ -109,21 +115,21 @@ final class StallChecker: Checker {
                 && node.process?.published.leaseDeadline ?? .zero > node.clock.now(at: world.time)
         }
         guard loss?.isReplaced == false, world.time > lost.deadline else { return }
-        fail("L7", "\(world.describe(lost.node)) is not replaced in time", census)
+        fail(.failoverTooSlow, "\(world.describe(lost.node)) is not replaced in time", census)
     }
 
     private func checkLease(_ census: FaultCensus) {
         let time = census.world.time
         let isRaised = census.state.settings.raisedLease != nil
         if stalls?.upperBound == time, isAdapted(census.world), !isRaised {
-            fail("L8", "the lease is not raised while several nodes stall", census)
+            fail(.leaseLengthWrong, "the lease is not raised while several nodes stall", census)
         }
         if isRaised, stalls.map({ time > $0.upperBound + Self.recoveryTime }) ?? true {
-            fail("L8", "the lease is raised without stalls of several nodes", census)
+            fail(.leaseLengthWrong, "the lease is raised without stalls of several nodes", census)
         }
     }
 
-    private func fail(_ rule: String, _ text: String, _ census: FaultCensus) {
+    private func fail(_ rule: Rule, _ text: String, _ census: FaultCensus) {
         let lease = census.state.settings.effectiveLease?.wholeMilliseconds ?? 0
         census.world.fail(rule, "\(text), at a lease of \(lease) ms: \(census)")
     }

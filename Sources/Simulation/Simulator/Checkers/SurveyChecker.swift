@@ -5,10 +5,10 @@ import ShardReplication
 
 /// Judges what the ``SurveyClient`` hears.
 ///
-/// Q1: the rate of a hot key is the sum of its rates on the members that are not named as
-/// unreported. Q2: a usage, a memory or the status of an import is that of the node that it is
-/// given for, and not older than the question. Q3: each report is heard when the cluster is healed.
-/// Q4: a replica begins a backup only with all that its primary had at the request.
+/// The rate of a hot key is the sum of its rates on the members that are not named as unreported. A
+/// usage, a memory or the status of an import is that of the node that it is given for, and not
+/// older than the question. Each report is heard when the cluster is healed. A replica begins a
+/// backup only with all that its primary had at the request.
 ///
 /// Confined to the thread that runs the world.
 final class SurveyChecker: Checker, @unchecked Sendable {
@@ -31,7 +31,8 @@ final class SurveyChecker: Checker, @unchecked Sendable {
         // Each node may see one read more or less, and its clock drifts.
         guard share < Double(steady) - 0.25 || share > Double(nodeCount) + 0.25 else { return }
         world.fail(
-            "Q1", "\(nodeCount) nodes, \(steady) of them steady, report \(rate) reads a second")
+            .hotKeyRateWrong,
+            "\(nodeCount) nodes, \(steady) of them steady, report \(rate) reads a second")
     }
 
     /// ``World/openQuestions(at:)`` says what the nodes report.
@@ -43,10 +44,12 @@ final class SurveyChecker: Checker, @unchecked Sendable {
             guard let id = node.identity?.node else { continue }
             let authors = [usage[id]?.memory.byteCount, memory[id]?.byteCount].compactMap(\.self)
             if authors.contains(where: { $0 != node.index }) {
-                return world.fail("Q2", "the answers of n\(node.index) are by \(authors)")
+                return world.fail(
+                    .surveyAnswerWrong, "the answers of n\(node.index) are by \(authors)")
             }
             if let time = usage[id]?.commandCount, time < begin {
-                return world.fail("Q2", "the usage of n\(node.index) is older than its question")
+                return world.fail(
+                    .surveyAnswerWrong, "the usage of n\(node.index) is older than its question")
             }
         }
     }
@@ -54,7 +57,9 @@ final class SurveyChecker: Checker, @unchecked Sendable {
     /// ``SimReports`` says what the nodes report.
     func received(_ status: ImportStatus, from node: SimNode, since begin: Int64, in world: World) {
         if status.keysTotal == node.index, status.bytesCopied ?? 0 >= begin { return }
-        world.fail("Q2", "the status of an import is not that of n\(node.index) now: \(status)")
+        world.fail(
+            .surveyAnswerWrong,
+            "the status of an import is not that of n\(node.index) now: \(status)")
     }
 
     /// No process of the primary has ended since the request, and the shard has had no other one.
@@ -65,15 +70,19 @@ final class SurveyChecker: Checker, @unchecked Sendable {
     ) {
         let own = node.process?.replicator.store.position
         guard let store = primary.process?.replicator.store else {
-            return world.fail("Q4", "n\(node.index) begins a backup without its primary")
+            return world.fail(
+                .replicaBackupTooEarly, "n\(node.index) begins a backup without its primary")
         }
         // A primary that has just started, or taken over, begins a new history.
         guard let end, end.history == store.position?.history else { return }
         if let own, own.history == end.history, own.offset >= end.offset { return }
-        world.fail("Q4", "n\(node.index) begins a backup before offset \(end.offset)")
+        world.fail(
+            .replicaBackupTooEarly, "n\(node.index) begins a backup before offset \(end.offset)")
     }
 
     func finished(in world: World) {
-        if let report = owed.min() { world.fail("Q3", "no \(report) is heard after the faults") }
+        if let report = owed.min() {
+            world.fail(.surveyUnanswered, "no \(report) is heard after the faults")
+        }
     }
 }

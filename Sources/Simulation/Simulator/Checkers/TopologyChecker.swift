@@ -43,7 +43,8 @@ final class TopologyChecker: Checker {
             let own = node.identity?.node, misled.isDisjoint(with: [own, other])
         else { return }
         world.fail(
-            "T3", "n\(node.index) says that \(other) has another topology at \(hint.revision)")
+            .falseTopologyAlarm,
+            "n\(node.index) says that \(other) has another topology at \(hint.revision)")
     }
 
     func stepped(_ node: SimNode, in world: World) {
@@ -56,12 +57,13 @@ final class TopologyChecker: Checker {
         shown[node.index] = (generation, version)
         if let last, last.generation == generation, last.version.revision > version.revision {
             world.fail(
-                "T1",
+                .topologyGoesBack,
                 "n\(node.index) goes back from \(last.version.revision) to \(version.revision)")
         }
         let content = Content(process.engine.state)
         if let other = contents[version], other != content {
-            world.fail("T2", "n\(node.index) has another topology at \(version.revision)")
+            world.fail(
+                .topologiesDiffer, "n\(node.index) has another topology at \(version.revision)")
         }
         contents[version] = content
     }

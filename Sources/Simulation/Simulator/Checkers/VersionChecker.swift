@@ -2,15 +2,15 @@ import ClusterEngine
 import EmberCluster
 import WireCodec
 
-/// Versions live together (see "Versions" in EmberCluster/DESIGN.md). V1: no node is sent what its
-/// binary cannot read. V2: no node finds its cluster above the levels that its binary knows. That
-/// the level rises in the end is a condition of convergence (L2).
+/// Versions live together (see "Versions" in EmberCluster/DESIGN.md). No node is sent what its
+/// binary cannot read. No node finds its cluster above the levels that its binary knows. That the
+/// level rises in the end is a condition of convergence (`notConverged`).
 final class VersionChecker: Checker {
     func refused(_ error: WireError, by node: SimNode, in world: World) {
         guard world.attacker == nil else { return }
         switch error.reason {
         case .unknownKind, .trailing, .unknownVersion:
-            world.fail("V1", "n\(node.index) cannot read what it was sent: \(error)")
+            world.fail(.messageUnreadable, "n\(node.index) cannot read what it was sent: \(error)")
         default: break
         }
     }
@@ -18,6 +18,8 @@ final class VersionChecker: Checker {
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         // Members that lie can have the level raised early.
         guard world.attacker == nil, case .log(.levelUnknown(let level)) = action else { return }
-        world.fail("V2", "n\(node.index) is below the level \(level.number) of its cluster")
+        world.fail(
+            .featureLevelTooHigh, "n\(node.index) is below the level \(level.number) of its cluster"
+        )
     }
 }

@@ -2,8 +2,8 @@ import ClusterEngine
 import DataPath
 import EmberCluster
 
-/// W6: the transaction of a `WATCH` is executed only if the key is as it was then. It is not
-/// refused while nobody has written the key, and its slot has had one primary.
+/// The transaction of a `WATCH` is executed only if the key is as it was then. It is not refused
+/// while nobody has written the key, and its slot has had one primary.
 final class WatchChecker: Checker {
     private struct Watch {
         let connection: ClientWatch
@@ -64,7 +64,8 @@ final class WatchChecker: Checker {
         guard reply == Array("*-1\r\n".utf8) else {
             // The transaction reads the key first.
             if reply.starts(with: Array("*2\r\n".utf8) + begun.value) { return }
-            return world.fail("W6", "n\(node.index) executes a transaction on a key that changed")
+            return world.fail(
+                .watchMisjudged, "n\(node.index) executes a transaction on a key that changed")
         }
         let database = world.plan.keyspace.database(of: slot)
         let targets = [
@@ -73,6 +74,7 @@ final class WatchChecker: Checker {
         guard targets.allSatisfy({ lastWrites[$0] ?? 0 <= begun.writeCount }),
             generation == begun.generation, routing.primarySince == begun.primarySince
         else { return }
-        world.fail("W6", "n\(node.index) refuses a transaction on a key that has not changed")
+        world.fail(
+            .watchMisjudged, "n\(node.index) refuses a transaction on a key that has not changed")
     }
 }

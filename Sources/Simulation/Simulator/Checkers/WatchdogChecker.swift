@@ -2,8 +2,8 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 
-/// D5: a primary with a stuck thread and a replica in sync loses its lease. A thread that executes
-/// a long command is not stuck.
+/// A primary with a stuck thread and a replica in sync loses its lease. A thread that executes a
+/// long command is not stuck.
 final class WatchdogChecker: Checker {
     private struct Stall {
         let since: Int64
@@ -28,7 +28,8 @@ final class WatchdogChecker: Checker {
         guard case .log(.threadStuck) = action,
             node.process?.isInLongCommand(at: world.time) == true
         else { return }
-        world.fail("D5", "\(world.describe(node)) takes a long command for a stuck thread")
+        world.fail(
+            .watchdogMisjudges, "\(world.describe(node)) takes a long command for a stuck thread")
     }
 
     func stepped(_ node: SimNode, in world: World) {
@@ -50,7 +51,7 @@ final class WatchdogChecker: Checker {
             process.published.leaseDeadline > node.clock.now(at: world.time)
         else { return }
         world.fail(
-            "D5",
+            .watchdogMisjudges,
             "\(world.describe(node)) holds its lease with a thread that is stuck since "
                 + seconds(stall.since))
     }

@@ -3,7 +3,7 @@ import EmberCluster
 import KeyArchive
 import RaftConsensus
 
-/// B7: the archive loses only what `reference/backups.md` says that it may lose. Each manifest is
+/// The archive loses only what `reference/backups.md` says that it may lose. Each manifest is
 /// compared with the one before it. Damage only hides times, so it excuses nothing here.
 ///
 /// - Each gap has a cause of its own; see ``GapCauses``.
@@ -54,7 +54,7 @@ final class WindowChecker: Checker, @unchecked Sendable {
         else { return }
         world.spawn { [self] in
             guard let next = try? await location.catalog(of: cluster) else {
-                return world.fail("B5", "the manifest \(name) cannot be read")
+                return world.fail(.archiveObjectLost, "the manifest \(name) cannot be read")
             }
             world.checker(DamageChecker.self)?.stored(next, in: world)
             check(next, in: world)
@@ -64,7 +64,7 @@ final class WindowChecker: Checker, @unchecked Sendable {
     private func note(_ entry: LogReplay.Entry, in world: World) {
         causes.note(entry, at: world.time)
         if let trouble = entry.after.archive.trouble, trouble.kind == .diverged {
-            world.fail("B7", "the archive has diverged: \(trouble.message)")
+            world.fail(.windowLostWithoutCause, "the archive has diverged: \(trouble.message)")
         }
         for pending in entry.after.archive.pending {
             // Jobs go by these requests before a manifest has them.
@@ -123,7 +123,8 @@ final class WindowChecker: Checker, @unchecked Sendable {
         if unexplained.count < runs.count, !hasOtherLoss { return }
         let heads = runs.compactMap { last.streams[$0.history.shard]?.head }
         world.fail(
-            "B7", "manifest \(next.number) has a gap without a cause, from \(heads) to \(runs)")
+            .windowLostWithoutCause,
+            "manifest \(next.number) has a gap without a cause, from \(heads) to \(runs)")
     }
 
     /// A gap after which the window goes on over the same backup.
@@ -141,7 +142,7 @@ final class WindowChecker: Checker, @unchecked Sendable {
         {
             return
         }
-        world.fail("B7", "manifest \(next.number) ends \(span) without a cause")
+        world.fail(.windowLostWithoutCause, "manifest \(next.number) ends \(span) without a cause")
     }
 
     /// - Parameter deletedSince: The first time that was served by a backup that an operator has
@@ -169,12 +170,14 @@ final class WindowChecker: Checker, @unchecked Sendable {
             }
             let window = next.recordedWindow
             if window.contains(where: { $0.start <= start && span.end <= $0.end }) { continue }
-            world.fail("B7", "the window had \(start) to \(span.end), and is \(window) now")
+            world.fail(
+                .windowLostWithoutCause,
+                "the window had \(start) to \(span.end), and is \(window) now")
         }
     }
 
-    /// The quotations are from the manual's table of how long a backup stays. B1 and
-    /// ``checkRetention(from:to:in:)`` notice if the window has needed the backup.
+    /// The quotations are from the manual's table of how long a backup stays. `restoredKeysWrong`
+    /// and ``checkRetention(from:to:in:)`` notice if the window has needed the backup.
     private func check(dropped backup: ListedBackup, by next: Catalog, in world: World) {
         let mayExpire: Bool
         switch backup.origin {
@@ -192,7 +195,8 @@ final class WindowChecker: Checker, @unchecked Sendable {
             mayExpire = true
         }
         guard mayExpire || deletedBackups.contains(backup.id) else {
-            return world.fail("B7", "manifest \(next.number) drops the backup \(backup)")
+            return world.fail(
+                .windowLostWithoutCause, "manifest \(next.number) drops the backup \(backup)")
         }
         droppedBackups.insert(backup.id)
     }

@@ -52,8 +52,8 @@ extension Plan {
         }
     }
 
-    /// One member lacks CPU time for a while, and later the primary does for good (`H3`). If the
-    /// first one was the primary, the second one is its successor.
+    /// One member lacks CPU time for a while, and later the primary does for good
+    /// (`sickPrimaryKept`). If the first one was the primary, the second one is its successor.
     private static func starvingInTurn(_ random: inout SplitMix64) -> Plan {
         var plan = converged((shards: 1, replicas: 1, spares: 1), .judged, &random)
         let (first, second) = random.pick([(0, 2), (2, 0)])
@@ -72,7 +72,8 @@ extension Plan {
         return plan
     }
 
-    /// The replica stops cleanly again and again, each time for less than the wait (`H15`).
+    /// The replica stops cleanly again and again, each time for less than the wait
+    /// (`stoppingReplicaKept`).
     private static func stoppingRepeatedly(_ random: inout SplitMix64) -> Plan {
         var plan = converged((shards: 1, replicas: 1, spares: 1), .judged, &random)
         plan.autopilot?.spec.repairWait = .seconds(10)
@@ -86,7 +87,7 @@ extension Plan {
     }
 
     /// With `sync`, the only replica stops in a maintenance window. The spare that has taken its
-    /// place then dies, and the shard needs another one for its writes (`H1`).
+    /// place then dies, and the shard needs another one for its writes (`writableShardRefuses`).
     private static func losingBorrowedSpare(_ random: inout SplitMix64) -> Plan {
         var plan = converged((shards: 1, replicas: 1, spares: 3), .judged, &random)
         plan.promisingShare = 1_000

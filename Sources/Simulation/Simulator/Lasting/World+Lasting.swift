@@ -17,7 +17,8 @@ extension World {
         let isHealthy = run(for: 10_000_000_000) { FaultCensus(of: self)?.verdict == .healthy }
         guard isHealthy, let state = reference?.state else {
             return fail(
-                "L0", "not healthy within 10 s: \(FaultCensus(of: self)?.description ?? "")")
+                .setupTimedOut,
+                "not healthy within 10 s: \(FaultCensus(of: self)?.description ?? "")")
         }
         enter("lasting faults")
         for shard in state.shards where state.holdsKeys(shard.id) {
@@ -60,8 +61,9 @@ extension World {
         autopilotRun.service = record
     }
 
-    /// Both runs are over. With the autopilot, the cluster has no fewer voters (A1) and no fewer
-    /// copies (A2), and no slot was unserved for more than 5 s longer (A3).
+    /// Both runs are over. With the autopilot, the cluster has no fewer voters
+    /// (`autopilotLosesVoters`) and no fewer copies (`autopilotLosesCopies`), and no slot was
+    /// unserved for more than 5 s longer (`autopilotProlongsOutage`).
     func expectNoRisk(comparedWith baseline: World) {
         if let found = baseline.violation {
             return fail(
@@ -69,25 +71,27 @@ extension World {
         }
         let own = autopilotRun.service
         let other = baseline.autopilotRun.service
-        func report(_ rule: String, _ subject: String, _ with: String, _ without: String) {
+        func report(_ rule: Rule, _ subject: String, _ with: String, _ without: String) {
             fail(
                 rule,
                 "\(subject): \(with) with the autopilot, \(without) without it. "
                     + "With: \(own.summary). Without: \(other.summary)")
         }
         if own.voterCount < other.voterCount {
-            report("A1", "voters", "\(own.voterCount)", "\(other.voterCount)")
+            report(.autopilotLosesVoters, "voters", "\(own.voterCount)", "\(other.voterCount)")
         }
         for (with, without) in zip(own.shards, other.shards) {
             precondition(with.slots == without.slots, "the two runs began with different shards")
             let name = "shard \(with.id.short)"
             if with.copyCount < without.copyCount {
-                report("A2", "copies of \(name)", "\(with.copyCount)", "\(without.copyCount)")
+                report(
+                    .autopilotLosesCopies, "copies of \(name)", "\(with.copyCount)",
+                    "\(without.copyCount)")
             }
             let limit = without.unservedTime(until: baseline.time) + Self.outageAllowance
             if with.unservedTime(until: time) > limit {
                 report(
-                    "A3", "\(name) unserved", describeOutages(with),
+                    .autopilotProlongsOutage, "\(name) unserved", describeOutages(with),
                     baseline.describeOutages(without))
             }
         }

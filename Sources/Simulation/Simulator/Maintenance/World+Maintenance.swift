@@ -22,7 +22,9 @@ extension World {
         enter("take shape")
         let end = time + 60_000_000_000
         while violation == nil, case let open = reviewPlan(), !open.isEmpty {
-            guard time < end else { return fail("L0", "not converged within 60 s: \(open)") }
+            guard time < end else {
+                return fail(.setupTimedOut, "not converged within 60 s: \(open)")
+            }
             run(for: 300_000_000)
         }
         if plan.maintenances == .aloneWithoutSpec {
@@ -46,8 +48,8 @@ extension World {
         spawn { await script.run() }
     }
 
-    /// N8: where nothing else goes wrong, each maintenance that can be granted has its turn, and
-    /// ends. Among faults, the scripts stop, and their maintenances expire.
+    /// Where nothing else goes wrong, each maintenance that can be granted has its turn, and ends.
+    /// Among faults, the scripts stop, and their maintenances expire.
     func finishMaintenances() {
         defer {
             autopilotRun.hasOnlyMaintenances = false
@@ -68,7 +70,9 @@ extension World {
             queue = open
             if time - changedAt > Self.queueTimeout {
                 let all = open.map { "\($0.state) \($0.nodes.map { describe($0) })" }
-                fail("N8", "for 30 s the queue has been \(all): \(open.first?.job.blockers ?? [])")
+                fail(
+                    .maintenanceQueueStuck,
+                    "for 30 s the queue has been \(all): \(open.first?.job.blockers ?? [])")
             } else if time - changedAt > 3_000_000_000, let first = open.first, let leader,
                 first.state == .waiting, view?.couldGrant(first) == false
             {

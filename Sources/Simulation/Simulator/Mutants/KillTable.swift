@@ -1,14 +1,14 @@
 /// Which planted bug was caught by what: the evidence that the simulator finds bugs.
 package struct KillTable: Equatable, Sendable {
     package struct Kill: Equatable, Sendable {
-        /// The mutant's raw value, which begins with the rule it breaks.
+        /// The mutant's raw value.
         package let mutant: String
         package let scenario: String
         package let seed: UInt64
         /// Seeds of the scenario that were run until then, this one included. It is 0 in a
         /// new row, for which no seed has been found yet.
         package let seedCount: Int
-        /// The rule that must catch the bug.
+        /// The name of the ``Rule`` that must catch the bug, or `an invariant of the engine`.
         package let checker: String
 
         package init(

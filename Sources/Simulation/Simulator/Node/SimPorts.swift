@@ -63,7 +63,7 @@ struct SimPorts: NodePorts {
 
     /// The order of a turn is wrong.
     private func fail(_ problem: String) {
-        world.fail("D13", "\(world.describe(node)): \(problem)")
+        world.fail(.threadsOutOfOrder, "\(world.describe(node)): \(problem)")
     }
 
     func publish(_ view: ClusterView) { process.dispatcher.publish(view, through: ports) }
@@ -89,7 +89,7 @@ struct SimPorts: NodePorts {
     func answer(_ id: CallID, _ result: Result<EngineAnswer, ClusterError>) {
         guard let answer = process.calls.remove(id) else {
             return world.fail(
-                "E1", "\(world.describe(node)) answered call \(id.rawValue) twice")
+                .callAnsweredTwice, "\(world.describe(node)) answered call \(id.rawValue) twice")
         }
         world.trace(.answer, node, id.rawValue) { "answer \(id.rawValue): \(result)" }
         // A call that is out of time gets a known outcome even before it is applied here.

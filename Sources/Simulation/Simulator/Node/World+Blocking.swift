@@ -1,8 +1,8 @@
 // Clients that wait for keys, with the product's waiters and its rules for their end (see
 // "Blocked clients" in Keyspace/DESIGN.md).
 //
-// Q1: nothing is popped for a client that has gone. Q2: the waiters of a key are served in the
-// order in which they blocked. Q3: no client waits for a key that has elements.
+// Nothing is popped for a client that has gone. The waiters of a key are served in the order in
+// which they blocked. No client waits for a key that has elements.
 
 import DataPath
 import EmberCluster
@@ -95,14 +95,16 @@ extension World {
             else { continue }
             wait.served = (reply, written)
             if !wait.connection.isOpen {
-                fail("Q1", "n\(node.index) pops for a client that has gone")
+                fail(.popForGoneClient, "n\(node.index) pops for a client that has gone")
             }
             for other in process.blocked.requests
             where other.slot == request.slot && other.commands[0][1] == request.commands[0][1] {
                 guard let earlier = other.wait, earlier.number < wait.number,
                     earlier.connection.wakeNumber == nil
                 else { continue }
-                fail("Q2", "n\(node.index) serves wait \(wait.number) before \(earlier.number)")
+                fail(
+                    .waitersOutOfOrder,
+                    "n\(node.index) serves wait \(wait.number) before \(earlier.number)")
             }
             for checker in checkers {
                 checker.executed(
@@ -132,7 +134,7 @@ extension World {
             return receive(request, at: node)
         }
         if process.keyspace.contains(request.commands[0][1], in: request.slot, now: now) {
-            fail("Q3", "a client of n\(node.index) waits for a key that has elements")
+            fail(.waiterNotWoken, "a client of n\(node.index) waits for a key that has elements")
         }
         guard now < wait.waiter.request?.deadline ?? 0, !isWorkloadOver else {
             let timeout = DataReply.reply(

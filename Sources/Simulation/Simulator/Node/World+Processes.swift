@@ -123,7 +123,9 @@ extension World {
         default:
             node.brokenBy = "\(error)"
             if !node.isRotten {
-                fail("S1", "\(describe(node)) does not recover from a plain crash: \(error)")
+                fail(
+                    .restartFails, "\(describe(node)) does not recover from a plain crash: \(error)"
+                )
             }
         }
     }

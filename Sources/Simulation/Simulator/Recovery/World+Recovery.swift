@@ -145,7 +145,9 @@ extension World {
             else {
                 return
             }
-            fail("Q3", "n\(index) accepts a recovery while the cluster has its quorum")
+            fail(
+                .recoveryDespiteQuorum,
+                "n\(index) accepts a recovery while the cluster has its quorum")
         }
     }
 
@@ -210,7 +212,7 @@ extension World {
                 $0.revision == state.revision
             })?.kind
         else {
-            fail("Q4", "the forced state has no operation for its recovery")
+            fail(.recoveryIncomplete, "the forced state has no operation for its recovery")
             return []
         }
         return Set(
@@ -250,7 +252,7 @@ extension World {
 
     // MARK: After the faults
 
-    /// Q4: the survivors get a leader. Q6: all lost nodes return then, and take over its log.
+    /// The survivors get a leader. All lost nodes return then, and take over its log.
     func finishRecoveries() {
         guard recovery.lossCount > 0, violation == nil else { return }
         recovery.ambushes = []
@@ -261,7 +263,7 @@ extension World {
                 && survivingLeader?.published.view.state.settings.formerLease == nil
         }
         guard isDone, let timeline = survivingLeader?.summary.timeline else {
-            return fail("Q4", "no recovery within 40 s: \(differences)")
+            return fail(.recoveryIncomplete, "no recovery within 40 s: \(differences)")
         }
         // With a spec, the autopilot removes them.
         if plan.autopilot == nil, faultRandom.chance(400) { removeLostNodes() }
@@ -273,7 +275,9 @@ extension World {
             members.filter { $0.process?.summary.timeline.includes(timeline) == false }
         }
         if run(for: 15_000_000_000, until: { laggards().isEmpty }) { return discardReturnedKeys() }
-        fail("Q6", "\(laggards().map(describe)) are back, and have not taken over the recovery")
+        fail(
+            .lostNodeNotRejoined,
+            "\(laggards().map(describe)) are back, and have not taken over the recovery")
     }
 
     /// A primary without a disk may have started empty while its replicas were lost.

@@ -39,7 +39,9 @@ extension World {
         let isDone = run(for: 10_000_000_000) { [self] in
             reference?.state.settings.durability == .sync && isConverged
         }
-        if !isDone, violation == nil { fail("L0", "no settings within 10 s: \(differences)") }
+        if !isDone, violation == nil {
+            fail(.setupTimedOut, "no settings within 10 s: \(differences)")
+        }
     }
 
     // MARK: Disks

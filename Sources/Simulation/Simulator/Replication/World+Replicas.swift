@@ -27,7 +27,9 @@ extension World {
             let shards = reference?.state.shards.filter(\.hasOtherInSync) ?? []
             return shards.count >= max(1, (spares.count + 1) / 2) && isConverged
         }
-        if !isDone, violation == nil { fail("L0", "no replicas within 60 s: \(differences)") }
+        if !isDone, violation == nil {
+            fail(.setupTimedOut, "no replicas within 60 s: \(differences)")
+        }
     }
 
     func add(_ spare: SimNode, asReplicaOf primary: NodeID, _ random: inout SplitMix64) {
@@ -48,8 +50,8 @@ extension World {
 
     // MARK: After the faults
 
-    /// F5: once everybody is well, every shard has a primary that takes writes. D12: all replicas
-    /// have the keys of their primaries.
+    /// Once everybody is well, every shard has a primary that takes writes. All replicas have the
+    /// keys of their primaries.
     func expectService(within limit: Int64) {
         guard plan.replicaCount > 0, violation == nil else { return }
         expectPrimaries(
@@ -62,7 +64,9 @@ extension World {
         }
         guard violation == nil else { return }
         let found = differences(of: isElsewhere) + differences(of: hasOtherKeys)
-        if !found.isEmpty { fail("D12", "not like its primary: \(found.joined(separator: ", "))") }
+        if !found.isEmpty {
+            fail(.replicaDiffers, "not like its primary: \(found.joined(separator: ", "))")
+        }
     }
 
     /// The manual: "A replica with a full disk stops replicating, and keeps its files", until "a
@@ -90,7 +94,9 @@ extension World {
             guard violation == nil else { return }
             let late = unserved.filter { deadlines[$0, default: first] <= deadline }
             guard late.isEmpty else {
-                return fail("F5", "nobody serves \(late.map { "\($0)" }.joined(separator: ", "))")
+                return fail(
+                    .shardNotServed, "nobody serves \(late.map { "\($0)" }.joined(separator: ", "))"
+                )
             }
         }
     }

@@ -158,7 +158,7 @@ extension World {
                     || request.script != nil && isOfScript
                     || DataReply.isOutOfMemory(bytes)
             else {
-                return fail("E2", "a data command was answered with \(words)")
+                return fail(.unexpectedReply, "a data command was answered with \(words)")
             }
             giveUp(request, .refused(nil))
         case .reply(let bytes, let node, let bootCount, let generation):
@@ -192,7 +192,7 @@ extension World {
         if text == "$-1\r\n" { return .value(nil) }
         let lines = text.split(separator: "\r\n")
         guard lines.count == 2, let value = Int(lines[1]) else {
-            fail("E2", "a data command was answered with \(text)")
+            fail(.unexpectedReply, "a data command was answered with \(text)")
             return .unknown
         }
         return .value(value)

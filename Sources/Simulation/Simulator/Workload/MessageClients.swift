@@ -98,14 +98,16 @@ extension World {
         spawn { await clients.run() }
     }
 
-    /// D22: once the links are back, a message reaches all nodes that have a subscriber for it, and
-    /// no other. TCP takes up to 10 s to give a link up.
+    /// Once the links are back, a message reaches all nodes that have a subscriber for it, and no
+    /// other. TCP takes up to 10 s to give a link up.
     func expectMessages() {
         guard let messageClients else { return }
         enter("messages")
         let end = time + 15_000_000_000
         while violation == nil, let problem = messageClients.probe() {
-            if time > end { return fail("D22", "the cluster is quiet, and \(problem)") }
+            if time > end {
+                return fail(.messageDeliveryBroken, "the cluster is quiet, and \(problem)")
+            }
             run(for: 500_000_000)
         }
     }

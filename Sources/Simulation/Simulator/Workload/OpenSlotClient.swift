@@ -104,7 +104,8 @@ final class OpenSlotClient: @unchecked Sendable {
         }
         if call.script != nil, words.contains("stopped") { return takeTurnLater() }
         guard isRedirect || ["-TRYAGAIN", "-CLUSTERDOWN", "-LOADING"].contains(words[0]) else {
-            return world.fail("E2", "a command for an open slot was answered with \(words)")
+            return world.fail(
+                .unexpectedReply, "a command for an open slot was answered with \(words)")
         }
         if words[0] != "-TRYAGAIN" {
             base.route(call.keyIndex, to: base.random.below(world.nodes.count))

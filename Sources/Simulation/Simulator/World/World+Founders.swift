@@ -28,7 +28,9 @@ extension World {
             cluster = foundedCluster
             return hasLostQuorum || unformed.isEmpty
         }
-        if !isDone, violation == nil { fail("L18", "not formed within 60 s: \(unformed)") }
+        if !isDone, violation == nil {
+            fail(.formingTimedOut, "not formed within 60 s: \(unformed)")
+        }
         enter(hasLostQuorum ? "without a quorum" : "formed")
         // This is longer than a second founding would take.
         run(for: 8_000_000_000)

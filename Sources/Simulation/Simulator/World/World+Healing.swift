@@ -9,12 +9,14 @@ import RaftConsensus
 extension World {
     // MARK: The removed
 
-    /// D4: who was removed and is back learns of it, and goes on as a cluster of its own.
+    /// Who was removed and is back learns of it, and goes on as a cluster of its own.
     func releaseTheRemoved() {
         let isDone = run(for: 10_000_000_000) { [self] in outcasts.isEmpty }
         guard !isDone, violation == nil else { return }
         let names = outcasts.map { "n\($0.index)" }.joined(separator: ", ")
-        fail("D4", "\(names) was removed, is back, and has not learned of it in 10 s")
+        fail(
+            .removedNodeNotNotified,
+            "\(names) was removed, is back, and has not learned of it in 10 s")
     }
 
     /// Nodes that take themselves for members, and have a tombstone.
@@ -35,7 +37,7 @@ extension World {
         let lastIndex: LogIndex
     }
 
-    /// L3: the leader's controllers finish their work, and then nobody is elected and nothing is
+    /// The leader's controllers finish their work, and then nobody is elected and nothing is
     /// written.
     func comeToRest() {
         var pulse = pulse
@@ -43,7 +45,7 @@ extension World {
         let end = time + 30_000_000_000
         while violation == nil, time - since < 3_000_000_000 {
             guard time < end else {
-                return fail("L3", "no rest within 30 s, though nobody asks for anything")
+                return fail(.neverIdle, "no rest within 30 s, though nobody asks for anything")
             }
             run(for: 100_000_000)
             if self.pulse != pulse {
@@ -64,8 +66,8 @@ extension World {
 
     // MARK: A death
 
-    /// S7: a node that dies is known to be dead by every other soon after: some rounds of probes,
-    /// and the longest suspicion.
+    /// A node that dies is known to be dead by every other soon after: some rounds of probes, and
+    /// the longest suspicion.
     func loseOne() {
         let present = members.filter { node in
             node.identity.map { reference?.state.nodes[$0.node] != nil } ?? false
@@ -86,7 +88,7 @@ extension World {
         guard !isKnown, violation == nil else { return }
         let unaware = mourners.filter { !knows($0) }
         fail(
-            "S7",
+            .deathNotDetected,
             "n\(node.index) has been dead for \(seconds(limit)) s, unknown to "
                 + unaware.map { "n\($0.index)" }.joined(separator: ", "))
     }

@@ -27,12 +27,16 @@ extension World {
         isWorkloadOver = true
         // This is longer than any job or call can take.
         let isDone = run(for: 90_000_000_000) { [self] in differences(slots).isEmpty }
-        if !isDone { fail("D4", "not converged within 90 s: \(differences(slots))") }
+        if !isDone {
+            fail(.meetingNotConverged, "not converged within 90 s: \(differences(slots))")
+        }
         enter("resting in \(Set(nodes.compactMap(\.identity?.cluster)).count) clusters")
         // Checks again later, because late messages must not change the result.
         run(for: 5_000_000_000)
         let rest = differences(slots)
-        if !rest.isEmpty, violation == nil { fail("D4", "converged, and then: \(rest)") }
+        if !rest.isEmpty, violation == nil {
+            fail(.meetingNotConverged, "converged, and then: \(rest)")
+        }
         if violation == nil { for checker in checkers { checker.finished(in: self) } }
         close()
     }

@@ -78,7 +78,7 @@ extension World {
         let job = makeJob(.bootstrap(manifest), at: first, using: &random)
         propose(.createJob(job), at: first)
         let isDone = run(for: formationLimit) { [self] in isFormed && isConverged }
-        if !isDone { fail("L0", "the cluster does not form in time: \(differences)") }
+        if !isDone { fail(.setupTimedOut, "the cluster does not form in time: \(differences)") }
     }
 
     /// In nanoseconds. Nodes join one after the other.
@@ -111,7 +111,7 @@ extension World {
     // MARK: 3) A core
 
     /// A random quorum is healed, everybody else is cut off from it: it must elect a leader within
-    /// 10 T and commit within 20 T more (L1).
+    /// 10 T and commit within 20 T more (`quorumStuck`).
     private func healCore() {
         guard var core = drawCore() else { return enter("no core") }
         healNetwork()
@@ -136,7 +136,9 @@ extension World {
             core.contains { nodes[$0].process?.present.isLeader == true }
         }
         guard violation == nil else { return }
-        if !hasLeader { return fail("L1", "\(core) has no leader after 10 T: \(differences)") }
+        if !hasLeader {
+            return fail(.quorumStuck, "\(core) has no leader after 10 T: \(differences)")
+        }
         // A node that the planner has removed proposes nothing until it has rejoined.
         let member = core.first { index in
             nodes[index].identity.flatMap { reference?.state.tombstones[$0.node] }?.mayReturn
@@ -170,7 +172,7 @@ extension World {
             }
         }
         let isDone = run(for: 20 * electionTimeout) { flag.isSet }
-        if !isDone { fail("L1", "\(core) commits nothing in 20 T: \(differences)") }
+        if !isDone { fail(.quorumStuck, "\(core) commits nothing in 20 T: \(differences)") }
         flag.isSet = true
     }
 
@@ -239,7 +241,7 @@ extension World {
         }
         if !isDone, violation == nil {
             let open = isConverged ? openWork.joined(separator: ", ") : differences
-            fail("L2", "no convergence within 40 s: \(open)")
+            fail(.notConverged, "no convergence within 40 s: \(open)")
         }
         expectService(within: 3_000_000_000)
     }
@@ -338,7 +340,7 @@ extension World {
         // The next leader could commit an entry that is still in a log, and change the state.
         let isCommitted = run(for: 30_000_000_000) { [self] in !hasUncommittedEntries }
         guard violation == nil, let before = reference?.state else { return }
-        if !isCommitted { return fail("L2", "an entry stays uncommitted: \(differences)") }
+        if !isCommitted { return fail(.notConverged, "an entry stays uncommitted: \(differences)") }
         // Shards may get other primaries.
         let isGrowing = isSomebodyJoining || plan.replicaCount > 0
         for node in nodes { end(node, faultRandom.chance(500) ? .killed : .powerLost) }
@@ -346,7 +348,9 @@ extension World {
         reachSpec()
         let isDone = run(for: 30_000_000_000) { [self] in isConverged && openWork.isEmpty }
         guard violation == nil else { return }
-        if !isDone { return fail("L2", "no convergence after a restart of all: \(differences)") }
+        if !isDone {
+            return fail(.notConverged, "no convergence after a restart of all: \(differences)")
+        }
         expectService(within: 15_000_000_000)
         guard let after = reference?.state else { return }
         // The manual: `clock_skew` means that "the clock of a node is more than a second away from
@@ -359,7 +363,8 @@ extension World {
         let isSame = [before.hash64, expected.hash64].contains(after.hash64)
         if after.revision < before.revision || !isSame && !isGrowing {
             fail(
-                "D1", "revision \(before.revision) became \(after.revision) by a restart of all")
+                .restartChangesTopology,
+                "revision \(before.revision) became \(after.revision) by a restart of all")
         }
     }
 }

@@ -6,8 +6,7 @@ package import EmberCluster
 
 /// A fault that a checker has found.
 package struct Violation: Hashable, Sendable {
-    /// The rule, by its name in the reference, such as `I5`.
-    package let rule: String
+    package let rule: Rule
     package let message: String
     /// True time in nanoseconds.
     package let time: Int64
@@ -92,7 +91,7 @@ package final class World: @unchecked Sendable {
     package internal(set) var violation: Violation?
     package internal(set) var counters = RunCounters()
     package var checkers: [any Checker] = []
-    /// L4: the run ends within so many events. Without a limit, a livelock would never end.
+    /// The run ends within so many events. Without a limit, a livelock would never end.
     var eventLimit = Int.max
     /// Nobody begins anything new any more.
     package internal(set) var isWorkloadOver = false
@@ -214,7 +213,7 @@ package final class World: @unchecked Sendable {
             storage.archive?.recorder.capture(in: self)
             if !executor.isIdle { executor.drain() }
             if counters.events >= eventLimit {
-                fail("L4", "the run has not ended after \(eventLimit) events")
+                fail(.tooManyEvents, "the run has not ended after \(eventLimit) events")
             }
         }
         return false
@@ -282,7 +281,7 @@ package final class World: @unchecked Sendable {
     // MARK: Reports
 
     /// The first violation ends the run.
-    package func fail(_ rule: String, _ message: String) {
+    package func fail(_ rule: Rule, _ message: String) {
         guard violation == nil else { return }
         violation = Violation(rule: rule, message: message, time: time)
     }

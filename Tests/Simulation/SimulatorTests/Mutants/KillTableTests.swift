@@ -27,6 +27,12 @@ import Testing
         #expect(try table().kills.map(\.mutant).filter { !known.contains($0) } == [])
     }
 
+    @Test func `the table names only rules that exist`() throws {
+        let names = try table().kills.map(\.checker)
+        let unknown = names.filter { Rule(rawValue: $0) == nil }
+        #expect(Set(unknown).isSubset(of: ["an invariant of the engine"]), "\(unknown)")
+    }
+
     @Test func `no bug is planted here`() {
         #expect(Mutant.allCases.allSatisfy { !$0.isPlanted })
     }
@@ -34,12 +40,14 @@ import Testing
     @Test func `a table is read as it was printed`() throws {
         let table = KillTable(kills: [
             .init(
-                mutant: "R7-a", scenario: "raft-3", seed: 12, seedCount: 12,
+                mutant: "bug", scenario: "raft-3", seed: 12, seedCount: 12,
                 checker: "an invariant of the engine"),
-            .init(mutant: "C11-long", scenario: "storage", seed: .max, seedCount: 1, checker: "I5"),
+            .init(
+                mutant: "long-bug", scenario: "storage", seed: .max, seedCount: 1,
+                checker: "commitNotDurable"),
         ])
         #expect(KillTable(text: table.text) == table)
         #expect(table.text.hasPrefix("# mutant  scenario"))
-        #expect(KillTable(text: "R7-a raft-3 twelve 12 I5\n") == nil)
+        #expect(KillTable(text: "bug raft-3 twelve 12 commitNotDurable\n") == nil)
     }
 }
