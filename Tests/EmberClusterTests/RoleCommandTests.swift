@@ -65,7 +65,6 @@ import Testing
         #expect(record(2, journal).replicas == [node(3)])
     }
 
-    /// Field report B7.
     @Test func `only a node without slots and replicas replicates another`() {
         var journal = replicated()
         journal.expectChange(.unassignSlots(slots(0, 9), from: nil))

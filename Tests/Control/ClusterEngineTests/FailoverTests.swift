@@ -76,7 +76,6 @@ import WireCodec
         #expect(cluster.view(1)?.members[cluster.node(0)]?.health == .dead)
     }
 
-    /// Field report B24.
     @Test func `a primary whose disk takes no more keys is replaced`() throws {
         let cluster = try replicated(seed: 40)
         // Its threads hang, so it does not say what it has.
@@ -124,7 +123,6 @@ import WireCodec
         #expect(cluster.state(1)?.failovers.count == count)
     }
 
-    /// Field report B22.
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
     func `a primary that is cut off has stopped before another one begins`(seed: UInt64) throws {
         let cluster = try replicated(seed: seed)
@@ -411,7 +409,6 @@ import WireCodec
         #expect(gap == 0)
     }
 
-    /// Field report B15.
     @Test func `clients wait until a handover that is given up has ended`() throws {
         let cluster = try replicated(seed: 15)
         let whole = cluster.report(0)

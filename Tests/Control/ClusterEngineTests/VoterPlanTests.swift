@@ -251,7 +251,6 @@ import Testing
         return all
     }
 
-    /// Field report B18.
     @Test func `voters are spread over shards, and over primaries and replicas`() {
         let all = nodes(shards: 6, of: 2)
         let converged = converged(configuration([1, 2, 3, 4, 5], [6, 7]), all)

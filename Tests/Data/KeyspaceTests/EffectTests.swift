@@ -164,7 +164,6 @@ struct TapeText {
 
     // MARK: Replicas
 
-    /// Field report B9.
     @Test func `a replica hides what has expired and waits for the primary's DEL`() {
         var store = StoreHarness()
         _ = store.send("SET", "k", "1", "PX", "5")
@@ -191,7 +190,6 @@ struct TapeText {
         #expect(tape.unitCount == 1)
     }
 
-    /// Field report B10.
     @Test func `a replica applies what its primary did, whatever the time is here`() throws {
         let primary = StoreHarness()
         var replica = StoreHarness(partitionCount: 8, seed: 9)

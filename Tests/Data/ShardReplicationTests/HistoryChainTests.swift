@@ -10,7 +10,6 @@ import Testing
             boot: Boot(epoch: boot, nonce: 0))
     }
 
-    /// Field report B3.
     @Test func `a primary that began without keys is not believed after its next restart`() {
         var histories = HistoryChain(history(8, boot: 2))
         #expect(histories.mayLackKeys(of: history(3, boot: 1)))

@@ -108,7 +108,6 @@ import Testing
         #expect(world.nodes[0].replicator.totals.fullCount == 2)
     }
 
-    /// Field report B2.
     @Test func `a value larger than the backlog reaches replicas without a copy`() {
         let world = shard(backlog: 10_000)
         world.nodes[0].send("SET", "large", String(repeating: "v", count: 3_000_000))
@@ -121,7 +120,6 @@ import Testing
         #expect(world.nodes[0].replicator.totals.fullCount == 1)
     }
 
-    /// Field report B1.
     @Test(arguments: [(40_000, true), (4_000, false)])
     func `a copy ends while the link carries more than clients write; else it says why not`(
         limit: Int, isFast: Bool
@@ -237,7 +235,6 @@ import Testing
         #expect(replica.isQuiesced && replica.store.offset == end)
     }
 
-    /// Field report B3.
     @Test(arguments: [1, 5] as [Revision])
     func `replicas keep their keys when their primary comes back without its own`(
         since: Revision

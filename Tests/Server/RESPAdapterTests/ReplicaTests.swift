@@ -7,7 +7,6 @@ import Testing
 /// What clients of a replica get, and how a node becomes one.
 @Suite struct ReplicaTests {
     /// Slots: bar 5061, of the replica's shard; foo 12182, of another one.
-    /// Field report B11.
     @Test func `a replica answers reads of its shard after READONLY, once its copy is whole`()
         async throws
     {

@@ -4,7 +4,7 @@ import Testing
 import WireCodec
 
 /// Who becomes the next primary of a shard (see "Replicas and failover" in
-/// ShardReplication/DESIGN.md; field reports B3, B4, B5).
+/// ShardReplication/DESIGN.md).
 @Suite struct FailoverPlanTests {
     static func node(_ number: Int) -> NodeID {
         NodeID(high: UInt64(number), middle: 0, low: 7)
@@ -199,7 +199,6 @@ import WireCodec
         #expect(unsafe.successor?.process.id == Self.node(2))
     }
 
-    /// Field report B19.
     @Test func `a member that has not reached the last primary may follow it`() {
         let fork = StreamPosition(history: 10, offset: 100)
         let before = answer(2, 100, history: 10)
