@@ -10,7 +10,7 @@ package import WireCodec
 /// The receivers of the control thread's decisions: the data thread, and the threads of clients.
 package protocol AssignmentPorts {
     var published: PublishedState { get }
-    /// Nil until the keys of the former process are read.
+    /// The origin of the keys that the previous process left on disk; nil until they are loaded.
     var foundKeys: FoundKeys? { get }
     func send(_ task: DataTask)
     /// Sends the task when every I/O thread has polled the published state after this call.
@@ -21,15 +21,17 @@ package protocol AssignmentPorts {
 
 /// The origin of the keys that a process has found on its disk.
 package struct FoundKeys: Hashable, Sendable {
-    /// Nil if there are no keys, or an old version has written them.
+    /// The cluster that the keys belong to; nil if there are no keys, or an old version wrote them.
     let cluster: ClusterID?
     let shard: ShardID?
     /// ``Shard/primarySince`` of the last primary that changed them.
     let since: Revision
-    /// Whether the append-only log keeps the stream until it hears what the archive needs.
+    /// Whether the append-only log retains the stream until it learns how much of it the archive
+    /// still needs.
     var keepsStream = false
-    /// Whether there are keys and none has a generation, so that none can be served again. A
-    /// removed node leaves such files if it crashes just after they have named its new cluster.
+    /// Whether there are keys but none has a slot generation, so that none can be served again. A
+    /// removed node leaves such files if it crashes just after writing the ID of its new cluster to
+    /// them.
     var areFromFormerCluster = false
 
     package init(in cluster: ClusterID? = nil, of shard: ShardID? = nil, since: Revision = 0) {
@@ -58,12 +60,12 @@ package struct AssignmentDispatcher: Sendable {
     private var markedRevision: Revision = 0
     /// The entry of the log that ``migration`` and ``keyJobs`` were derived from.
     private var derivedAt: (cluster: ClusterID, applied: LogIndex)?
-    /// The last time that the planner has removed this node. The node then reads the log again from
-    /// its start, and must not take its former roles.
+    /// The cluster and revision at which the planner last removed this node. The node then replays
+    /// the log from its start, and must not take the roles that it had before that revision.
     private var removal: (cluster: ClusterID, revision: Revision)?
 
-    /// The number of the last barrier, and whether the data thread has passed it. Before its first
-    /// role it has passed none.
+    /// The number of the last barrier sent to the data thread, and whether that thread has passed
+    /// it. `isPassed` is false until the node has taken its first role.
     private var barrier = (number: 0, isPassed: false)
     private var resumeCount = 0
 
@@ -71,9 +73,9 @@ package struct AssignmentDispatcher: Sendable {
 
     // MARK: The lease
 
-    /// A new lease is published only when the data thread has taken its role, or has resumed after
-    /// a pause. Before that it would refuse commands, or execute writes that reach neither replicas
-    /// nor disk. Clients wait meanwhile.
+    /// Publishes the lease, but extends it only after the data thread has taken its role, or has
+    /// resumed after a pause. Before that the node would refuse commands, or execute writes that
+    /// reach neither replicas nor disk. Clients wait meanwhile.
     package func publishLease(
         until deadline: Instant, orWaitUntil end: Instant, on published: PublishedState
     ) {
@@ -103,8 +105,8 @@ package struct AssignmentDispatcher: Sendable {
 
     // MARK: Failovers
 
-    /// The data stops when all I/O threads know that commands have to wait. So no client gets a
-    /// refusal in the middle of its commands.
+    /// Asks the data thread to quiesce, but only after all I/O threads know that commands have to
+    /// wait. Otherwise a client could get a refusal in the middle of its commands.
     package func pause(
         _ request: QuiesceRequest, as id: DataPauseID, through ports: some AssignmentPorts
     ) {
@@ -137,8 +139,9 @@ package struct AssignmentDispatcher: Sendable {
         if view.membership == .removed { clusterAfterRemoval = view.state.id }
         followArchive(view, through: ports)
         if view.condition.isAdopting, member?.replication.role == .primary(isFollowed: true) {
-            // In its next cluster, the store marks all keys as outdated. Replicas that got these
-            // effects would lose the keys too, although their shard may still need them.
+            // The node is moving to another cluster, where the store marks all keys as outdated.
+            // Replicas that received those effects would lose the keys too, although their shard
+            // may still need them.
             retire(keepingReplicas: false, through: ports)
         } else if mayFollow(view, with: ports.foundKeys), let assignment = MemberAssignment(view) {
             if assignment != member || view.state.id != lastState?.id {
@@ -162,8 +165,9 @@ package struct AssignmentDispatcher: Sendable {
         ports.send(afterThreadsPolled: .slotsQuiesced(through: revision))
     }
 
-    /// Clients may be served before the data thread has got the assignment. So their replies are
-    /// held from here on, if the assignment makes them wait for replicas.
+    /// Sends a new assignment to the data thread. If the assignment makes replies wait for
+    /// replicas, they are held from now on, because clients may be served before the data thread
+    /// has received it.
     private mutating func follow(
         _ assignment: MemberAssignment, in view: ClusterView, through ports: some AssignmentPorts
     ) {
@@ -174,7 +178,8 @@ package struct AssignmentDispatcher: Sendable {
         if assignment.replication.shard != member?.replication.shard {
             sent.departure = Departure(view)
         }
-        // The primary of a replica decides about its keys.
+        // Only a primary handles its removal. A replica's new primary decides what becomes of the
+        // replica's keys.
         if assignment.replication.isPrimary {
             sent.removal = unhandledRemoval(in: view, with: ports.foundKeys)
         }
@@ -193,7 +198,8 @@ package struct AssignmentDispatcher: Sendable {
         ports.send(.follow(retired, nil))
     }
 
-    /// Nil unless the node has left a cluster, and its store is still the one that it had there.
+    /// The removal that the data thread has yet to handle. Nil unless the node has left a cluster
+    /// and still has the store that it had there.
     private func unhandledRemoval(in view: ClusterView, with keys: FoundKeys?)
         -> MemberAssignment.Removal?
     {
@@ -205,10 +211,11 @@ package struct AssignmentDispatcher: Sendable {
         return .init(hadSlots: isTarget || !state.slots.slots(of: shard).isEmpty)
     }
 
-    /// The node may have joined a cluster, got slots or restarted while it was reading these keys.
+    /// Whether the keys found on disk are from before the node's removal. The node may have joined
+    /// a cluster, got slots or restarted while it was loading them.
     private func areFromBeforeRemoval(_ keys: FoundKeys?, in view: ClusterView) -> Bool {
-        // The files name the new cluster before the old keys have left them. But a cluster that
-        // never had slots has no keys.
+        // The key files get the ID of the new cluster before the old keys are removed from them.
+        // But a cluster that never had slots has no keys, so any keys must be old.
         if clusterAfterRemoval != nil, view.state.generations == SlotGenerations() { return true }
         // A founder brings no keys into its cluster.
         let isFounder = view.selfNode?.raftID == ClusterState.founderRaftID
@@ -218,8 +225,9 @@ package struct AssignmentDispatcher: Sendable {
         return origin != founded || keys?.areFromFormerCluster == true
     }
 
-    /// The entries that a new process replays may be older than the archive. They must not make
-    /// the append-only log give its stream up.
+    /// Sends the data thread what the archive needs of the stream. Nothing is sent while a new
+    /// process replays old entries: they may predate the archive, and would make the append-only
+    /// log discard a stream that is still needed.
     private mutating func followArchive(_ view: ClusterView, through ports: some AssignmentPorts) {
         let state = view.state
         guard view.condition.knowsPast || state.processes[view.selfID]?.boot == view.boot else {
@@ -238,17 +246,21 @@ package struct AssignmentDispatcher: Sendable {
         ports.send(.archiveStream(next))
     }
 
-    /// After a restart, the applied log may be older than the keys. The view then shows an earlier
-    /// primary or shard, and following it would replace the newer keys with older ones.
+    /// Whether the node may take the role that the view gives it. After a restart, the applied log
+    /// may be older than the keys. The view then shows an earlier primary or shard, and following
+    /// it would replace the newer keys with older ones.
     private func mayFollow(_ view: ClusterView, with keys: FoundKeys?) -> Bool {
         if Mutant.oldAssignmentFollowed.isPlanted { return true }
         if isBeforeRemoval(view.state) { return false }
-        // Lost nodes that return during a recovery may make a replica of a surviving primary. The
-        // forced state lets it continue its history, so its keys must stay as they are.
+        // During a quorum recovery, lost nodes that return may demote a surviving primary to a
+        // replica. The recovered state lets that primary continue its history, so its keys must
+        // stay as they are.
         if view.condition.isFenced { return false }
         if member != nil { return true }
         guard let keys else { return false }
-        // Another cluster has another log. An entry that names this process is newer than all keys.
+        // The view is safe to follow if the keys are from another cluster, whose revisions do not
+        // compare with ours, or if the applied log is known to be newer than the keys. An entry
+        // that names this process proves that it is.
         if keys.cluster != view.state.id || view.condition.knowsPast
             || view.state.processes[view.selfID]?.boot == view.boot
         {

@@ -38,10 +38,12 @@ extension DataDriver {
         replicator.resume(at: now)
     }
 
-    /// The leader repeats a request that takes long, so all pending requests get the same report.
-    /// The report waits until all replies have left, whether they wait for replicas or for the
-    /// disk. Otherwise their connections would be closed when this node is no primary any more. A
-    /// stalled disk holds no reply back.
+    /// Reports the position of the quiesced member to the leader. The leader repeats a request that
+    /// takes long, so all pending requests get the same report.
+    ///
+    /// The report waits until all held replies have been sent, whether they wait for replicas or
+    /// for the disk. Otherwise their connections would be closed when this node stops being the
+    /// primary. Replies do not wait for a disk that has stalled.
     private func reportPause(at now: Instant) {
         guard let last = pauses.last, !store.areKeysBusy, var report = member.quiescedReport else {
             return
@@ -58,7 +60,8 @@ extension DataDriver {
     }
 
     private func freshness(of slots: SlotSet, at now: Instant) -> Freshness? {
-        // During a copy the memory has other generations than the files that are reported.
+        // During a full sync, the slot generations in memory differ from those in the files, and
+        // the report describes the files.
         guard replicator.assignment?.isPrimary == false, store.histories != nil,
             let current = replicator.current
         else { return nil }
@@ -69,12 +72,12 @@ extension DataDriver {
 
     // MARK: WAIT
 
-    /// Waits until so many replicas have the stream up to the offset.
+    /// `WAIT`: waits until `count` replicas have the stream up to `offset`.
     ///
     /// - Parameters:
     ///   - id: Names the wait for ``cancelWait(_:)``.
-    ///   - answer: Gets the number of these replicas. It is smaller when the time is over, or this
-    ///     node is no primary any more.
+    ///   - answer: Receives the number of replicas that have the offset. It can be less than
+    ///     `count` if the deadline passes, or this node stops being the primary.
     package func wait(
         _ id: UInt64, for count: Int, through offset: UInt64, until deadline: Instant,
         at now: Instant, answer: @escaping (Int) -> Void
@@ -88,10 +91,11 @@ extension DataDriver {
         step(at: now)
     }
 
-    /// Waits until the devices of so many replicas have the stream up to the offset, and perhaps
-    /// that of this node. All of them flush at once.
+    /// `WAITAOF`: waits until `count` replicas, and this node if `here` is set, have flushed the
+    /// stream to disk up to `offset`. They are all asked to flush at once.
     ///
-    /// - Parameter answer: Gets whether this node's device has it, and how many replicas.
+    /// - Parameter answer: Receives whether this node has flushed the offset, and how many replicas
+    ///   have.
     package func waitForFlush(
         _ id: UInt64, here: Bool, on count: Int, through offset: UInt64, until deadline: Instant,
         at now: Instant, answer: @escaping (Bool, Int) -> Void
@@ -113,7 +117,7 @@ extension DataDriver {
         if case .replica? = replicator.assignment?.role { false } else { !isStopped }
     }
 
-    /// Replicas that have everything up to this offset.
+    /// The number of replicas that have a complete copy and have acknowledged this offset.
     private func replicaCount(at offset: UInt64) -> Int {
         if Mutant.waitCountsSent.isPlanted {
             return replicator.replicas.count { $0.sent >= offset }

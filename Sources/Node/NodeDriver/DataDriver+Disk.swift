@@ -5,7 +5,7 @@ import EmberCluster
 import ShardReplication
 import SlotMigration
 
-/// How far the device has the stream of the present primary.
+/// How much of the current primary's stream is flushed to disk.
 struct FlushProgress {
     var offset: UInt64 = 0
     /// The end of the stream and of the journal when a flush was last asked for.
@@ -13,7 +13,8 @@ struct FlushProgress {
 }
 
 extension DataDriver {
-    /// A step of a rewrite ends at either limit, which takes about 0.3 ms, unless it spills.
+    /// The limits of one step of a rewrite, which ends at whichever comes first. A step takes about
+    /// 0.3 ms, unless it spills.
     private var rewriteStepLimit: (parts: Int, bytes: UInt64) {
         (512, 2 * UInt64(store.partByteLimit))
     }
@@ -59,7 +60,7 @@ extension DataDriver {
             replicated: member.securedOffset, flushed: disk == nil ? .max : flush.offset, at: now)
     }
 
-    /// Asks for the flushes that `WAITAOF` waits for, here or at the primary.
+    /// Requests the disk flushes that `WAITAOF` needs, for clients of this node or of its primary.
     func flushForWaiters() {
         if let offset = waiters.awaitedFlush {
             replicator.askReplicasToFlush(through: offset)
@@ -72,14 +73,15 @@ extension DataDriver {
         replicator.noteFlushed(disk.flushed)
     }
 
-    /// The disk, and every replica that may be promoted, have the stream up to here.
+    /// The offset up to which the stream is on this node's disk and on every replica that may be
+    /// promoted.
     var safeOffset: UInt64 {
         min(member.offsetOfAllInSync, ports.disk == nil ? .max : flush.offset)
     }
 
     func advanceFlush(to offset: UInt64, on disk: any KeyDiskPort) {
         while flush.offset < offset {
-            // The journal is read second, so it has all effects up to that offset.
+            // `journaled` is read after `offset`, so that it covers all effects up to that offset.
             let requested = flush.requested ?? (store.offset, store.journaled)
             if flush.requested == nil { disk.requestFlush(through: requested.journaled) }
             flush.requested = requested
@@ -92,10 +94,11 @@ extension DataDriver {
 
     // MARK: A full disk
 
-    /// Lower: a shard whose disk is full for a moment changes its primary. Higher: clients get
-    /// errors for longer.
+    /// How long the disk must be full before the primary asks for a handover. If lower, a shard
+    /// whose disk is full for a moment changes its primary. If higher, clients get errors for
+    /// longer.
     private static var fullDiskTimeout: Duration { .seconds(2) }
-    /// The pause after a handover was asked for. Each attempt is an entry of the log.
+    /// The minimum time between two requests for a handover, because each adds an entry to the log.
     private static var handoverInterval: Duration { .seconds(10) }
 
     /// A primary whose disk refuses writes asks for a handover to a replica that has room.

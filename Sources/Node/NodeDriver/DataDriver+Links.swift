@@ -7,10 +7,11 @@ import ShardReplication
 import SlotMigration
 
 extension DataDriver {
-    /// Chunks that a link gets in a row. The kernel may take everything at once, and other links
-    /// and tasks must have their turn.
+    /// The most chunks that are written to one link in a row. The kernel may accept data without
+    /// end, and other links and tasks must have their turn.
     private static var chunkLimit: Int { 4 }
-    /// The pause after these. It is long enough for an event loop to poll its sockets.
+    /// The pause after `chunkLimit` chunks. It is long enough for an event loop to poll its
+    /// sockets.
     static var yieldTime: Duration { .microseconds(100) }
 
     /// Bytes of a copy between two calls of ``DataPorts/giveWay()``: about 0.2 ms of work. A client
@@ -19,10 +20,10 @@ extension DataDriver {
 
     // MARK: Events
 
-    /// Another node has opened a connection.
+    /// Accepts a connection that another node has opened.
     ///
-    /// - Returns: Its name; nil if it shall be closed. A replica may hear of its role before this
-    ///   node, and tries again.
+    /// - Returns: The new link; nil if the connection must be closed. That happens when a replica
+    ///   learns of its role before this node does, and the replica then retries.
     package func accept(_ kind: DataLink.Kind, at now: Instant) -> DataLink? {
         switch kind {
         case .replication:
@@ -46,7 +47,9 @@ extension DataDriver {
         }
     }
 
-    /// After a stall or a slow script, the end of a drain can overtake effects that came in time.
+    /// Extends the drain of a dead primary's link while input from it is still unread. Otherwise,
+    /// after a stall or a slow script, the drain's deadline would cut off effects that arrived in
+    /// time.
     func prolongDrain(at now: Instant) {
         guard let end = replicator.drainEnd, end <= now, let id = replicator.primary?.id,
             postponed.byteCount > 0 || ports.hasInput(DataLink(.replication, id))
@@ -54,7 +57,7 @@ extension DataDriver {
         replicator.noteUnreadInput(at: now)
     }
 
-    /// Takes the next bytes of a link. They may be cut anywhere.
+    /// Handles bytes received on a link. They need not end at a message boundary.
     package func receive(_ bytes: [UInt8], on link: DataLink, at now: Instant) {
         takeInput(at: now) {
             guard store.areKeysBusy, needsKeys(link) else {
@@ -83,7 +86,8 @@ extension DataDriver {
             replicator.receive(rest, on: link.id, at: heard)
             admitReplicas(at: now)
         case .migration:
-            // The first mark of a new shard should find its store empty.
+            // A new shard should write its first time mark while its store is still empty, so
+            // before any keys arrive.
             writeMark(at: now)
             mover.receive(bytes, on: link.id, at: now)
         case .keys: keyMover.receive(bytes, on: link.id, at: now)
@@ -91,7 +95,7 @@ extension DataDriver {
         step(at: now)
     }
 
-    /// The connection has been opened, or takes more.
+    /// Reports that the connection has been opened, or can accept more bytes.
     package func becameWritable(_ link: DataLink, at now: Instant) {
         // During a step, a write to the link has caused this event, and the writer checks again.
         if !isStepping { step(at: now) }
@@ -116,7 +120,8 @@ extension DataDriver {
 
     // MARK: Writing
 
-    /// Serves the links that are behind or in a copy, and lends those that have caught up.
+    /// Writes to the replicas that are behind or in a full sync. A link that has caught up is lent
+    /// to the I/O threads, which then write to it directly.
     func writeToReplicas(at now: Instant) {
         guard !replicator.replicas.isEmpty else { return }
         replicator.hasWaitingWrites = areReplicasAwaited
@@ -131,27 +136,33 @@ extension DataDriver {
         }
     }
 
-    /// Busy clients have always added a little since the last write.
+    /// Whether the link is at most one chunk behind. Requiring no lag at all would never succeed
+    /// under load, because clients have always added a little since the last write.
     private func hasCaughtUp(_ id: LinkID) -> Bool {
         replicator.replicas.contains {
             $0.id == id && $0.phase == .following && store.offset - $0.sent <= chunkByteCount
         }
     }
 
-    /// The limit of writers moves long before they reach it.
+    /// Feeds the lent links, and takes back those that are full. The driver is woken after a
+    /// quarter of the flow control window, so that it raises the write limit long before clients
+    /// reach it.
     private func feedReplicas() {
         for id in replicator.feed(wakingAfter: max(1, flow.replicas.windowByteCount / 4)) {
             if Mutant.fullLinkNeverFed.isPlanted { lastFullLink = id }
             ports.takeBack(DataLink(.replication, id))
-            // The connection may have taken the rest by now, and then reports nothing.
+            // The connection may have accepted the remaining bytes by now. It then reports no
+            // event, so another step is needed.
             isStepDue = true
         }
     }
 
-    /// A replica does not read from its primary while its disk is congested.
+    /// Writes to the link to the primary, and stops reading from it while this replica's disk is
+    /// congested.
     func writeToPrimary(at now: Instant) {
         guard let link = replicator.primary.map({ DataLink(.replication, $0.id) }) else { return }
-        // A store without a history is never rewritten. Only a copy frees its disk.
+        // A store without a history is never rewritten, so only a full sync can free its disk. It
+        // must keep reading even if the disk is congested.
         let needsCopy = store.histories == nil && replicator.primary?.phase == .asking
         let hasRoom = replicator.isPaused || needsCopy || !store.isCongested
         ports.setReading(hasRoom && postponed.hasRoom, on: link)
@@ -165,9 +176,9 @@ extension DataDriver {
         for id in keyMover.links { write(to: DataLink(.keys, id), at: now) }
     }
 
-    /// Has clients wait while links have too much to send. The sources of arriving slots are
-    /// writers, too. They wait for replicas only, or two shards that exchange slots would wait for
-    /// each other.
+    /// Applies back pressure: clients wait while links have too much to send. Incoming migrations
+    /// are throttled too, but only by the replicas. If outgoing migrations throttled them, two
+    /// shards that exchange slots would wait for each other.
     func limitWriters(at now: Instant) {
         let end = store.offset
         let replicas = flow.replicas.limits(

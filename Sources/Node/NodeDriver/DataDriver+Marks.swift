@@ -1,6 +1,6 @@
-// The driver's part in marks of time (see "The archive" in KeyArchive/DESIGN.md): it gives the
-// `MarkWriter` its turns, and answers the archiver and the restore points. None of that waits for a
-// slow script.
+// The driver's part in time marks, the timestamps in the stream that point-in-time recovery uses
+// (see "The archive" in KeyArchive/DESIGN.md). It runs the `MarkWriter`, and answers the archiver
+// and requests for restore points. None of that waits for a slow script.
 
 import ArchiveReplay
 import EmberCluster
@@ -15,7 +15,8 @@ extension DataDriver {
         if marks.isOn { marks.advance(isLeading: isLeading, at: now) }
     }
 
-    /// Keys of open slots wait for a mark, and for the end of a pause.
+    /// Lets the key mover continue. Keys of open slots may have been waiting for a time mark, or
+    /// for the end of a write pause.
     func resumeKeyMover(at now: Instant) {
         writeMark(at: now)
         if keyMover.isBusy, !store.areKeysBusy { keyMover.advance(at: now) }
@@ -30,8 +31,9 @@ extension DataDriver {
             commonEnd: history.flatMap { store.histories?.commonEnd(with: $0) })
     }
 
-    /// Writers wait as they do for a slow link. A batch of commands that has begun may go on: its
-    /// requests are older than this pause, so they depend on no write behind a point of it.
+    /// Pauses writes for a restore point, by the same back pressure that a slow link causes. A
+    /// batch of commands that has begun may finish: its requests are older than this pause, so they
+    /// cannot depend on a write that follows the restore point.
     func pauseWrites(_ token: UInt64, until end: Instant, at now: Instant) -> Bool {
         guard isLeading, marks.pause(token, until: end) else { return false }
         limitWriters(at: now)
@@ -43,7 +45,8 @@ extension DataDriver {
         return marks.markPoint(token, at: now)
     }
 
-    /// A client does not wait for the marks behind its writes.
+    /// The offset without the time marks that directly precede it, so that a client waits only for
+    /// its writes and not for the marks after them.
     func offsetOfWrites(before offset: UInt64) -> UInt64 {
         store.log.withBacklog { $0.marks.offsetBeforeMarks(endingAt: offset) }
     }

@@ -56,8 +56,9 @@ extension DataDriver {
         }
     }
 
-    /// No entry of the log stands between a moved key and a failover. So the key must be on every
-    /// replica that may be promoted, not on one of them.
+    /// Reports to the key mover how far moved keys are safe. The move of a single key is not
+    /// recorded in the Raft log, so a failover cannot take it into account. The key must therefore
+    /// be on every replica that may be promoted, not just on one.
     func secureKeys(at now: Instant) {
         var secured: UInt64?
         // Each step of the mover may await a later offset.

@@ -1,20 +1,21 @@
 // A slow script may hold a partition for many seconds, and the data thread must not wait for it.
 //
-// So each input first asks for the keys. Without them the driver still sends heartbeats and the
-// backlog, takes acknowledgements and releases replies. Key jobs, copies, rewrites and migrations
-// rest, and inputs that need keys are postponed in their order. A script that is in the way of an
-// input which has the keys is undone, and runs again; see `SlowScripts`.
+// So each input first asks for the right to lock partitions. Without it the driver still sends
+// heartbeats and the backlog, takes acknowledgements and releases replies. Key jobs, full syncs,
+// rewrites and migrations pause, and inputs that need keys are postponed in order. If an input has
+// that right and a script is in its way, the script is undone and runs again; see `SlowScripts`.
 
 import EmberCluster
 import ShardReplication
 
 /// The inputs that wait for the end of a slow script.
 struct PostponedInputs {
-    /// Links are not read beyond this. Heartbeats stay far below it, so they keep their true time.
+    /// Links are not read while this many bytes are postponed. Heartbeats alone stay far below the
+    /// limit, so they are still read, and timestamped, when they arrive.
     private static let byteLimit = 1 << 20
 
     var inputs: [(Instant) -> Void] = []
-    /// The bytes of links among them.
+    /// The bytes received from links that the postponed inputs hold.
     var byteCount = 0
 
     var hasRoom: Bool { byteCount < Self.byteLimit }
@@ -55,7 +56,8 @@ extension DataDriver {
         for input in exchange(&postponed, with: PostponedInputs()).inputs { input(now) }
     }
 
-    /// Only the link of a replica that has had its answer brings nothing that needs keys.
+    /// Whether input on this link may need to lock partitions. The only exception is the link of a
+    /// replica whose greeting has been answered.
     func needsKeys(_ link: DataLink) -> Bool {
         guard link.kind == .replication else { return true }
         return !replicator.replicas.contains { $0.id == link.id && $0.phase != .greeting }

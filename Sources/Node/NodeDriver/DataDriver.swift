@@ -32,12 +32,12 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     var timers = DataTimers()
     /// The bytes of one write to a link.
     var chunk: [UInt8] = []
-    /// Links that have had their turn. They get nothing until the timer `step`, because a thread
-    /// whose every task sends would never read.
+    /// Links that have used up their chunks. Nothing is written to them until the `step` timer
+    /// fires, because a thread that sends in every task would never read.
     var yielding: [DataLink] = []
     var waiters = ReplicaWaiters()
     var comparisons: [(Verification?) -> Void] = []
-    /// The leader waits for reports on these.
+    /// The leader's requests to quiesce that have no report yet.
     var pauses: [PauseRequest] = []
     var resumeCount = 0
     var keyCallers = KeyCallers()
@@ -48,7 +48,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     var flush = FlushProgress()
     var flow: (replicas: FlowControl, migration: FlowControl)
     var flowLimits = FlowControl.Limits()
-    /// For a planted bug only.
+    /// The last link that was taken back because it was full. Only the mutant `fullLinkNeverFed`
+    /// uses it.
     var lastFullLink: LinkID?
     var isRewriteStepDue = false
     /// When a primary with a full disk may ask for a handover; nil while it has room.
@@ -62,9 +63,9 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// - Parameters:
     ///   - effects: Where the threads of clients read which replies may leave.
-    ///   - chunkByteCount: Of each write to a link. A smaller one costs more system calls, and a
-    ///     larger one makes other links wait.
-    ///   - ports: The caller keeps them for as long as the driver.
+    ///   - chunkByteCount: The size of each write to a link. A smaller one costs more system calls,
+    ///     and a larger one makes other links wait.
+    ///   - ports: Not retained, so the caller must keep them alive as long as the driver.
     package init(
         _ replicator: Replicator<Partitions, Log>, effects: EffectProgress,
         chunkByteCount: Int = 128 << 10, migration: MigrationSettings = MigrationSettings(),
@@ -90,7 +91,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         keyMover.evictionScope = mover.evictionScope
         let log = replicator.store.log
         log.withFeeds { $0.onProgress = { effects.noteSent(through: $0) } }
-        // A weak reference would slow down each retain of the log. Feeds end with the driver.
+        // `unowned`, because a weak reference would slow down each retain of the log. It is safe
+        // because the feeds end with the driver.
         effects.onUnsent { [unowned log] in log.feedReplicas() }
     }
 
@@ -189,7 +191,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         guard member.follow(assignment, at: now) else { return }
         if case .replica = assignment.replication.role {
             answerWaiters { _ in true }
-            // The store may begin another stream before the next task ends the moves.
+            // End the migrations now, because the store may begin another stream before the next
+            // task would end them.
             migrate(nil, at: now)
         }
         ports.note(.statusChanged)
@@ -197,7 +200,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     private func migrate(_ assignment: MigrationAssignment?, at now: Instant) {
-        // Another stream has other offsets.
+        // Offsets of different streams do not compare, so the flush progress starts again.
         if assignment?.since != mover.assignment?.since { flush = FlushProgress() }
         if assignment != nil { writeMark(at: now) }
         mover.follow(assignment, at: now)
@@ -218,8 +221,9 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         ports.note(.statusChanged)
     }
 
-    /// Clients may be waiting for a missing link. These timers reopen it, or give it up, before the
-    /// next tick would.
+    /// Updates the in-sync set after links have changed, and sets the timers that reopen a lost
+    /// link or give up on it. They fire before the next tick would, because clients may be waiting
+    /// for that link.
     func linksChanged(at now: Instant) {
         updateInSync(at: now)
         guard needsTicks else { return }
@@ -237,8 +241,9 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
     }
 
-    /// A replica that has caught up joins the in-sync set without a tick. The first update makes
-    /// replies wait for it, and the second fixes the offset that it must reach.
+    /// Adds replicas that have caught up to the in-sync set without waiting for a tick. That takes
+    /// two updates: the first makes replies wait for the replica, and the second fixes the offset
+    /// that it must reach.
     func admitReplicas(at now: Instant) {
         for _ in 0..<2 where member.hasUnlistedReplicas { updateInSync(at: now) }
     }

@@ -14,7 +14,7 @@ package struct DataLink: Hashable, Sendable {
     }
 
     package let kind: Kind
-    /// Each kind has numbers of its own.
+    /// Identifies the link among those of its kind.
     package let id: LinkID
 
     package init(_ kind: Kind, _ id: LinkID) {
@@ -31,24 +31,26 @@ package protocol DataPorts: AnyObject {
     /// Opens a connection. The outcome is ``DataDriver/becameWritable(_:at:)`` or
     /// ``DataDriver/closed(_:_:at:)``.
     func connect(_ link: DataLink, to node: NodeID)
-    /// Whether the connection is open and takes more.
+    /// Whether the connection is open and can accept more bytes.
     func isWritable(_ link: DataLink) -> Bool
     func send(_ bytes: [UInt8], on link: DataLink)
     /// Lets other threads write to a link that a replica has opened.
     ///
-    /// - Returns: Nil unless the kernel has taken all earlier bytes. ``DataDriver`` then hears that
-    ///   the link has become writable when it has.
+    /// - Returns: Nil while the kernel has not accepted all earlier bytes. Once it has,
+    ///   ``DataDriver`` is notified that the link is writable.
     func lend(_ link: DataLink) -> (any LinkOutlet)?
-    /// Sends the bytes that the outlet has kept. Call it when no feed uses the outlet any more.
+    /// Takes a lent link back, and sends the bytes that its outlet still buffers. Call it only when
+    /// no feed uses the outlet any more.
     func takeBack(_ link: DataLink)
     /// Whether bytes of the peer wait in the kernel.
     func hasInput(_ link: DataLink) -> Bool
-    /// While a link is not read, its bytes wait in both kernels, and then at the peer.
+    /// Stops or resumes reading from a link. While it is stopped, bytes queue up in the socket
+    /// buffers, and then at the peer.
     func setReading(_ isReading: Bool, on link: DataLink)
     /// Sends these last bytes if the connection takes them at once, and closes it.
     func close(_ link: DataLink, farewell: [UInt8])
 
-    /// Nil when the keys are in memory only.
+    /// The key files; nil when the keys are in memory only.
     var disk: (any KeyDiskPort)? { get }
 
     /// Calls ``DataDriver/timerFired(at:)`` at the instant or soon after, instead of the time that
@@ -63,12 +65,13 @@ package protocol DataPorts: AnyObject {
     /// - Returns: False while a slow script may hold one.
     func beginKeyWork(at now: Instant) -> Bool
     func endKeyWork()
-    /// Lets threads run that wait for this processor. Background work calls it between its steps.
+    /// Yields the processor to other threads. Background work calls it between its steps.
     func giveWay()
 
     /// Hands a change to the log, and answers with ``DataTask/proposalEnded(_:isDecided:)``.
     func propose(_ command: ClusterCommand)
-    /// From now on commands for exactly these slots wait, and are not redirected.
+    /// Makes commands for these slots wait instead of being redirected. The set replaces the one
+    /// claimed before.
     func claim(_ slots: SlotSet)
     func report(_ report: DataReport)
     func note(_ event: DataEvent)
@@ -87,7 +90,7 @@ package enum DataEvent: Sendable {
 
 /// The key files of a node, as the data thread uses them. Their writer decides what is due.
 package protocol KeyDiskPort {
-    /// Journal bytes that the device has.
+    /// The number of journal bytes that are flushed to disk.
     var flushed: UInt64 { get }
     /// Whether keys should be copied for a rewrite now.
     var mayRewrite: Bool { get }
@@ -96,9 +99,10 @@ package protocol KeyDiskPort {
     /// - Returns: Whether the kernel has it.
     @discardableResult
     func commit() -> Bool
-    /// Answers with ``KeyDiskEvent/changed`` when ``flushed`` has grown.
+    /// Requests a flush of the journal. ``KeyDiskEvent/changed`` follows when ``flushed`` has
+    /// grown.
     func requestFlush(through byteCount: UInt64)
-    /// Answers with ``KeyDiskEvent/rewriteMayContinue``, after the tasks that wait.
+    /// Queues a ``KeyDiskEvent/rewriteMayContinue`` behind the tasks that are already waiting.
     func requestRewriteStep()
 }
 

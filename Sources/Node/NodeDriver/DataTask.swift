@@ -10,7 +10,8 @@ package import WireCodec
 
 /// An input of the ``DataDriver`` that another thread has sent.
 package enum DataTask: Sendable {
-    /// The log gives the node this role. Replies wait from the hold on, if there is one.
+    /// The log gives the node this role. If there is a hold, the control thread has already begun
+    /// to hold replies for this role.
     case follow(MemberAssignment, EffectProgress.Hold? = nil)
     /// The log asks for these moves of slots; nil on a node that is no primary.
     case migrate(MigrationAssignment?)
@@ -25,12 +26,13 @@ package enum DataTask: Sendable {
     case resume
     /// A question to the primary of the slots. ``DataReport/answer(_:for:)`` answers.
     case query(PrimaryQuestion, of: SlotSet, for: QueryOrigin)
-    /// - isDecided: The log has accepted or refused the change, and an earlier task has brought the
-    ///   result. False if nobody knows.
+    /// A proposal of the data thread has ended. `isDecided` is true if the log has accepted or
+    /// refused the change, and an earlier task has delivered the result. It is false if the outcome
+    /// is unknown.
     case proposalEnded(ClusterCommand, isDecided: Bool)
     /// Asks for a report when all earlier tasks are done.
     case barrier(Int)
-    /// The log asks for marks and for the retention of the stream; nil: for neither.
+    /// The archive needs time marks, and needs the stream to be retained; nil if it needs neither.
     case archiveStream(StreamAssignment?)
     case archive(ArchiveTask)
     /// The published routing has another revision, which the stream's next mark must have.
@@ -44,8 +46,8 @@ package enum DataTask: Sendable {
 package struct PauseRequest: Sendable {
     let request: QuiesceRequest
     package let id: DataPauseID
-    /// Number of ``DataTask/resume`` tasks that were sent before the leader asked. A later one may
-    /// overtake this request, and makes it void.
+    /// The number of ``DataTask/resume`` tasks that were sent before the leader asked. A later
+    /// resume may overtake this request, which is then ignored.
     let resumeCount: Int
     /// The slots of the shard; nil if the leader may not be able to read a ``Freshness``.
     let slots: SlotSet?

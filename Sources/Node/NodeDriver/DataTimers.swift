@@ -12,7 +12,7 @@ struct DataTimers {
         case migrationTick
         /// A key job has its next turn.
         case keyJobs
-        /// A mark of time may be due, or the pause for a restore point is over.
+        /// A time mark may be due, or the write pause for a restore point is over.
         case mark
         /// A restore has its next turn, or has waited long enough for the disk and the replicas.
         case restores
@@ -32,7 +32,7 @@ struct DataTimers {
 
     func isSet(_ name: Name) -> Bool { deadlines[name.rawValue] != .distantFuture }
 
-    /// Keeps an earlier deadline.
+    /// Sets a timer, unless it is already set to an earlier deadline.
     mutating func set(_ name: Name, to deadline: Instant) {
         deadlines[name.rawValue] = min(deadlines[name.rawValue], deadline)
     }

@@ -19,7 +19,7 @@ package enum ArchiveTask: Sendable {
     case secure(History, Reply<Bool>)
     case write([ImportedKey], WriteRules, History, Reply<Result<WrittenKeys, ArchiveError>>)
 
-    /// Answers as a node that is no primary.
+    /// Answers the task without running it, with the reply of a node that is not a primary.
     package func dismiss() {
         switch self {
         case .history(let reply): reply(nil)

@@ -31,13 +31,13 @@ package struct MemberAssignment: Hashable, Sendable {
     package var departure: Departure?
     /// Set in the first assignment after the node was removed from its cluster, or reset.
     package var removal: Removal?
-    /// Whether this primary has no use for keys of any other shard. One with slots may have brought
-    /// them into the cluster, with their keys.
+    /// Whether this primary has no slots, and so may drop keys from any other shard. A primary with
+    /// slots must keep such keys, because it may have brought them into the cluster with its slots.
     package var hasNoSlots = false
-    /// Whether the recovery of a quorum (see "Recovering a lost quorum is a request" in
+    /// Whether a quorum recovery (see "Recovering a lost quorum is a request" in
     /// ClusterEngine/DESIGN.md) or a new identity has ended this role, and the node has no other
-    /// one yet. The role may be of a log that is given up, so the node decides nothing in it. It
-    /// only reports its data to the leader, which chooses the primary anew.
+    /// one yet. The role may come from a log that was abandoned, so the node makes no decisions in
+    /// it. It only reports its data to the leader, which chooses the primary again.
     package var isRetired = false
     /// Whether an export needs the backlog of a primary.
     package var isExporting = false
@@ -51,9 +51,9 @@ package struct MemberAssignment: Hashable, Sendable {
         self.settings = settings
     }
 
-    /// Nil while the node is no member of the cluster that the view shows; and for a new process of
-    /// a primary, until the log says that it is the primary. Its store may be empty, and
-    /// its replicas must not copy that.
+    /// Derives the assignment from the view. Returns nil while the node is not a member of the
+    /// view's cluster. Also returns nil for a restarted primary until the log confirms the new
+    /// process as primary, because its store may be empty and its replicas must not copy that.
     package init?(_ view: ClusterView) {
         guard let shard = view.selfNode.flatMap({ view.state.shards[$0.shard] }) else {
             return nil
@@ -82,7 +82,9 @@ package struct MemberAssignment: Hashable, Sendable {
         followPlanner(of: view.selfID, shard, view.state)
     }
 
-    /// Only the planner takes nodes out of shards while they may not hear of it for long.
+    /// Restricts a primary's followers to the replicas that the log lists, and notes whether it has
+    /// slots. Only clusters with a spec need this, because only the planner takes nodes out of
+    /// shards that may not learn of it for a long time.
     private mutating func followPlanner(of node: NodeID, _ shard: Shard, _ state: ClusterState) {
         guard shard.primary == node else { return }
         followers = shard.replicas
@@ -95,7 +97,8 @@ package struct MemberAssignment: Hashable, Sendable {
 
 extension Departure {
     init(_ view: ClusterView) {
-        // A node that has just come back has heard little gossip, so the log counts too.
+        // A node that has just come back has heard little gossip, so failures recorded in the log
+        // count too.
         let down = view.state.shards.filter { shard in
             let isFailing = view.state.failures[shard.primary]?.isFailing == true
             return !view.service(of: shard).isPresent

@@ -21,7 +21,7 @@ package protocol NodePorts {
     /// Closes all streams to other nodes, so that each begins again with a new greeting.
     func restartStreams()
 
-    /// Gives all messages since the last call to the network.
+    /// Hands all messages sent since the last call to the network.
     func flush()
 
     /// Makes tasks durable in order, and reports them with
@@ -36,6 +36,8 @@ package protocol NodePorts {
 
     /// The latest published end of the lease. The data path may serve until then.
     var publishedLease: Instant { get }
+    /// Publishes the end of the lease to the data path.
+    ///
     /// - Parameter end: Until when clients' commands wait if there is no lease.
     func publishLease(until deadline: Instant, orWaitUntil end: Instant)
     func publish(_ view: ClusterView)
@@ -47,8 +49,8 @@ package protocol NodePorts {
     /// Ends the pause that ``quiesce(_:as:)`` began.
     func resume()
 
-    /// Answers for the slots, which this node serves, with ``ClusterEngine/queried(_:for:at:)`` in
-    /// a later turn.
+    /// Asks the data thread a question about slots that this node serves. The answer comes with
+    /// ``ClusterEngine/queried(_:for:at:)`` in a later turn.
     func query(_ question: PrimaryQuestion, of slots: SlotSet, for origin: QueryOrigin)
 
     /// Has the API answer the request on another thread, and reports that with

@@ -8,9 +8,9 @@ struct ReplicaWaiters {
         let offset: UInt64
         let replicaCount: Int
         let deadline: Instant
-        /// Whether only replicas count whose device has the writes.
+        /// Whether a replica counts only once it has flushed the writes to disk, as for `WAITAOF`.
         var countsFlushes = false
-        /// Whether the device of this node must have them too.
+        /// Whether this node must have flushed the writes too.
         var needsOwnFlush = false
         let answer: (Int) -> Void
     }
@@ -19,7 +19,7 @@ struct ReplicaWaiters {
 
     var isEmpty: Bool { waiters.isEmpty }
     var nextDeadline: Instant { waiters.lazy.map(\.deadline).min() ?? .distantFuture }
-    /// The last offset that a client wants on devices.
+    /// The highest offset that a client waits to have flushed; nil if none does.
     var awaitedFlush: UInt64? { waiters.lazy.filter { $0.countsFlushes }.map { $0.offset }.max() }
 
     mutating func add(_ waiter: Waiter) { waiters.append(waiter) }

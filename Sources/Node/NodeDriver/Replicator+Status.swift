@@ -3,7 +3,8 @@ package import EmberCluster
 package import ShardReplication
 
 extension Replicator {
-    /// Without the backlog. Nil until the log has given this node an assignment.
+    /// The replication status of this node, with the backlog's fields left unset. Nil until the log
+    /// has given this node an assignment.
     package func status(at now: Instant) -> ReplicationStatus? {
         guard let assignment else { return nil }
         var status = ReplicationStatus(shard: assignment.shard, offset: store.offset)
@@ -13,7 +14,8 @@ extension Replicator {
         if let histories = store.histories {
             let oldest = histories.oldest
             status.historySince = histories.current.since
-            // The history of another shard may be numbered by the log of another cluster.
+            // A history from another shard is reported as 0, because its revision may come from the
+            // log of another cluster.
             status.origin = oldest.shard == assignment.shard ? oldest.since : 0
         }
         status.replicas = replicas.compactMap { replica($0, at: now) }
@@ -44,7 +46,8 @@ extension Replicator {
             switch primary?.phase {
             case nil, .asking: .connecting
             case .copying: .synchronizing
-            // Scripts assume that a "connected" replica could take over.
+            // Operators' scripts assume that a "connected" replica could take over, so it must have
+            // caught up once.
             case .following: primary?.current == nil ? .connecting : .connected
             }
         let offset = max(primary?.primaryOffset ?? 0, store.offset)

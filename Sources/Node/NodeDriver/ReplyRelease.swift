@@ -13,7 +13,8 @@ final class ReplyRelease {
     /// Whether replies still wait in an I/O thread.
     var areWaiting: Bool { effects.hasWaiting }
 
-    /// The leader waits until all replies have left. The next primary will have their effects.
+    /// Releases the replies up to `offset` for a handover, which waits until all replies have been
+    /// sent. That is safe because the next primary will have their effects.
     func handOver(through offset: UInt64) { effects.handOver(through: offset) }
 
     /// The handover has succeeded or failed. Replies need the lease again.

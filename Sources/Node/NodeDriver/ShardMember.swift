@@ -16,19 +16,21 @@ package enum ReplyRule: Hashable, Sendable {
     case reads(abandoningAfter: UInt64)
 }
 
-/// Owner: the ``DataDriver``, on the data thread.
+/// A node's membership in its shard: its role, the in-sync set, and the rule for releasing replies.
+/// The ``DataDriver`` owns it, on the data thread.
 package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// A running replica learns of its removal within this time after its last heartbeat.
     private static var removalDelay: Duration { .seconds(3) }
 
     package let replicator: Replicator<Partitions, Log>
-    /// Which replicas may be promoted. A replica that misses something for long may not.
+    /// Tracks which replicas may be promoted. A replica that lags for too long drops out.
     package private(set) var inSync = InSyncWatch(.async)
     private var settings = ClusterSettings()
     private var rule = ReplyRule.all
-    /// See ``MemberAssignment``.
+    /// Who may be promoted without an operator, and until when automatic failovers are paused.
+    /// Copied from the ``MemberAssignment``.
     private var restraints: (successors: [NodeID], pauseEnd: Int64) = ([], 0)
-    /// The store's count of copies when this member got its primary, or was last in sync.
+    /// The store's count of full syncs when this member got its primary, or was last in sync.
     private var formerCopyCount = 0
     private var stalls = StallWatch()
     /// See ``MemberAssignment/isRetired``.
@@ -57,9 +59,10 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         let assignment = asked.replication
         let settings = asked.settings
         let last = replicator.assignment
-        // A primary may have no ticks for a long time.
+        // A primary may have no ticks for a long time, which must not count as a stall.
         if last?.isPrimary == false { stalls.tick(at: now) } else { stalls = StallWatch() }
-        // The founder of a cluster may get an equal assignment in its next one.
+        // A removal always counts as a change, because the founder of a cluster may get an equal
+        // assignment in its next cluster.
         let isOther = assignment != last || asked.removal != nil
         if isOther || isListed { formerCopyCount = replicator.store.copyCount }
         if assignment.shard != last?.shard || assignment.since != last?.since {
@@ -75,7 +78,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         inSync.stopping = asked.stopping
         inSync.stallAllowance = settings.stallAllowance
         replicator.store.keepBacklog(for: .export, asked.isExporting)
-        // A new primary takes writes at once, and a former one takes none any more.
+        // A new primary accepts writes at once, so its reply rule is set before the role changes. A
+        // former primary keeps its rule until it accepts no more writes.
         let isPromoted = assignment.isPrimary && isOther
         if isPromoted { releaseReplies(as: assignment, again: true) }
         if let removal = asked.removal {
@@ -88,8 +92,9 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         return isOther
     }
 
-    /// A removed node learns nothing about what its cluster did while it was down or cut off. It
-    /// can rely only on what it has seen itself just before.
+    /// Whether this removed node may hold the only copy of its keys. It learns nothing about what
+    /// its cluster did while it was down or cut off, so it can rely only on what it saw itself just
+    /// before the removal.
     private func mayHaveOnlyCopy(after removal: MemberAssignment.Removal, at now: Instant) -> Bool {
         guard let last = replicator.assignment else { return true }
         if last.isPrimary { return removal.hadSlots || replicator.store.keyspace.hasOrphans() }
@@ -99,7 +104,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         return current.duration(to: now) > Self.removalDelay || !stalls.isFresh(readAt: current)
     }
 
-    /// A replica gives up the keys of another shard by itself. A primary would keep them.
+    /// Disposes of the keys of the node's former shard. A replica would replace them by itself, but
+    /// a primary would keep them.
     private func leaveFormerShard(for asked: MemberAssignment) {
         let store = replicator.store
         let shard = asked.replication.shard
@@ -115,8 +121,9 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         if dropsKeys { store.dropKeys(unlessOf: shard) }
     }
 
-    /// A former replica may not know that it has left. Replies would wait for it, and the log would
-    /// refuse each in-sync set that names it.
+    /// Closes the links of nodes that have left the shard. A former replica may not know that it
+    /// has left. Replies would then wait for it, and the log would refuse each in-sync set that
+    /// names it.
     private func limitFollowers(to followers: [NodeID]?, at now: Instant) {
         replicator.store.followers = followers
         guard let followers else { return }
@@ -141,8 +148,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// The change of the in-sync set that the primary asks for now. To be called after each tick of
     /// the replicator, and when a link has ended.
     ///
-    /// The caller says by ``proposalEnded(_:isDecided:)`` what became of it. Until then there is no
-    /// other one.
+    /// The caller reports the outcome with ``proposalEnded(_:isDecided:)``. No other change is
+    /// proposed until then.
     ///
     /// - Parameter isMoving: Whether a migration waits for the replicas in sync. Silent ones then
     ///   leave the set after two seconds.
@@ -190,7 +197,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         return inSync.awaited.map { replicator.acknowledged(by: $0) ?? 0 }.min() ?? .max
     }
 
-    /// Clients may know of the effects up to here.
+    /// The offset up to which replies are released, so that clients may know of the effects.
     var releasedOffset: UInt64 { if case .through(let offset) = rule { offset } else { .max } }
 
     /// The offset that all replicas have reached that are in sync, or may be soon.
@@ -222,15 +229,15 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
 
     // MARK: Progress of a replica
 
-    /// A replica that needs more copies to get in sync is going round in circles.
+    /// A replica that needs more full syncs than this to get in sync counts as stalled.
     private static var copyCountLimit: Int { 3 }
-    /// So many missing heartbeats are no chance.
+    /// A replica that misses this many heartbeats in a row counts as stalled.
     private static var missedHeartbeatLimit: Int { 10 }
 
     private var isListed: Bool { inSync.committed.contains { $0.node == replicator.node } }
 
     /// Whether this member is a replica that gets no closer to its primary (see "Impaired members"
-    /// in ClusterEngine/DESIGN.md). A copy is progress, however long it takes.
+    /// in ClusterEngine/DESIGN.md). A full sync counts as progress, however long it takes.
     package func isStalled(at now: Instant) -> Bool {
         let store = replicator.store
         guard replicator.assignment?.isPrimary == false, !replicator.isPaused, !store.areKeysBusy
@@ -254,7 +261,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
     }
 
-    /// Writers do not go on waiting for a replica that has left the in-sync set for its lag.
+    /// How long back pressure may delay writers. It is capped at the lag limit, so that they stop
+    /// waiting for a replica that has left the in-sync set for its lag.
     var delayLimit: Duration { min(FlowControl.delayLimit, inSync.settings.lagLimit) }
 
     // MARK: Replies
@@ -262,7 +270,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// Whether replies wait for replicas. These should then acknowledge at once.
     package var awaitsReplicas: Bool { if case .through = rule { true } else { false } }
 
-    /// Replicas may have acknowledged more.
+    /// Releases the replies that new acknowledgements from replicas cover.
     package func noteAcknowledged() {
         guard awaitsReplicas, let assignment = replicator.assignment else { return }
         inSync.release(replicator.acknowledged(by:))
@@ -288,7 +296,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
             return inSync.awaited.isEmpty ? .all : .through(inSync.released)
         }
         if case .reads = rule, lacksReplicas { return rule }
-        // Writes are refused first, so that none follows the last one that is abandoned.
+        // Refuse writes first, so that no new write is executed after the replies have been
+        // abandoned.
         setLacksReplicas(true)
         return .reads(abandoningAfter: inSync.released)
     }

@@ -23,7 +23,8 @@ package struct Turn: Sendable {
     /// Nil when the view has not changed.
     private let view: ClusterView?
     private let probes: [WatchedThread]
-    /// Whether the node has entered another timeline, which its streams must greet with.
+    /// Whether the node has entered another timeline. Its streams then restart, so that their
+    /// greetings name the new timeline.
     private let changesTimeline: Bool
 
     fileprivate init(of engine: inout ClusterEngine, at now: Instant) {
@@ -117,7 +118,8 @@ package struct Turn: Sendable {
 }
 
 extension ClusterEngine {
-    /// One call, because each access to an engine inside a class would copy the whole engine.
+    /// Reports the progress of the data path, and takes the next turn. It is a single call because
+    /// each access to an engine inside a class would copy the whole engine.
     ///
     /// - Parameters:
     ///   - version: ``NodePorts/topologyInUse``.
@@ -130,7 +132,7 @@ extension ClusterEngine {
         return Turn(of: &self, at: now)
     }
 
-    /// Tasks of a turn are durable, in order.
+    /// Reports to the engine that these tasks are durable, in order.
     package mutating func finished(_ tasks: [StoreTask], at now: Instant) {
         for task in tasks {
             switch task {
@@ -147,7 +149,8 @@ extension ClusterEngine {
 }
 
 extension [StoreTask] {
-    /// The tasks give the node a new member identity, so its streams must restart with a new hello.
+    /// Whether the tasks give the node a new member identity. Its streams must then restart with a
+    /// new greeting.
     package var changesIdentity: Bool {
         contains { if case .adopt = $0 { true } else { false } }
     }

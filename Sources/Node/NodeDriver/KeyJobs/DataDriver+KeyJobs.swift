@@ -7,7 +7,7 @@ import ShardReplication
 
 /// The key jobs and the dry runs of one node.
 struct KeyJobWork {
-    /// A count that somebody waits for. The log does not know of it.
+    /// A dry run: a count of matching keys that a caller waits for. It is not recorded in the log.
     struct Preview {
         var walk: SlotWalk
         let deadline: Instant
@@ -19,7 +19,8 @@ struct KeyJobWork {
 
     /// A dry run answers with its result so far after this time. Its caller waits for 3 s.
     static let previewTimeout = Duration.seconds(2)
-    /// Dry runs have no rate limit, so only a few run at a time. Others find nothing.
+    /// The most dry runs at a time. It is low because they have no rate limit. Further ones get an
+    /// empty result.
     static let previewLimit = 4
 
     var isEmpty: Bool { workers.isEmpty && previews.isEmpty }
@@ -77,8 +78,8 @@ extension DataDriver {
         if let deadline = keyJobs.deadline { timers.set(.keyJobs, to: deadline) }
     }
 
-    /// Proposes the reports whose changes are safe. No entry of the log stands between a report and
-    /// a failover, so every replica that may be promoted must have them.
+    /// Proposes the reports whose changes are safe, which means on disk and on every replica that
+    /// may be promoted. Otherwise a failover could lose changes that the log counts as done.
     func reportKeyJobs() {
         for index in keyJobs.workers.indices {
             if let disk = ports.disk, let offset = keyJobs.workers[index].awaitedOffset {

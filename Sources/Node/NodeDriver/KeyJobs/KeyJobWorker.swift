@@ -25,7 +25,8 @@ struct KeyJobWorker {
     private var walk: SlotWalk
     private var report: Report?
     private var reportDue: Instant
-    /// The job fails only once, unless the log does not hear of it.
+    /// Whether the failure of the job is being proposed. It is proposed again only if that proposal
+    /// ends and the job still runs.
     private var isFailureProposed = false
 
     init(_ part: KeyJobAssignment.Part, of assignment: KeyJobAssignment, at now: Instant) {
@@ -51,8 +52,8 @@ struct KeyJobWorker {
         return true
     }
 
-    /// The log has decided on the command, and ``follow(_:)`` has brought the result; or nobody
-    /// knows the outcome.
+    /// Handles the end of a proposal. Either the log has decided it and ``follow(_:)`` has
+    /// delivered the result, or the outcome is unknown.
     mutating func proposalEnded(_ command: ClusterCommand) {
         switch command {
         case .endJob(part.job, _, _): isFailureProposed = false
@@ -79,7 +80,8 @@ struct KeyJobWorker {
                 in: keyspace, gate: gate, wallTime: wallTime,
                 endsWithSlot: isReportDue && !changesKeys)
         }
-        // The report of a count has whole slots only, unless the next one replaces it.
+        // A count reports only whole slots, unless its reports are cumulative, so that each
+        // replaces the one before.
         guard report == nil, walk.hasProgress, isReportDue || !isWalking,
             changesKeys || part.request.isCumulative || !walk.isWithinSlot
         else { return false }
@@ -106,8 +108,9 @@ struct KeyJobWorker {
         return .steerKeyJob(part.job, .report(report.content))
     }
 
-    /// Ends the work. Returns an entry with the changes that the log has not heard of. It claims no
-    /// slot, because those changes may not be safe.
+    /// Ends the work, and returns an entry that reports the changes not yet in the log. The entry
+    /// marks no slot as finished, because those changes may not be on the disk and the replicas
+    /// yet.
     mutating func finish() -> ClusterCommand? {
         var result = walk.takeProgress().result
         let position = result.position

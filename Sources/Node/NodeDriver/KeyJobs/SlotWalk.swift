@@ -46,8 +46,9 @@ struct SlotWalk {
     /// Takes a turn if one is due.
     ///
     /// - Parameters:
-    ///   - gate: Just brought up to date.
-    ///   - endsWithSlot: The turn ends with the slot that it is in.
+    ///   - gate: Must be freshly refreshed, because its time is taken as the current time.
+    ///   - endsWithSlot: Whether to stop at the end of the current slot instead of beginning
+    ///     another.
     mutating func run(
         in keyspace: EmbeddedKeyspace<some PartitionAccess>, gate: ServingGate, wallTime: Int64,
         endsWithSlot: Bool = false
@@ -58,7 +59,8 @@ struct SlotWalk {
         guard isAdmitted(by: gate) else { return }
         let isWrite = request.changesKeys
         if let slot = cursor.slot, !slots.contains(slot) || !gate.serves(slot, isWrite: isWrite) {
-            // A pause is short, and the slot may stay here.
+            // Keep the position in a paused slot, because a pause is short and the slot may stay on
+            // this node.
             if slots.contains(slot), case .wait = gate.admit(.init(.slot(slot))) { return }
             abandonSlot()
         }
@@ -73,7 +75,8 @@ struct SlotWalk {
             cursor.matcherSteps < matcherEnd,
             let slot = cursor.slot ?? (endsWithSlot ? nil : candidates.next())
         {
-            // The slot of the last turn comes first, and once more among the candidates.
+            // The slot that the last turn left unfinished is visited first. It also appears among
+            // the candidates, so skip it there.
             guard slots.contains(slot) else { continue }
             guard let count = step(in: slot, of: keyspace, keyLimit - keyCount, wallTime) else {
                 break
@@ -86,7 +89,8 @@ struct SlotWalk {
         due = now.advanced(by: max(share, Self.yieldTime))
     }
 
-    /// Changes wait as the writes of clients do: for the lease, for links and for the disk.
+    /// Whether the walk may run now. Changes wait as the writes of clients do: for the lease, for
+    /// links and for the disk.
     private func isAdmitted(by gate: ServingGate) -> Bool {
         switch request.action {
         case .count, .analyze: gate.mayRead
@@ -110,8 +114,9 @@ struct SlotWalk {
         return count
     }
 
-    /// The slot will be visited from its start, here or elsewhere. A count must not have its keys
-    /// twice, so it drops its result and repeats the slots of that result.
+    /// Gives up the current slot, which this or another node will visit again from its start. A
+    /// count must not count keys twice, so it also drops its unreported result and repeats the
+    /// slots of that result.
     private mutating func abandonSlot() {
         cursor.leaveSlot()
         if !request.changesKeys { slots = slots.union(takeProgress().slots) }

@@ -19,10 +19,11 @@ struct RestoreWork {
     }
 
     var writer = RestoreWriter()
-    /// Offsets and deadlines ascend.
+    /// The waiting callers, in ascending order of both offset and deadline.
     var waiters: [Waiter] = []
 
-    /// By default a silent replica leaves the in-sync set before this time is over.
+    /// How long a caller waits at most. With default settings, a silent replica leaves the in-sync
+    /// set sooner.
     static let waitLimit = Duration.seconds(15)
 }
 
@@ -63,7 +64,7 @@ extension DataDriver {
         if let first = restores.waiters.first { timers.set(.restores, to: first.deadline) }
     }
 
-    /// Answers all calls that are not of this history.
+    /// Fails all calls that belong to another history than this one.
     func dismissRestores(unlessOf history: History?) {
         let waiters = restores.waiters.filter { $0.history != history }
         restores.waiters.removeAll { $0.history != history }

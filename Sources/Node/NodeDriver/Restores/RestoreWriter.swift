@@ -6,10 +6,11 @@ import Keyspace
 import RDBFormat
 
 /// One primary's work on the calls of ``PrimaryStream/write(_:by:in:)`` (see "The archive" in
-/// KeyArchive/DESIGN.md). It takes them in their order, and their keys as far as the gate allows.
+/// KeyArchive/DESIGN.md). It handles the calls in order, and writes their keys as fast as the gate
+/// allows.
 ///
-/// It writes only to slots that this node serves alone. It waits for a paused slot, and passes over
-/// the keys of any other.
+/// It writes only to slots that this node serves alone. It waits for a paused slot, and skips the
+/// keys of any other slot that it cannot write to.
 struct RestoreWriter {
     typealias Outcome = Result<WrittenKeys, ArchiveError>
 
@@ -28,13 +29,13 @@ struct RestoreWriter {
     /// A turn ends at either limit, which takes about a millisecond. The links of the data thread
     /// wait meanwhile.
     private static let turnLimit = (keys: 1_024, bytes: 128 << 10)
-    /// Bytes between two gates, as for the requests of a client.
+    /// The gate is refreshed after this many bytes, as it is for the requests of a client.
     private static let refreshInterval = 16 << 10
     /// The pause between two turns. The thread serves its links in it.
     private static let yieldTime = Duration.microseconds(200)
     /// The pause after a turn that had to wait. Flow control makes a fast restore wait often.
     private static let retryDelay = Duration.milliseconds(4)
-    /// A call fails when it has got nowhere for so long. The job then shows the reason.
+    /// A call fails when it has made no progress for this long. The job then shows the reason.
     static let stallLimit = Duration.seconds(5)
 
     private var calls: [Call] = []
@@ -87,7 +88,7 @@ struct RestoreWriter {
     /// staging key is left to expire.
     mutating func takeCalls(unlessOf history: History?) -> [Call] {
         guard calls.contains(where: { $0.history != history }) else { return [] }
-        // A node has one history at a time, and takes no call of another.
+        // All queued calls belong to the same history, so they are all removed.
         return exchange(&self, with: RestoreWriter()).calls
     }
 
@@ -123,7 +124,8 @@ struct RestoreWriter {
                     diskByteLimit: gate.writeByteLimit,
                     eviction: call.rules.evicts ? gate.evictionScope(now: wallTime) : nil)
                 if step == .unfinished { stalledSince = nil }
-                // With a pause after each piece, a gigabyte would mostly wait.
+                // Continue within this turn. With a pause after each piece, restoring a value of a
+                // gigabyte would spend most of its time waiting.
                 if step == .unfinished, key.chunk != nil {
                     byteCount += size
                     continue

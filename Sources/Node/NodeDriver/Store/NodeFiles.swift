@@ -1,7 +1,7 @@
 package import DurableLog
 
-/// Where a node keeps what must survive it: a directory, with one directory of its own for each
-/// log. The runtime implements it over the file system, the simulator over a disk that crashes.
+/// A node's durable files: a directory with one subdirectory for each Raft log. The runtime
+/// implements it over the file system, the simulator over a disk that crashes.
 ///
 ///     identity          who the node is, and how often it has started (AtomicFile)
 ///     begun             the newest generation whose log has held something (AtomicFile)
@@ -13,7 +13,7 @@ package protocol NodeFiles {
     /// How the logs are laid out.
     var logSettings: LogSettings { get }
 
-    /// The directory itself; lists the logs' directories too.
+    /// The top directory. Its listing includes the directories of the logs.
     var root: Storage { get }
 
     /// The directory of a log, made durably when it is missing.

@@ -6,20 +6,21 @@ package import WireCodec
 
 /// The result of the attempt to make a stopped node the only voter of its cluster.
 package enum ForcedMembership: Sendable {
-    /// Nobody ever started here.
+    /// No node has ever started in this directory.
     case noNode
-    /// It was removed, knows no member yet, or has lost its log.
+    /// The node was removed, knows no member yet, or has lost its log.
     case notAMember(NodeIdentity)
     case onlyVoterAlready(NodeIdentity)
-    /// Done, and durable. The log on disk named `nodes`, and `last` was its last entry.
+    /// The node is now the only voter, and that is on disk. Before the change, its log named
+    /// `nodes` as members, and `last` was its last entry.
     case forced(
         NodeIdentity, ForcedConfiguration<ClusterCommand>, nodes: OrderedTable<ClusterNode>,
         last: LogPosition)
 }
 
 extension NodeStore {
-    /// For disasters: see ``RecoveredState/forcingConfiguration(of:withState:)``. The node must not
-    /// run.
+    /// Makes this node the only voter, for disaster recovery; see
+    /// ``RecoveredState/forcingConfiguration(of:withState:)``. The node must be stopped.
     package static func forceNewConfiguration(
         on files: Files
     ) throws(LogError) -> ForcedMembership {

@@ -44,8 +44,9 @@ package struct NodeStore<Files: NodeFiles> {
 
     // MARK: Starting
 
-    /// Reads the node's identity and records this process in it. A new node draws a new identity.
-    /// The place stays that of the last process that was certainly the only one of the node.
+    /// Reads the node's identity and records this process in it. A new node gets a random identity.
+    /// The stored ``BootPlace`` remains that of the last process that is known not to have had a
+    /// clone.
     ///
     /// - Parameter highest: The highest feature level that this version knows.
     /// - Throws: ``LogError/unknownLevel(_:)`` when the node's cluster is above it, or below
@@ -75,7 +76,8 @@ package struct NodeStore<Files: NodeFiles> {
         try AtomicFile("identity", on: files.root, version: 2, oldestVersion: 1).read()
     }
 
-    /// The file has version 2 if it names a level.
+    /// Writes the identity file. It has format version 2 only if it holds a feature level or a
+    /// recovery promise, and version 1 otherwise.
     static func write(_ stored: StoredIdentity, on files: Files) throws(LogError) {
         let version: UInt32 = stored.level == nil && stored.promise == nil ? 1 : 2
         try AtomicFile("identity", on: files.root, version: version).write(stored)
@@ -129,14 +131,14 @@ package struct NodeStore<Files: NodeFiles> {
 
     /// A file that names a generation.
     enum Mark: String {
-        /// The newest generation whose log has held something.
+        /// The newest generation whose log has ever been non-empty.
         case begun
-        /// The generation whose log does not hold all that was promised in it.
+        /// The generation whose log may lack votes or entries that the node has acknowledged.
         case distrusted
         /// The generation in which an operator has made the node the only voter.
         case forced
 
-        /// Nil when there is none.
+        /// The generation that the file names; nil if the file does not exist.
         func generation(on files: Files) throws(LogError) -> UInt64? {
             try AtomicFile(rawValue, on: files.root).read { (reader) throws(WireError) in
                 try reader.counter("generation")
@@ -151,7 +153,7 @@ package struct NodeStore<Files: NodeFiles> {
 
     // MARK: Running
 
-    /// Makes tasks durable; writes that stand together are one flush.
+    /// Makes tasks durable. Consecutive writes share one flush.
     ///
     /// - Throws: A retryable error when the disk is full or no descriptor is free. The tasks are
     ///   kept, and `perform([])` continues with them later. After any other error nobody knows what
@@ -166,16 +168,17 @@ package struct NodeStore<Files: NodeFiles> {
         try markIfDue()
     }
 
-    /// The mark is set after the log's first flush, and before that flush is reported. So a node
-    /// with the mark may have voted or acknowledged entries. A node without it has not, and may
-    /// still found a cluster.
+    /// Sets the `begun` mark after the log's first flush, and before that flush is reported. So a
+    /// node with the mark may have voted or acknowledged entries. A node without it has not, and
+    /// may still found a cluster.
     private mutating func markIfDue() throws(LogError) {
         guard !isMarked, !log.isBlank else { return }
         try Mark.begun.set(generation, on: files)
         isMarked = true
     }
 
-    /// Each step can be taken again when the one after it found the disk full.
+    /// Performs one task. Each of its steps is safe to repeat, because the whole task is retried if
+    /// a later step finds the disk full.
     private mutating func hand(_ task: StoreTask) throws(LogError) {
         switch task {
         case .write(let write): log.append(write)
@@ -224,8 +227,8 @@ extension RecoveredLog<ClusterCommand> {
         return nil
     }
 
-    /// The state that the engine starts from. Even a founder knows no voter, not itself, when its
-    /// log is lost: others may have followed it.
+    /// The state that the engine starts from. If the log is lost, even a founder starts without
+    /// voters. It must not elect itself again, because others may have joined its cluster.
     package func state(of identity: NodeIdentity) -> RecoveredState<ClusterCommand> {
         RecoveredState(
             hardState: hardState,
