@@ -6,9 +6,10 @@ import EmberCluster
 /// the group may never commit the entry that would give it longer timeouts. So each member backs
 /// off by itself. That is safe, because no rule of Raft depends on timing.
 struct ElectionBackoff: Sendable {
-    /// One lost leader causes one election, or two after a split vote.
+    /// The number of elections that doubles the timeout. It is three because a single lost leader
+    /// causes one election, or two after a split vote.
     private static let electionCountMin = 3
-    /// So many elections must fall within this number of timeouts.
+    /// The elections count only if they fall within this many election timeouts.
     private static let windowTimeouts = 30
     /// The timeout is halved after this number of timeouts without an election.
     private static let stableTimeouts = 60
@@ -23,7 +24,7 @@ struct ElectionBackoff: Sendable {
 
     func timeout(_ settings: RaftSettings) -> Duration { max(settings.electionTimeout, floor) }
 
-    /// A timeout has led to an election for this term. Each term counts once.
+    /// Records that a timeout has caused an election for this term. Each term counts once.
     mutating func noteElection(for term: Term, _ settings: RaftSettings, at now: Instant) {
         guard term > lastTerm else { return }
         lastTerm = term
@@ -36,7 +37,8 @@ struct ElectionBackoff: Sendable {
         floor = min(timeout * 2, settings.electionTimeoutMax)
     }
 
-    /// Call this regularly while the group has a leader.
+    /// Halves the timeout once the group has been stable for long enough. Call it regularly while
+    /// the group has a leader.
     mutating func relax(_ settings: RaftSettings, at now: Instant) {
         guard floor > .zero, stableSince.advanced(by: floor * Self.stableTimeouts) <= now else {
             return

@@ -3,7 +3,7 @@
 // 1) A new member begins as a learner, in one simple entry.
 // 2) A change of voters appends the joint configuration. The leader leaves it by itself, once it is
 //    committed, by appending the configuration it leads to.
-// 3) A leader that the committed configuration has no vote for hands over and steps down.
+// 3) A leader that is not a voter in the committed configuration hands over and steps down.
 //
 // No change begins before the leader has committed an entry of its own term, nor before the last
 // change is committed: otherwise two configurations without a common member could both decide.
@@ -56,7 +56,8 @@ extension RaftCore {
             index: index, term: term, configuration: configurations.configuration(asOf: index))
     }
 
-    /// Called whenever the leader's commit index has moved.
+    /// Takes the next step of a membership change once its latest entry is committed. Called
+    /// whenever the leader's commit index has moved.
     mutating func continueConfigurationChange(at now: Instant) {
         let latest = configurations.latest
         guard isLeader, latest.index <= committed else { return }
@@ -67,8 +68,8 @@ extension RaftCore {
         }
     }
 
-    /// Peers that stay keep their progress; the first message to a new one carries the entry at
-    /// `next`.
+    /// Updates the leader's peers to match the configuration. Existing peers keep their progress,
+    /// and the first message to a new peer carries the entry at `next`.
     mutating func refreshPeers(sendingFrom next: LogIndex) {
         let known = leadership?.peers ?? []
         let peers = configuration.members.filter { $0 != id }.map { member in
@@ -79,13 +80,13 @@ extension RaftCore {
 
     @discardableResult
     private mutating func appendConfiguration(_ configuration: RaftConfiguration) -> LogPosition {
-        // Eight bytes an id: near enough to its encoding for windows and limits.
+        // Eight bytes per id is close enough to the encoded size for flow control.
         appendAsLeader(
             .configuration(configuration), byteCount: 8 * configuration.members.count)
     }
 
-    /// The others learn that the removal is committed before the one that knows most is asked to
-    /// lead.
+    /// Steps down after this leader has lost its vote. It first sends the new commit index, so that
+    /// the others know of the change, and then asks the most up-to-date voter to campaign.
     private mutating func leave(at now: Instant) {
         pump()
         if let heir = bestHeir(at: now) { send(.timeoutNow, to: heir) }

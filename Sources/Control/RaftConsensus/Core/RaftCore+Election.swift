@@ -1,8 +1,9 @@
 // Elections: Raft section 5.2, with pre-vote (thesis 9.6), leader stickiness (4.2.3) and
-// check-quorum (6.2). Together they keep a group live when some links fail and others do not:
-// without pre-vote a member that is cut off deposes the leader when it returns, without stickiness
-// a member that only misses the leader does so every time-out, without check-quorum a leader that
-// reaches nobody keeps those who still hear it.
+// check-quorum (6.2). Together they keep a group live when some links fail and others do not.
+// Without pre-vote, a member that was cut off deposes the leader when it returns. Without
+// stickiness, a member that cannot hear the leader deposes it at every timeout. Without
+// check-quorum, a leader that gets no answers keeps the members that still hear it from electing
+// another.
 
 @_spi(Mutants) public import EmberCluster
 
@@ -53,8 +54,9 @@ extension RaftCore {
         electionDeadline = max(electionDeadline, deadline)
     }
 
-    /// Takes another timing. The time that has already passed starts no election, and does not make
-    /// a leader step down. Safety does not depend on timing, so members may change at any moment.
+    /// Changes the heartbeat interval and the election timeout. Time that has already passed starts
+    /// no election, and does not make a leader step down. Safety does not depend on timing, so
+    /// members may change these at any moment.
     public mutating func setTiming(
         heartbeatInterval: Duration, electionTimeout timeout: Duration, at now: Instant
     ) {
@@ -71,8 +73,9 @@ extension RaftCore {
         }
     }
 
-    /// The leader's process has ended for sure. Its followers need not wait until it has been
-    /// silent for long enough. They begin one after the other, so that no vote is split.
+    /// Call this when the leader's process is known to have ended. Its followers then campaign
+    /// without waiting for the election timeout. They start one after another, in the order of
+    /// their ids, to avoid a split vote.
     public mutating func leaderEnded(at now: Instant) {
         guard case .follower(let leader?) = role else { return }
         mayHaveActions = true
@@ -96,7 +99,8 @@ extension RaftCore {
         requestVotes(in: term.next, at: now) { .preVote($0) }
     }
 
-    /// `isTransfer` when the leader asked for it: voters then do not hold on to that leader.
+    /// Starts an election for the next term. `isTransfer` says that the leader asked for it, so
+    /// voters ignore leader stickiness.
     mutating func beginElection(isTransfer: Bool, at now: Instant) {
         if !isTransfer { noteElection(for: term.next, at: now) }
         hardState = HardState(term: term.next, votedFor: id)
@@ -155,7 +159,8 @@ extension RaftCore {
 
     // MARK: Voters
 
-    /// Changes nothing here, whatever the answer. A grant carries the term that was asked for.
+    /// Answers a pre-vote without changing this member's term or vote. A grant carries the term
+    /// that was asked for.
     mutating func answerPreVote(
         _ request: VoteRequest, for campaignTerm: Term, from candidate: RaftID, at now: Instant
     ) {
@@ -166,7 +171,8 @@ extension RaftCore {
             to: candidate)
     }
 
-    /// Learners vote too: the candidate may know that they were promoted.
+    /// Answers a vote request. Learners vote too, because the candidate may know of a promotion
+    /// that has not reached them yet.
     mutating func answerVote(_ request: VoteRequest, from candidate: RaftID, at now: Instant) {
         let isFree = hardState.votedFor == nil && leader == nil
         let isGranted = (isFree || hardState.votedFor == candidate) && isUpToDate(request)
@@ -181,7 +187,7 @@ extension RaftCore {
         send(.voteReply(VoteReply(isGranted: isGranted)), to: candidate)
     }
 
-    /// Raft, section 5.4.1.
+    /// Whether the candidate's log is at least as up to date as this one (Raft, section 5.4.1).
     private func isUpToDate(_ request: VoteRequest) -> Bool {
         if Mutant.shorterLogElected.isPlanted { return true }
         if request.lastTerm != log.lastTerm { return request.lastTerm > log.lastTerm }
@@ -204,8 +210,8 @@ extension RaftCore {
         appendAsLeader(.noOp, byteCount: 0)
     }
 
-    /// Becomes, or stays, a follower. A higher term voids the vote; that alone does not put off
-    /// this member's own election, only a leader or a granted vote does.
+    /// Becomes, or stays, a follower. A higher term clears the vote, but does not postpone this
+    /// member's own election. Only hearing a leader or granting a vote does that.
     mutating func follow(_ leader: RaftID?, in newTerm: Term, at now: Instant) {
         precondition(newTerm >= term, "following in \(newTerm) after \(term)")
         if isLeader {
@@ -247,7 +253,8 @@ extension RaftCore {
     mutating func tickLeader(at now: Instant) {
         guard let deadline = leadership?.heartbeatDeadline else { return }
         let lateness = deadline.duration(to: now)
-        // This node was stopped: whatever would have ended meanwhile has another chance.
+        // This process was stalled. Restart the quorum check and the deadline of a transfer, so
+        // that neither expires because of the stall.
         if lateness > settings.electionTimeout {
             let anotherChance = now.advanced(by: settings.electionTimeout)
             leadership?.graceStart = now
@@ -268,8 +275,9 @@ extension RaftCore {
         stepDownIfQuorumIsSilent(at: now)
     }
 
-    /// Whether the next heartbeat need only keep the followers from an election: they have just
-    /// answered, and lack nothing. Their answers are a large part of an idle leader's work.
+    /// Whether the next heartbeat may repeat the last round, which followers do not answer. It may
+    /// if they have just answered and lack nothing. This matters because their answers are a large
+    /// part of an idle leader's work.
     private func mayRepeatRound(at now: Instant) -> Bool {
         guard let leadership, !leadership.isBeatLight, leadership.transfer == nil,
             settings.allowsLightBeats, allPeersHaveEverything
@@ -289,7 +297,7 @@ extension RaftCore {
         follow(nil, in: term, at: now)
     }
 
-    /// Nil unless this member leads.
+    /// The instant since which no quorum has answered; nil unless this member leads.
     private func startOfQuorumSilence(at now: Instant) -> Instant? {
         guard case .leader(let leadership) = role else { return nil }
         return configuration.quorumValue { voter in
@@ -317,7 +325,8 @@ extension RaftCore {
         electionTimeout = timeouts.drawElectionTimeout(from: effectiveElectionTimeout)
     }
 
-    /// The election for this term is not one that the leader has asked for.
+    /// Counts an election towards the back-off, unless it follows the known death of the leader.
+    /// Not called for elections that the leader has asked for.
     mutating func noteElection(for term: Term, at now: Instant) {
         if exchange(&hasLeaderEnded, with: false) { return }
         backoff.noteElection(for: term, settings, at: now)

@@ -1,4 +1,4 @@
-// A checker outside may see this of a core, read-only.
+// Read-only access to a core's state, for external checkers.
 
 extension RaftCore {
     /// Term and vote as they are in memory; on disk they may lag behind by writes under way.

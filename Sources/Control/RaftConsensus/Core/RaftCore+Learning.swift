@@ -1,10 +1,10 @@
-// Committed entries that come another way than from the leader.
+// Learning committed entries from a node other than the leader.
 //
-// A node that the configuration does not name is sent nothing, and a member may be cut off from its
-// leader alone. Either may learn from any other node what is committed. That is safe: a committed
-// entry is the only one there will ever be at its index, and with it goes everything before it. So
-// what is learned this way is what a leader would have sent, early; later appends and snapshots
-// find it there, and a node that is made a member goes on from it.
+// The leader sends nothing to a node outside the configuration, and a member may be cut off from
+// the leader alone. Both may learn committed entries from any other node. That is safe, because a
+// committed entry is final, and so are all entries before it. The node only gets early what a
+// leader would have sent. Later appends and snapshots find those entries in place, and a node that
+// becomes a member continues from them.
 
 public import EmberCluster
 
@@ -24,7 +24,8 @@ extension RaftCore {
             commit: .zero, round: 0)
         guard previous.term <= newest, agrees(with: request) else { return false }
         mayHaveActions = true
-        // An entry must not be in the log before its term is (storage contract, 2).
+        // Adopt the term first, because the log must never hold an entry of a term above the
+        // member's own.
         if newest > term { follow(nil, in: newest, at: now) }
         guard isWellFormed(request) else { return false }
         store(entries)
@@ -45,8 +46,8 @@ extension RaftCore {
         replaceLog(with: snapshot)
     }
 
-    /// When a leader last spoke to this member; nil when never since the start or since its term
-    /// ended.
+    /// When this member last heard from a leader; nil if it has not since its start, or since that
+    /// leader's term ended.
     public var lastHeardLeader: Instant? { leaderContact }
 
     /// The end of the log, committed or not.

@@ -22,7 +22,7 @@ extension RaftCore {
         return outbox
     }
 
-    /// The write `token` and all before it are durable.
+    /// Reports that the write with this token, and all writes before it, are durable.
     public mutating func persisted(_ token: WriteToken, at now: Instant) {
         precondition(token <= lastToken, "write \(token.rawValue) of \(lastToken.rawValue)")
         mayHaveActions = true
@@ -33,7 +33,8 @@ extension RaftCore {
             if let snapshot = write.snapshot { installed(snapshot) }
         }
         if isLeader { advanceCommit(at: now) }
-        // A candidate asks nobody before its own vote is on disk: the time for answers begins now.
+        // A candidate sends no vote requests until its own vote is on disk, so its election timeout
+        // starts now.
         if case .candidate = role, !hasAsked, isHardStateDurable {
             electionDeadline = now.advanced(by: electionTimeout)
         }
@@ -41,9 +42,9 @@ extension RaftCore {
 
     /// The disk has no room for more entries, or has room again.
     ///
-    /// A full member that leads takes no proposals, keeps the group together with its heartbeats,
-    /// and hands leadership to whoever is most up to date. One that follows does not campaign.
-    /// Writes that were handed out stay due.
+    /// A leader with a full disk refuses proposals, keeps sending heartbeats, and hands leadership
+    /// to the most up-to-date voter. A follower with a full disk does not campaign. The caller must
+    /// still complete the writes that were already handed out.
     public mutating func storage(isFull: Bool, at now: Instant) {
         guard isFull != isStorageFull else { return }
         isStorageFull = isFull
@@ -103,7 +104,8 @@ extension RaftCore {
         pendingWrite.firstUnwritten = min(pendingWrite.firstUnwritten ?? entry.index, entry.index)
     }
 
-    /// Drops a suffix that contradicts the leader's log, here and from what older writes confirm.
+    /// Drops a suffix that conflicts with the leader's log. Writes in flight are adjusted too, so
+    /// that their completion does not mark new entries at those indexes as durable.
     mutating func truncateLog(from index: LogIndex) {
         precondition(index > committed, "truncation at \(index), committed is \(committed)")
         let lastWritten = (pendingWrite.firstUnwritten ?? log.lastIndex.next).previous
@@ -123,7 +125,8 @@ extension RaftCore {
         }
     }
 
-    /// A snapshot takes the place of the whole log; nothing here is durable until it is.
+    /// Replaces the whole log with a snapshot. Nothing counts as durable until the snapshot is
+    /// written.
     mutating func replaceLog(with snapshot: SnapshotToInstall) {
         log = RaftLog(startIndex: snapshot.point.index, startTerm: snapshot.point.term)
         configurations = ConfigurationHistory(snapshot: snapshot.point)

@@ -3,7 +3,7 @@
 public struct LogPosition: Hashable, Sendable {
     /// Where the entry is, or was.
     public let index: LogIndex
-    /// Of the leader that appended it.
+    /// The term of the leader that appended the entry.
     public let term: Term
 
     /// Names an entry. Index and term together identify it in every log (Raft, section 5.3).
@@ -15,10 +15,10 @@ public struct LogPosition: Hashable, Sendable {
 
 /// Why the core did not take a request. Nothing was changed.
 public enum RaftRefusal: Error, Hashable, Sendable {
-    /// Ask `leader`; nil when this member does not know one.
+    /// This member is not the leader. Ask `leader`, which is nil if this member knows none.
     case notLeader(leader: RaftID?)
 
-    /// Leadership is being handed to this member; ask again within an election timeout.
+    /// Leadership is being transferred to the given member; ask again within an election timeout.
     case transferring(to: RaftID)
 
     /// ``RaftSettings/uncommittedByteLimit`` is reached; ask again when something has committed.

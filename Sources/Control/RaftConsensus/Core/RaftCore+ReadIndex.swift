@@ -1,7 +1,7 @@
-// Linearizable reads without a log entry: thesis section 6.4. A read is safe at the commit index
-// that stood when a heartbeat round *began after* the read arrived, once a quorum has answered that
-// round; an answer to an older round proves nothing about now (a leader that was stopped finds such
-// answers in its sockets when it wakes up).
+// Linearizable reads without a log entry: thesis section 6.4. After a read arrives, the leader
+// starts a heartbeat round and notes its commit index. Once a quorum has answered that round, the
+// read is safe at that index. Answers to an older round do not prove that this member still leads:
+// a leader that was stalled and deposed finds such answers in its sockets when it wakes up.
 
 @_spi(Mutants) import EmberCluster
 
@@ -25,14 +25,16 @@ extension RaftCore {
         leadership?.isReadRoundDue = true
     }
 
-    /// Reads that wait for the next heartbeat wait no longer: others wait for their round to end.
+    /// Starts a round now for the reads that were willing to wait for the next heartbeat. Call it
+    /// when other requests are waiting for those reads to finish.
     public mutating func hurryReads() {
         guard leadership?.newReads.isEmpty == false else { return }
         mayHaveActions = true
         leadership?.isReadRoundDue = true
     }
 
-    /// All reads since the last round share the next one.
+    /// Starts a heartbeat round, if one is due, for all reads that have arrived since the last
+    /// round.
     mutating func beginReadRound() {
         guard let leadership, !leadership.newReads.isEmpty,
             leadership.isReadRoundDue || leadership.isHeartbeatDue

@@ -1,13 +1,14 @@
-// Log replication: Raft section 5.3, commit rule 5.4.2, pipelining as in thesis 10.2. A leader's
-// answers and proposals only change its state; what follows for each peer is sent by `pump()` when
-// the actions are drained, so that many inputs share one message.
+// Log replication: Raft section 5.3, commit rule 5.4.2, pipelining as in thesis 10.2. Replies and
+// proposals only change the leader's state. `pump()` sends the resulting messages when the actions
+// are drained, so that many inputs share one message.
 
 @_spi(Mutants) import EmberCluster
 
 // MARK: - Leader
 
 extension RaftCore {
-    /// Appends an entry of the current term; it is in force and on its way with the next actions.
+    /// Appends an entry of the current term. It is sent with the next actions, and a configuration
+    /// takes effect at once.
     @discardableResult
     mutating func appendAsLeader(
         _ payload: RaftEntry<Command>.Payload, byteCount: Int
@@ -41,8 +42,8 @@ extension RaftCore {
         return leadership?.peers.allSatisfy { $0.hasEverything(through: end) } ?? false
     }
 
-    /// Every heartbeat goes ahead of the entries of its batch and carries none, so that neither
-    /// their size nor the receiver's disk delays it.
+    /// Sends a heartbeat to the peers. Heartbeats go ahead of entries and carry none, so that
+    /// neither large entries nor the receiver's disk delay them.
     mutating func broadcastHeartbeat() {
         leadership?.isBeatLight.toggle()
         leadership?.repeatsRound = false
@@ -51,8 +52,9 @@ extension RaftCore {
         }
     }
 
-    /// A learner that lacks nothing, as far as it has said, hears every other heartbeat: it gives
-    /// the leader no quorum and never campaigns, and still hears one within the election timeout.
+    /// Whether this heartbeat skips the peer. A learner that is up to date gets only every other
+    /// heartbeat, because it is no part of a quorum and never campaigns. It still gets one within
+    /// the election timeout.
     private func isResting(peerAt position: Int) -> Bool {
         guard let leadership, leadership.isBeatLight, settings.allowsLightBeats else {
             return false
@@ -63,8 +65,9 @@ extension RaftCore {
     }
 
     private mutating func sendEntries(toPeerAt position: Int) {
-        // Even with a full window: what is next for this peer is compacted, and a heartbeat that
-        // has nothing to stand on could not find out that the window was lost.
+        // The peer's next entry is compacted, so it needs a snapshot. Start it even if the window
+        // is full: a heartbeat cannot name a compacted previous entry, so it would never reveal
+        // that the messages in flight were lost.
         if let peer = leadership?.peers[position], !peer.isReceivingSnapshot,
             log.term(at: peer.next.previous) == nil
         {
@@ -79,8 +82,8 @@ extension RaftCore {
         }
     }
 
-    /// Sends a peer a commit index that no message to it has carried yet, or it would apply a
-    /// heartbeat later than it could.
+    /// Sends the commit index to a peer that has not been sent it yet. Otherwise the peer would
+    /// apply the entries only after the next heartbeat.
     private mutating func sendCommit(toPeerAt position: Int) {
         guard let peer = leadership?.peers[position], peer.phase == .replicate,
             min(committed, peer.next.previous) > peer.commitSent
@@ -88,9 +91,9 @@ extension RaftCore {
         sendAppend([], toPeerAt: position)
     }
 
-    /// The message stands on the entry before `next`, so even an empty one finds out whether the
-    /// peer has what was sent. During a snapshot it stands on nothing and only keeps the peer
-    /// following.
+    /// Sends an append whose previous entry is the one before `next`, so that even an empty append
+    /// checks whether the peer has what was sent. During a snapshot the previous index is zero, and
+    /// the append only keeps the peer from campaigning.
     private mutating func sendAppend(
         _ entries: ArraySlice<RaftEntry<Command>>, toPeerAt position: Int
     ) {
@@ -130,7 +133,8 @@ extension RaftCore {
         }
         switch reply.outcome {
         case .accepted(let match):
-            // A peer cannot have more than the leader: such a claim is not of this log.
+            // A peer cannot match more entries than the leader has, so this reply is about another
+            // log.
             guard match <= log.lastIndex else { return }
             let logStart = log.startIndex
             let round = leadership?.round ?? 0
@@ -202,12 +206,13 @@ extension RaftCore {
     mutating func receiveAppend(
         _ request: AppendRequest<Command>, from leader: RaftID, at now: Instant
     ) {
-        // Two leaders of one term cannot be; what claims to be the other one is not listened to.
+        // A term has only one leader, so a leader ignores appends of its own term.
         if isLeader { return }
         heard(leader: leader, at: now)
         guard isWellFormed(request) else { return }
         guard agrees(with: request) else { return refuse(request, from: leader) }
-        // Somebody whose log goes on from ours has no use for the rest of a snapshot.
+        // The leader is continuing from this log, so a partly received snapshot is no longer
+        // needed.
         if request.previousIndex > .zero { incomingSnapshot = nil }
         let last = request.previousIndex.advanced(by: request.entries.count)
         store(request.entries)
@@ -215,9 +220,9 @@ extension RaftCore {
         acknowledge(through: last, of: request, to: leader)
     }
 
-    /// No leader sends anything else; what would break the log's order is dropped here, and what
-    /// contradicts a committed entry: it is of another history, such as one that was forced upon
-    /// half of a group (``SnapshotPoint/forcing(_:after:in:gaps:)``).
+    /// Whether a correct leader could have sent this request. It is false if the entries are out of
+    /// order, or contradict a committed entry. Such entries come from another history, for example
+    /// one that was forced on half of a group (``SnapshotPoint/forcing(_:after:in:gaps:)``).
     func isWellFormed(_ request: AppendRequest<Command>) -> Bool {
         var previous = (index: request.previousIndex, term: request.previousTerm)
         guard !contradictsCommitted(previous.index, previous.term) else { return false }
@@ -237,21 +242,23 @@ extension RaftCore {
         return known != term
     }
 
-    /// Committed entries agree with every later leader's log, whether this log still holds them or
-    /// not.
+    /// The consistency check: whether this log has the request's previous entry. A committed entry
+    /// always passes, even if compacted, because every later leader has it.
     func agrees(with request: AppendRequest<Command>) -> Bool {
         request.previousIndex <= committed
             || log.term(at: request.previousIndex) == request.previousTerm
     }
 
-    /// Keeps everything that agrees: an old message, shorter than the log, must not cut it.
+    /// Appends the entries that are new, and truncates the log only at a conflict. A delayed
+    /// message that is shorter than the log must not cut off later entries.
     mutating func store(_ entries: [RaftEntry<Command>]) {
         if Mutant.staleAppendTruncates.isPlanted, let last = entries.last?.index,
             last >= committed, last < log.lastIndex
         {
             truncateLog(from: last.next)
         }
-        // No closure over the log: one that lives on would make the appends copy all of it.
+        // A loop instead of a closure, because a closure that retains the log would make the
+        // appends copy all of it.
         var new = entries[...]
         while let entry = new.first,
             entry.index <= committed || log.term(at: entry.index) == entry.term
@@ -263,9 +270,9 @@ extension RaftCore {
         for entry in new { appendToLog(entry) }
     }
 
-    /// An answer to entries waits for their flush. An answer to a heartbeat leaves at once and
-    /// reports what is durable of the part that is known to agree. A leader that wants the same
-    /// answer again begins a new round.
+    /// Acknowledges an append. The answer to entries waits for their flush. The answer to a
+    /// heartbeat is sent at once, and reports the durable part of the matching prefix. The same
+    /// answer to a heartbeat is not sent twice; a leader that needs one starts a new round.
     private mutating func acknowledge(
         through last: LogIndex, of request: AppendRequest<Command>, to leader: RaftID
     ) {
@@ -287,8 +294,8 @@ extension RaftCore {
         }
     }
 
-    /// Names the last entry that can agree, given the term the leader has at the refused position:
-    /// so each refusal skips a term and not an entry.
+    /// Rejects an append. The hint is the last entry that can match, given the leader's term at the
+    /// rejected index. So each rejection skips a whole term instead of one entry.
     private mutating func refuse(_ request: AppendRequest<Command>, from leader: RaftID) {
         let hint = log.lastIndex(
             notAfter: request.previousIndex, termAtMost: request.previousTerm)

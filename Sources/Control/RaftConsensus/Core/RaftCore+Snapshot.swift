@@ -6,8 +6,9 @@
 // MARK: - Both
 
 extension RaftCore {
-    /// A snapshot of the state machine at `point` is durable, and storage keeps the log only after
-    /// `lastDropped`. Keeping a tail before the snapshot spares slow followers the whole of it.
+    /// Reports that a snapshot of the state machine at `point` is durable, and that storage keeps
+    /// the log only after `lastDropped`. If some entries before the snapshot are kept, slow
+    /// followers can catch up without the whole snapshot.
     public mutating func compacted(to point: SnapshotPoint, dropThrough lastDropped: LogIndex) {
         precondition(point.index <= applied, "snapshot at \(point.index), applied \(applied)")
         precondition(lastDropped <= point.index, "\(lastDropped) dropped, beyond \(point.index)")
@@ -95,7 +96,7 @@ extension RaftCore {
     mutating func receiveSnapshot(_ chunk: SnapshotChunk, from leader: RaftID, at now: Instant) {
         if isLeader { return }
         heard(leader: leader, at: now)
-        // No leader sends anything else.
+        // A correct leader never sends a snapshot from a later term than its own.
         guard chunk.point.term <= term else { return }
         if isHeld(chunk.point) {
             // The snapshot stands for committed entries, so this much of the log is committed too.
@@ -122,12 +123,13 @@ extension RaftCore {
 
     /// The whole snapshot, if this piece completes it; nil when it does not, or is not needed.
     ///
-    /// A snapshot that the state machine cannot read must be kept from ``receive(_:from:at:)``: a
-    /// complete snapshot takes the log's place at once.
+    /// Use it to validate a snapshot before passing the piece to ``receive(_:from:at:)``, because a
+    /// complete snapshot replaces the log at once, even if the state machine cannot read it.
     public func snapshot(completedBy chunk: SnapshotChunk) -> [UInt8]? {
         if isHeld(chunk.point) { return nil }
         let incoming = incomingSnapshot.flatMap { $0.point == chunk.point ? $0.bytes : nil } ?? []
-        // A piece that does not fit may still say that what is here is all.
+        // A piece at the wrong offset adds no bytes, but its total size may still show that the
+        // gathered bytes are complete.
         let next = chunk.offset == UInt64(incoming.count) ? chunk.bytes : []
         guard chunk.totalByteCount == UInt64(incoming.count + next.count) else { return nil }
         return incoming + next
@@ -149,10 +151,9 @@ extension RaftCore {
         send(.appendReply(AppendReply(outcome: outcome, round: 0)), to: leader)
     }
 
-    /// Pieces must come in order; any other leaves what is gathered as it is, so that a transfer
-    /// that was interrupted, even by a change of leader, goes on where it was. A piece whose
-    /// checksum does not go on from what is gathered says that one of the two is wrong, and all of
-    /// it is asked for again.
+    /// Adds a piece to the incoming snapshot. A piece that is out of order is ignored, so that an
+    /// interrupted transfer resumes where it stopped, even under a new leader. If the checksum does
+    /// not match, either the piece or the gathered bytes are damaged, and the transfer starts over.
     private mutating func gather(_ chunk: SnapshotChunk) -> IncomingSnapshot {
         var gathered = IncomingSnapshot(point: chunk.point)
         if let incoming = incomingSnapshot, incoming.point == chunk.point { gathered = incoming }
@@ -173,7 +174,8 @@ struct IncomingSnapshot: Sendable {
 
     init(point: SnapshotPoint) { self.point = point }
 
-    /// False, and without effect, when the piece does not go with what is here.
+    /// Appends the piece. Returns false, and changes nothing, if its checksum does not continue
+    /// that of the bytes so far.
     mutating func append(_ chunk: SnapshotChunk) -> Bool {
         var checksum = checksum
         checksum.add(chunk.bytes[...])

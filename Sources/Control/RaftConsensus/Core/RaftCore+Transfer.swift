@@ -24,11 +24,12 @@ extension RaftCore {
         handOverIfCaughtUp(target)
     }
 
-    /// Whom leadership is being handed to; nil when to nobody.
+    /// The target of the leadership transfer in progress; nil if there is none.
     public var transferTarget: RaftID? { leadership?.transfer?.target }
 
-    /// Repeated at each answer of the target, in case the request was lost: to a target that has
-    /// begun its election it is a message of an old term.
+    /// Sends `timeoutNow` to the target of the transfer once it has the whole log. This repeats at
+    /// each reply of the target, in case the message was lost. A repeat is harmless, because a
+    /// target that has begun its election is in a later term.
     mutating func handOverIfCaughtUp(_ peer: RaftID) {
         guard let leadership, leadership.transfer?.target == peer,
             let position = leadership.position(of: peer),
@@ -63,8 +64,8 @@ extension RaftCore {
             .max { (rank($0), $0.match, $1.id) < (rank($1), $1.match, $0.id) }?.id
     }
 
-    /// A follower is ticked at its election deadline. Where that is long over, the process did not
-    /// run.
+    /// Notes that the process has stalled if the election deadline is long past. A running follower
+    /// would have been ticked at that deadline.
     mutating func noteStall(at now: Instant) {
         guard !isLeader, mayCampaign,
             electionDeadline.advanced(by: settings.heartbeatInterval) < now
@@ -76,10 +77,13 @@ extension RaftCore {
         peer.lastContact.map { $0.duration(to: now) < effectiveElectionTimeout } ?? false
     }
 
-    /// Tries to hand leadership over, at every heartbeat until another member leads. Proposals are
-    /// refused during an attempt, so silent members are not asked. If only this disk hangs, the
-    /// others commit entries that it has not written. If their disks hang too, none of them could
-    /// win an election.
+    /// Tries to transfer leadership if this leader's disk is full or hangs. It is called at every
+    /// heartbeat until another member leads. Silent members are not asked, because proposals are
+    /// refused during an attempt.
+    ///
+    /// With a hanging disk, it waits until the others have committed entries that this leader has
+    /// not written, which proves that their disks work. If theirs hang too, none of them could win
+    /// an election.
     mutating func handOverIfUnfit(at now: Instant) {
         guard !isFitToLead, isStorageFull || commitIndex > durable, let leadership,
             leadership.transfer == nil,
@@ -90,8 +94,9 @@ extension RaftCore {
         try? transferLeadership(to: heir, at: now)
     }
 
-    /// The leader gives a transfer up after T. A node that was stopped reads such an old request
-    /// after newer heartbeats, so it takes none in its first T.
+    /// Starts an election at the leader's request, unless this node has woken from a stall within
+    /// the last election timeout. The leader abandons a transfer after that timeout, so a request
+    /// that waited in the socket during the stall may be obsolete.
     mutating func receiveTimeoutNow(from peer: RaftID, at now: Instant) {
         let isAwake = awokeAt.map { $0.advanced(by: settings.electionTimeout) <= now } ?? true
         guard !isLeader, mayCampaign, isFitToLead, isAwake else { return }

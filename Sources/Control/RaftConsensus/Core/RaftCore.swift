@@ -22,7 +22,8 @@
 public struct RaftCore<Command: Sendable & Equatable>: Sendable {
     /// This member. It need not be in the configuration: a new member waits until a leader adds it.
     public let id: RaftID
-    /// Only ``setTiming(heartbeatInterval:electionTimeout:at:)`` changes them.
+    /// The timing and limits. Only ``setTiming(heartbeatInterval:electionTimeout:at:)`` changes
+    /// them.
     public internal(set) var settings: RaftSettings
 
     var hardState: HardState
@@ -35,14 +36,15 @@ public struct RaftCore<Command: Sendable & Equatable>: Sendable {
     var role = MemberRole.follower(leader: nil)
     var committed: LogIndex
 
-    /// Handed out for application.
+    /// The last index that was handed to the caller to apply.
     var applied: LogIndex
 
     /// The log is on disk, as it is in memory, up to here.
     var durable: LogIndex
 
-    /// Drawn from [T, 2T) at each timeout and for each term: who lost an election because of a long
-    /// one would else keep it, and leave the next leader's loss to be noticed later.
+    /// The randomized election timeout, in [T, 2T). It is drawn again at each timeout and for each
+    /// term. Otherwise a member that lost an election because of a long timeout would keep it, and
+    /// be slow to notice the loss of the next leader.
     var electionTimeout: Duration
     var timeouts: SplitMix64
     var electionDeadline: Instant
@@ -59,7 +61,7 @@ public struct RaftCore<Command: Sendable & Equatable>: Sendable {
 
     var incomingSnapshot: IncomingSnapshot?
 
-    /// This member has forgotten what it promised; see ``abstain(at:)``.
+    /// Whether this member may have lost votes or acknowledged entries; see ``abstain(at:)``.
     var isAbstaining = false
 
     /// The disk takes no more entries; what it already took, and votes, may still get through.
@@ -67,7 +69,7 @@ public struct RaftCore<Command: Sendable & Equatable>: Sendable {
 
     /// A write has taken too long. Nobody knows when it will end.
     var isStorageHanging = false
-    /// When this node last found that it had been stopped.
+    /// When this node last noticed that its process had stalled.
     var awokeAt: Instant?
 
     var pendingWrite = PendingWrite<Command>()
@@ -106,13 +108,14 @@ public struct RaftCore<Command: Sendable & Equatable>: Sendable {
 
 /// The content of a member's disk at the start.
 public struct RecoveredState<Command: Sendable & Equatable>: Equatable, Sendable {
-    /// The last one that a ``RaftWrite`` made durable.
+    /// The term and vote that a ``RaftWrite`` last made durable.
     public var hardState: HardState
     /// The newest durable snapshot. The caller restores its state machine from it; entries after it
     /// are applied again.
     public var snapshot: SnapshotPoint
 
-    /// Consecutive; may begin before the snapshot's end, but not leave a gap after it.
+    /// The log's entries, with consecutive indexes. They may overlap the snapshot, but must not
+    /// leave a gap after it.
     public var entries: [RaftEntry<Command>]
 
     /// With the defaults, the empty disk of a member that will be added to a group.
@@ -148,7 +151,8 @@ extension RaftCore {
         }
     }
 
-    /// Time has passed. Ticks before the next deadline do nothing.
+    /// Advances the clock, which may start an election or a heartbeat. A tick before
+    /// ``nextDeadline`` does nothing.
     public mutating func tick(at now: Instant) {
         guard now >= nextDeadline else { return }
         mayHaveActions = true
@@ -157,7 +161,8 @@ extension RaftCore {
         let lateness = electionDeadline.duration(to: now)
         noteStall(at: now)
         electionDeadline = now.advanced(by: electionTimeout)
-        // This node was stopped, and what the leader sent may still wait to be read.
+        // This process was stalled, so do not campaign: the leader's messages may be waiting to be
+        // read.
         if lateness > settings.electionTimeout, !isSoleVoter { return }
         // A member whose disk works is the better leader.
         if !isFitToLead, !isSoleVoter { return }
@@ -205,8 +210,9 @@ extension RaftCore {
         }
     }
 
-    /// The sender of an older term learns the newer one; without this a member whose term advanced
-    /// while it was cut off would never be led again.
+    /// Answers a request of an older term with the current term. Otherwise a member whose term
+    /// advanced while it was cut off would ignore the leader forever, and the leader would never
+    /// learn why.
     private mutating func answerStale(_ message: RaftMessage<Command>, from peer: RaftID) {
         if Mutant.staleTermUnanswered.isPlanted { return }
         switch message.body {
@@ -233,10 +239,10 @@ extension RaftCore {
     /// ``RaftSettings/electionTimeoutMax`` while leaders keep changing.
     public var effectiveElectionTimeout: Duration { backoff.timeout(settings) }
 
-    /// In force now, committed or not.
+    /// The configuration in force: the latest in the log, whether committed or not.
     public var configuration: RaftConfiguration { configurations.latest.configuration }
 
-    /// Whom this member follows, itself when it leads.
+    /// The leader that this member knows, which may be itself; nil if it knows none.
     public var leader: RaftID? {
         switch role {
         case .follower(let leader): leader
@@ -252,8 +258,8 @@ extension RaftCore {
         return false
     }
 
-    /// Whether this member leads and knows all that was committed before it did: before its first
-    /// entry is committed, what it has applied may be older than what the group has decided.
+    /// Whether this member leads and has applied everything that is committed. Until a new leader
+    /// commits its first entry, its state may lack entries that earlier leaders committed.
     public var leadsWithFullKnowledge: Bool {
         leadership.map { committed >= $0.firstIndex && applied == committed } ?? false
     }

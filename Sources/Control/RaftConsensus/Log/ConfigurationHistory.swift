@@ -23,7 +23,7 @@ struct ConfigurationHistory: Sendable {
         (later.last { $0.index <= index } ?? base).configuration
     }
 
-    /// In the configuration as of `index` or in a later one.
+    /// Whether `id` is a voter in the configuration at `index`, or in any later one.
     func hasVote(_ id: RaftID, since index: LogIndex) -> Bool {
         configuration(asOf: index).isVoter(id)
             || later.contains { $0.index > index && $0.configuration.isVoter(id) }

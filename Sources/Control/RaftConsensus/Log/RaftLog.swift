@@ -1,7 +1,7 @@
 /// The part of the log that is held in memory: everything after the last compaction.
 ///
-/// Indexes are consecutive and terms never fall. What the log stands on is the entry at
-/// `startIndex`, of which only the term is known; index zero has term zero.
+/// Indexes are consecutive and terms never fall. `startIndex` is the entry just before the first
+/// one in memory, and only its term is kept. Index zero has term zero.
 struct RaftLog<Command: Sendable & Equatable>: Sendable {
     private(set) var startIndex: LogIndex
     private(set) var startTerm: Term
@@ -15,9 +15,9 @@ struct RaftLog<Command: Sendable & Equatable>: Sendable {
 
     /// Joins a recovered snapshot and recovered entries.
     ///
-    /// A tail that was kept from before the snapshot stays useful to slow followers; of its first
-    /// entry only the term is used. Entries that contradict the snapshot are older than it and
-    /// void. Storage refuses a gap between the two before it comes here.
+    /// Entries from before the snapshot are kept for slow followers; the first of them becomes
+    /// `startIndex`. Entries that contradict the snapshot are older than it, and are dropped.
+    /// Storage has already refused a gap between the snapshot and the entries.
     init(snapshot: SnapshotPoint, entries: [RaftEntry<Command>]) {
         self.init(startIndex: snapshot.index, startTerm: snapshot.term)
         guard let first = entries.first else { return }
@@ -67,8 +67,9 @@ struct RaftLog<Command: Sendable & Equatable>: Sendable {
         return entries[start..<end]
     }
 
-    /// The last index not after `limit` whose term is not above `term`: where two logs may agree,
-    /// given one refused position. Ends at the compacted prefix, which is committed and so agrees.
+    /// The last index up to `limit` whose term is at most `term`. After a rejected append, that is
+    /// the last index at which the two logs can match. The search stops at the compacted prefix,
+    /// which is committed and therefore matches.
     func lastIndex(notAfter limit: LogIndex, termAtMost term: Term) -> LogIndex {
         var index = min(limit, lastIndex)
         while index > startIndex, entries[position(of: index)].term > term {

@@ -1,9 +1,9 @@
 // Disaster recovery: a majority of the voters is lost for ever, so nothing can be decided any more,
 // not even who else should vote. One survivor is declared the only voter.
 //
-// The price: entries that a lost majority committed and this survivor never received are gone, and
-// entries that it received and that were never committed will be. So the survivor with the latest
-// log (highest last term, then highest last index) is the one to choose: it has all that any
+// The price is that entries which the lost majority committed, but the survivor never received, are
+// gone. Entries that it received but that were never committed become committed. So choose the
+// survivor with the latest log (highest last term, then highest last index): it has all that any
 // survivor knows to be committed. A lost member that comes back with its old disk belongs to
 // another history, in which it could still form a majority. The caller must keep its messages away
 // from the group until a snapshot of the new history has replaced its log.
@@ -13,7 +13,7 @@ public struct ForcedConfiguration<Command: Sendable & Equatable>: Equatable, Sen
     /// The configuration that was in force before, committed or not.
     public let previous: RaftConfiguration
 
-    /// To be made durable before the member is started; then it elects itself.
+    /// The write that must be durable before the member is started. The member then elects itself.
     public let write: RaftWrite<Command>
 
     /// Index and term of the new snapshot. The next entry follows it.
@@ -28,7 +28,7 @@ extension RecoveredState {
             index: entries.last?.index ?? snapshot.index, term: entries.last?.term ?? snapshot.term)
     }
 
-    /// In force, committed or not.
+    /// The configuration in force: the latest in the log, whether committed or not.
     public var configuration: RaftConfiguration {
         var history = ConfigurationHistory(snapshot: snapshot)
         for entry in entries { history.record(entry) }
@@ -65,13 +65,15 @@ extension RecoveredState {
 extension SnapshotPoint {
     /// The point of a snapshot that makes `id` the only voter, and takes the place of its log.
     ///
-    /// The point is of a new term. It also stands behind all entries that were lost, so that no
-    /// later entry has the index of one of these. Other members may have data that names them.
+    /// The point has a new term. Its index is beyond all entries that may have been lost, so that
+    /// no later entry reuses one of their indexes. Other members may have data that refers to those
+    /// indexes.
     ///
     /// - Parameters:
     ///   - last: The end of the member's log.
     ///   - term: The member's present term.
-    ///   - gaps: More than 1 if the point must also stand behind other forced snapshots.
+    ///   - gaps: How many times to skip the allowance for lost entries. More than 1 if the index
+    ///     must also be beyond other forced snapshots.
     public static func forcing(
         _ id: RaftID, after last: LogIndex, in term: Term, gaps: Int = 1
     ) -> SnapshotPoint {

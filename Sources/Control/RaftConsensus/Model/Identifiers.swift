@@ -40,7 +40,7 @@ public struct LogIndex: RawRepresentable, Hashable, Comparable, Sendable {
     /// The index of the entry after this one.
     @inlinable public var next: LogIndex { LogIndex(rawValue + 1) }
 
-    /// Must not be asked of ``zero``.
+    /// The index of the entry before this one. It traps for ``zero``.
     @inlinable public var previous: LogIndex { LogIndex(rawValue - 1) }
 
     /// The index `count` entries later. `count` must not be negative.
@@ -99,10 +99,10 @@ public struct WriteToken: RawRepresentable, Hashable, Comparable, Sendable {
     }
 }
 
-/// Chosen by the caller of ``RaftCore/readIndex(_:canWait:)`` and never used twice: an answer to an
-/// old request must not be taken for the answer to its repetition.
+/// Identifies a read. The caller of ``RaftCore/readIndex(_:canWait:)`` chooses it and must never
+/// reuse it, or the answer to an old request could be taken for the answer to its retry.
 public struct ReadToken: RawRepresentable, Hashable, Sendable {
-    /// The core only hands it back. A counter will do.
+    /// The caller's number, which the core returns unchanged. A counter is enough.
     public let rawValue: UInt64
 
     /// Wraps the caller's number for a read.

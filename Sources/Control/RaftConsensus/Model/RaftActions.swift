@@ -3,10 +3,10 @@
 /// Order: send ``messages`` and queue ``write`` (neither waits for the other), install
 /// ``installedSnapshot``, apply ``committed``, then answer the rest.
 public struct RaftActions<Command: Sendable & Equatable>: Equatable, Sendable {
-    /// May leave at once, in this order.
+    /// Messages that may be sent at once, in this order.
     public var messages: [RaftEnvelope<Command>] = []
 
-    /// To be made durable; ``RaftCore/persisted(_:at:)`` reports its end.
+    /// The write to make durable. Report its completion with ``RaftCore/persisted(_:at:)``.
     public var write: RaftWrite<Command>?
 
     /// A received snapshot is durable: the state machine must be replaced by it before `committed`.
@@ -24,11 +24,11 @@ public struct RaftActions<Command: Sendable & Equatable>: Equatable, Sendable {
     /// Peers whose next entries are compacted: answer with ``RaftCore/sendSnapshotChunk(_:to:)``.
     public var snapshotRequests: [SnapshotRequest] = []
 
-    /// Peers that have lost what they had acknowledged to this leader: they must not count as the
-    /// members that they were.
+    /// Peers that have lost entries which they had acknowledged to this leader, for example with
+    /// their disk. They must no longer count as members under their old ids.
     public var forgetfulPeers: [RaftID] = []
 
-    /// Nothing to do.
+    /// Creates an empty set of actions.
     public init() {}
 
     /// Whether the caller has nothing to do.
@@ -50,7 +50,7 @@ public enum ReadOutcome: Hashable, Sendable {
 
 /// A change of leadership, as this member sees it.
 public enum RoleChange: Hashable, Sendable {
-    /// Elected; nothing may be proposed to anybody else in this term.
+    /// This member was elected, and is the only one that accepts proposals in this term.
     case becameLeader(Term)
 
     /// The proposals of `term` that were not yet committed have an unknown outcome.
@@ -65,10 +65,11 @@ public struct SnapshotRequest: Hashable, Sendable {
     /// The member that needs the piece.
     public let peer: RaftID
 
-    /// Of the snapshot being sent. With offset 0, the lowest index that is of use; nil for any. If
-    /// that snapshot is gone, the caller starts over with the first piece of a later one.
+    /// The index of the snapshot being sent. With offset 0, it is the lowest index that is useful,
+    /// and nil accepts any. If that snapshot is gone, the caller starts over with the first piece
+    /// of a later one.
     public let index: LogIndex?
-    /// Of the first byte that is wanted.
+    /// The offset of the first byte that is wanted.
     public let offset: UInt64
     /// The most bytes that the piece may have.
     public let byteLimit: Int

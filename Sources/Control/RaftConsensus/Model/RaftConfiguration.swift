@@ -4,13 +4,14 @@
 /// majority of `voters` and a majority of `outgoingVoters`. A demoted voter stands in
 /// `outgoingVoters` and `learners` until the joint configuration is left.
 public struct RaftConfiguration: Hashable, Sendable {
-    /// Ascending, without repetition.
+    /// The members that vote, in ascending order and without duplicates.
     public let voters: [RaftID]
 
     /// The voters before the change that is under way, ascending; empty when none is.
     public let outgoingVoters: [RaftID]
 
-    /// Members that receive the log and count for nothing. Ascending, none of them in `voters`.
+    /// Members that receive the log but count towards no quorum, in ascending order. None of them
+    /// is in `voters`.
     public let learners: [RaftID]
 
     /// Sorts its arguments and drops repetitions; a voter is never also a learner.

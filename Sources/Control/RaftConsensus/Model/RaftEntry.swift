@@ -4,17 +4,18 @@ public struct RaftEntry<Command: Sendable & Equatable>: Equatable, Sendable {
     public enum Payload: Equatable, Sendable {
         /// The first entry of a new leader. It needs an entry of its own term to commit.
         case noOp
-        /// In force from the moment it is appended.
+        /// A change of members. It takes effect as soon as it is appended, before it is committed.
         case configuration(RaftConfiguration)
         /// What was passed to ``RaftCore/propose(_:byteCount:)``.
         case command(Command)
     }
 
-    /// From 1 on, without gaps.
+    /// The entry's position in the log. Indexes start at 1 and have no gaps.
     public let index: LogIndex
-    /// Of the leader that appended it. Terms never fall along a log.
+    /// The term of the leader that appended the entry. Terms never fall along a log.
     public let term: Term
-    /// Equal in all entries with the same index and term (Raft, section 5.3).
+    /// The entry's content. It is equal in all entries with the same index and term (Raft, section
+    /// 5.3).
     public let payload: Payload
 
     /// Size of the encoded payload in bytes, as the proposer stated it. Windows and limits count
@@ -49,9 +50,9 @@ public struct HardState: Hashable, Sendable {
 public struct SnapshotPoint: Hashable, Sendable {
     /// The snapshot holds the result of all entries up to and including this one.
     public let index: LogIndex
-    /// Of the entry at ``index``.
+    /// The term of the entry at ``index``.
     public let term: Term
-    /// Kept here because the entry that stated it may be compacted.
+    /// The configuration at ``index``. It is kept here because its entry may be compacted.
     public let configuration: RaftConfiguration
 
     /// For decoders. ``RaftCore/snapshotPoint(at:)`` gives the point for a new snapshot.

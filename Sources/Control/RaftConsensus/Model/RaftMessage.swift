@@ -5,15 +5,15 @@ public struct RaftMessage<Command: Sendable & Equatable>: Equatable, Sendable {
     public enum Body: Equatable, Sendable {
         /// "Would you vote for me?" Changes no term and is not persisted (thesis, section 9.6).
         case preVote(VoteRequest)
-        /// A grant promises nothing.
+        /// The answer to a pre-vote. A grant does not bind the voter in the real election.
         case preVoteReply(VoteReply)
         /// RequestVote (Raft, section 5.2).
         case vote(VoteRequest)
-        /// A grant leaves only after the vote is durable.
+        /// The answer to a vote request. A grant is sent only after the vote is durable.
         case voteReply(VoteReply)
         /// AppendEntries (Raft, section 5.3). A heartbeat is an append without entries.
         case append(AppendRequest<Command>)
-        /// Also acknowledges a complete snapshot.
+        /// The answer to an append. It also acknowledges a complete snapshot.
         case appendReply(AppendReply)
         /// The leader hands over: start an election now (thesis, section 3.10).
         case timeoutNow
@@ -26,7 +26,7 @@ public struct RaftMessage<Command: Sendable & Equatable>: Equatable, Sendable {
     /// The sender's term; in a pre-vote the term it would campaign in, and in a granted pre-vote's
     /// reply the term that was asked for.
     public let term: Term
-    /// A transport must carry every case, with all its fields.
+    /// The request or reply. A transport must carry every case, with all its fields.
     public let body: Body
 
     /// For the decoder of a transport.
@@ -38,9 +38,10 @@ public struct RaftMessage<Command: Sendable & Equatable>: Equatable, Sendable {
 
 /// A candidate's request for a vote or a pre-vote. Its term is that of the ``RaftMessage``.
 public struct VoteRequest: Hashable, Sendable {
-    /// The candidate's last entry: who has a later one refuses (Raft, section 5.4.1).
+    /// The index of the candidate's last entry. A voter with a more up-to-date log refuses (Raft,
+    /// section 5.4.1).
     public let lastIndex: LogIndex
-    /// Of the entry at ``lastIndex``. It is compared first.
+    /// The term of the entry at ``lastIndex``. It is compared before the index.
     public let lastTerm: Term
 
     /// The leader itself asked for this election, so having heard from it is no reason to refuse.
@@ -67,10 +68,10 @@ public struct VoteReply: Hashable, Sendable {
 public struct AppendRequest<Command: Sendable & Equatable>: Equatable, Sendable {
     /// The entry before `entries`; the receiver must have it (Raft, figure 2).
     public let previousIndex: LogIndex
-    /// Of the entry at ``previousIndex``.
+    /// The term of the entry at ``previousIndex``.
     public let previousTerm: Term
 
-    /// Consecutive from `previousIndex + 1`; empty in a heartbeat.
+    /// The entries to append, from `previousIndex + 1` on; empty in a heartbeat.
     public let entries: [RaftEntry<Command>]
 
     /// The leader's commit index.
@@ -109,10 +110,10 @@ public struct AppendReply: Hashable, Sendable {
         case stale
     }
 
-    /// The leader updates its ``RaftStatus/Peer`` by it.
+    /// Whether the append was accepted. The leader updates its ``RaftStatus/Peer`` from it.
     public let outcome: Outcome
 
-    /// Copied from the request.
+    /// The heartbeat round, copied from the request.
     public let round: UInt64
 
     /// For the decoder of a transport.
@@ -127,15 +128,15 @@ public struct SnapshotChunk: Hashable, Sendable {
     /// Identifies the snapshot. It is the same in all of its pieces.
     public let point: SnapshotPoint
 
-    /// Of the whole snapshot.
+    /// The size of the whole snapshot in bytes.
     public let totalByteCount: UInt64
 
-    /// Of the first of `bytes` in the whole snapshot.
+    /// The offset of this piece in the whole snapshot.
     public let offset: UInt64
-    /// At most ``RaftSettings/snapshotChunkByteLimit``.
+    /// The content of this piece, at most ``RaftSettings/snapshotChunkByteLimit`` bytes.
     public let bytes: [UInt8]
 
-    /// Of the whole snapshot up to the end of this piece.
+    /// The checksum of the snapshot from its start to the end of this piece.
     public let checksum: SnapshotChecksum
 
     /// For the decoder of a transport. ``SnapshotSource/chunk(for:)`` cuts pieces.
@@ -153,7 +154,7 @@ public struct SnapshotChunk: Hashable, Sendable {
 
 /// Progress of a snapshot's receiver. An ``AppendReply`` reports that it is installed.
 public struct SnapshotReply: Hashable, Sendable {
-    /// Of ``SnapshotChunk/point``.
+    /// The index of the snapshot's ``SnapshotChunk/point``.
     public let index: LogIndex
 
     /// How many bytes the receiver has, which is the offset to send next.
@@ -168,7 +169,7 @@ public struct SnapshotReply: Hashable, Sendable {
 
 /// A message with its destination.
 public struct RaftEnvelope<Command: Sendable & Equatable>: Equatable, Sendable {
-    /// Never the sender itself.
+    /// The receiving member, which is never the sender itself.
     public let to: RaftID
     /// Pass it to ``RaftCore/receive(_:from:at:)`` of that member.
     public let message: RaftMessage<Command>

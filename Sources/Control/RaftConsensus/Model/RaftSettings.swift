@@ -1,21 +1,20 @@
 /// Timing and limits of one core. Every member of a group should have the same timing.
 public struct RaftSettings: Hashable, Sendable {
-    /// How often a leader speaks when it has nothing to say. Default 100 ms, a third of the
-    /// election timeout: streams lose nothing, so that is a reserve against stalls. Lower costs
-    /// every node processor time while nothing happens; higher lets a shorter stall start an
-    /// election.
+    /// The time between a leader's heartbeats. Default 100 ms, a third of the election timeout.
+    /// Streams lose no messages, so that margin is a reserve against stalls. Lower costs every node
+    /// processor time while idle; higher lets a shorter stall start an election.
     public var heartbeatInterval: Duration = .milliseconds(100)
 
-    /// T. A follower that hears nothing for a random time in [T, 2T) campaigns; a leader without
-    /// a quorum's answers for T steps down, in a quiet group one heartbeat later. Default 300 ms:
-    /// far above a LAN round trip and a slow flush. Lower reacts faster and campaigns on every
-    /// stall; higher prolongs each outage.
+    /// The base election timeout, called T. A follower that hears nothing for a random time in [T,
+    /// 2T) campaigns. A leader without a quorum's answers for T steps down, or one heartbeat later
+    /// in an idle group. Default 300 ms: far above a LAN round trip and a slow flush. Lower reacts
+    /// faster but campaigns on every stall; higher prolongs each outage.
     public var electionTimeout: Duration = .milliseconds(300)
 
-    /// T is doubled, up to this length, whenever timeouts have caused three elections within 30 T.
-    /// It is halved again after 60 T without one. Default 3 s. Lower: machines that stall for
-    /// longer keep no leader. Higher: a leader that dies after such a time is replaced later. At or
-    /// below ``electionTimeout``, T never changes.
+    /// The longest that the election timeout T gets by backing off. T doubles whenever timeouts
+    /// have caused three elections within 30 T, and halves after 60 T without one. Default 3 s. If
+    /// lower, machines that stall for longer cannot keep a leader. If higher, a leader that dies
+    /// after a back-off is replaced later. At or below ``electionTimeout``, T never changes.
     public var electionTimeoutMax: Duration = .seconds(3)
 
     /// Append messages under way to one peer before the leader waits for an answer. Default 64:

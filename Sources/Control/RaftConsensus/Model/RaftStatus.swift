@@ -16,14 +16,14 @@ public struct RaftStatus: Hashable, Sendable {
             case probe, replicate, snapshot
         }
 
-        /// A voter or a learner.
+        /// The peer's id. It may be a voter or a learner.
         public let id: RaftID
 
         /// The peer has acknowledged the log as durable up to here: `matchIndex` in the paper.
         public let match: LogIndex
         /// The first entry to send next: `nextIndex` in the paper.
         public let next: LogIndex
-        /// A healthy peer is in `replicate`.
+        /// How the leader currently sends to the peer. A healthy peer is in `replicate`.
         public let phase: Phase
 
         /// When it last answered in this term; nil when never.
@@ -32,11 +32,11 @@ public struct RaftStatus: Hashable, Sendable {
 
     /// The member that reports.
     public let id: RaftID
-    /// A member that the configuration does not name counts as a learner.
+    /// The member's role. A member that the configuration does not name counts as a learner.
     public let role: Role
     /// See ``RaftCore/term``.
     public let term: Term
-    /// Nil while this member knows none.
+    /// The current leader; nil while this member knows none.
     public let leader: RaftID?
     /// See ``RaftCore/commitIndex``.
     public let committed: LogIndex
@@ -48,12 +48,13 @@ public struct RaftStatus: Hashable, Sendable {
     public let lastIndex: LogIndex
     /// The last entry that the newest snapshot covers; zero without one.
     public let snapshotIndex: LogIndex
-    /// In force now, committed or not.
+    /// The configuration in force: the latest in the log, whether committed or not.
     public let configuration: RaftConfiguration
-    /// No further change of members is accepted while this is false.
+    /// Whether ``configuration`` is committed. No further change of members is accepted until it
+    /// is.
     public let isConfigurationCommitted: Bool
 
-    /// Of a leader; ascending by id.
+    /// The progress of the other members, in ascending order of id; empty unless this member leads.
     public let peers: [Peer]
 
     /// On a leader: the latest instant since which a whole quorum has answered in this term. Nil

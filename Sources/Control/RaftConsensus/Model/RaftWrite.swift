@@ -10,16 +10,17 @@ public struct RaftWrite<Command: Sendable & Equatable>: Equatable, Sendable {
     /// Pass it to ``RaftCore/persisted(_:at:)`` when the write is durable.
     public let token: WriteToken
 
-    /// Nil when unchanged.
+    /// The term and vote to store; nil if they have not changed.
     public let hardState: HardState?
 
     /// Replaces the state machine and the whole log before ``entries``.
     public let snapshot: SnapshotToInstall?
 
-    /// Entries of earlier writes from here on are void; `entries` then begins here.
+    /// The index from which stored entries must be deleted; `entries` then begins here. Nil if none
+    /// are.
     public let truncateFrom: LogIndex?
 
-    /// Consecutive.
+    /// The entries to append, with consecutive indexes.
     public let entries: [RaftEntry<Command>]
 
     /// To be sent after the flush, in this order.
@@ -39,7 +40,8 @@ public struct RaftWrite<Command: Sendable & Equatable>: Equatable, Sendable {
         self.messagesAfterFlush = messagesAfterFlush
     }
 
-    /// Nothing to make durable: only messages that wait for earlier writes.
+    /// Whether the write has nothing to store, and only carries messages that wait for earlier
+    /// writes.
     public var isBarrier: Bool {
         hardState == nil && snapshot == nil && truncateFrom == nil && entries.isEmpty
     }

@@ -1,9 +1,9 @@
-/// 64 bits of FNV-1a over the bytes of a snapshot up to some point. Finds damage, not malice.
+/// A 64-bit FNV-1a checksum of a prefix of a snapshot. It detects accidental damage, not tampering.
 public struct SnapshotChecksum: RawRepresentable, Hashable, Sendable {
     /// What a transport sends.
     public private(set) var rawValue: UInt64
 
-    /// Of no bytes.
+    /// Creates the checksum of zero bytes.
     public init() { rawValue = 0xCBF2_9CE4_8422_2325 }
 
     /// For the decoder of a transport.
@@ -15,12 +15,13 @@ public struct SnapshotChecksum: RawRepresentable, Hashable, Sendable {
     }
 }
 
-/// A snapshot that is being sent, in pieces that each confirm everything before them.
+/// A snapshot that is being sent in pieces. Each piece carries the checksum of all bytes up to its
+/// end.
 public struct SnapshotSource: Sendable {
-    /// Held in memory as a whole.
+    /// The whole snapshot, held in memory.
     public let snapshot: SnapshotToInstall
     private let stride: Int
-    /// Of the bytes before each multiple of `stride`.
+    /// The checksums of the bytes before each multiple of `stride`.
     private let checkpoints: [SnapshotChecksum]
 
     /// Reads the snapshot once, to prepare its checksums. Pass
@@ -43,7 +44,7 @@ public struct SnapshotSource: Sendable {
     /// Compare it with ``SnapshotRequest/index``, to see whether a newer snapshot is needed.
     public var point: SnapshotPoint { snapshot.point }
 
-    /// The piece that was asked for; the first one if this is not the snapshot that was meant.
+    /// Returns the requested piece, or the first piece if the request names another snapshot.
     public func chunk(for request: SnapshotRequest) -> SnapshotChunk {
         let isMeant = request.index == point.index
         let start = isMeant ? min(Int(request.offset), snapshot.bytes.count) : 0

@@ -32,15 +32,15 @@ struct Leadership: Sendable {
     /// The heartbeat that is due repeats the last round, so it needs no answer.
     var repeatsRound = false
 
-    /// Silence before this instant is not held against anybody.
+    /// The quorum check ignores silence before this instant.
     var graceStart: Instant
 
-    /// Accepted, but no heartbeat round has begun for them.
+    /// Reads that were accepted, but whose heartbeat round has not begun.
     var newReads: [ReadToken] = []
-    /// One of them does not wait for the next heartbeat.
+    /// Whether one of `newReads` needs a round now, instead of at the next heartbeat.
     var isReadRoundDue = false
 
-    /// Ascending by round.
+    /// Reads that wait for a quorum to answer their round, oldest round first.
     var reads: [ReadBatch] = []
     var transfer: Transfer?
     /// Members that did not take over when asked. The list is cleared after all were asked.

@@ -26,8 +26,8 @@ struct PeerProgress: Sendable {
     /// The peer's log is durable and agrees with the leader's up to here.
     private(set) var match = LogIndex.zero
 
-    /// The newest heartbeat round when `match` last moved: what a later one finds, it finds behind
-    /// that.
+    /// The leader's heartbeat round when `match` last advanced. A reply to a later round was sent
+    /// after that acknowledgement, so it cannot be a delayed older reply.
     private var matchRound: UInt64 = 0
 
     /// The first entry to send next.
@@ -40,7 +40,7 @@ struct PeerProgress: Sendable {
     /// The newest heartbeat round the peer answered.
     var ackedRound: UInt64 = 0
 
-    /// The highest commit index that a sent message could teach the peer.
+    /// The highest commit index that the peer can have learned from the messages sent so far.
     var commitSent = LogIndex.zero
 
     private var flights: [Flight] = []
@@ -95,20 +95,21 @@ struct PeerProgress: Sendable {
         case .probe: phase = .replicate
         case .replicate: freeFlights()
         case .snapshot where match >= logStart:
-            // Whatever brought it here, the log can take over.
+            // The peer has reached the entries that the log still holds, so it needs no snapshot
+            // any more.
             phase = .replicate
             next = match.next
         case .snapshot(let transfer) where transfer.index.map { $0 <= match } ?? false:
-            // It has all of what is being sent, and the log no longer goes on from there: nothing
-            // but a newer one helps.
+            // The peer has everything in the snapshot being sent, but the log has since been
+            // compacted further. Probing starts the transfer of a newer snapshot.
             probe(from: match.next)
         case .snapshot: break
         }
     }
 
-    /// The peer refused at `previous`; `candidate` is the last position that may agree. Refusals
-    /// that answer an older position than the one being tried are late and say nothing. True if
-    /// used.
+    /// Handles a rejection at `previous`; `candidate` is the last index that may match. A rejection
+    /// of another index than the one being tried is a delayed reply, and is ignored. Returns
+    /// whether the rejection was used.
     mutating func refused(at previous: LogIndex, candidate: LogIndex) -> Bool {
         switch phase {
         case .probe: guard previous.next == next else { return false }
@@ -120,8 +121,8 @@ struct PeerProgress: Sendable {
         return true
     }
 
-    /// Whether a refusal of the entry at `previous`, asked for in `round`, takes back what the peer
-    /// had acknowledged before that.
+    /// Whether the peer has lost entries: in `round` it has rejected `previous`, which it had
+    /// acknowledged in an earlier round.
     func hasForgotten(_ previous: LogIndex, in round: UInt64) -> Bool {
         if Mutant.lostEntriesTolerated.isPlanted { return false }
         return previous > .zero && previous <= match && round > matchRound
@@ -162,10 +163,10 @@ struct PeerProgress: Sendable {
 
 /// How far the snapshot to one peer is.
 struct SnapshotTransfer: Equatable, Sendable {
-    /// Of the snapshot; nil until the caller has given the first piece.
+    /// The index of the snapshot; nil until the caller has supplied the first piece.
     var index: LogIndex?
 
-    /// Of the piece that is asked for or under way.
+    /// The offset of the piece that is requested or in flight.
     var offset: UInt64 = 0
 
     /// Heartbeats answered since the transfer last moved: a lost piece is asked for again.

@@ -28,7 +28,7 @@ extension RaftConfiguration {
     private static func majorityValue<Value: Comparable>(
         of voters: [RaftID], _ value: (RaftID) -> Value
     ) -> Value? {
-        // A group has a handful of voters: asking again is cheaper than sorting a copy.
+        // A group has few voters, so calling `value` repeatedly is cheaper than sorting a copy.
         var best: Value?
         for voter in voters {
             let candidate = value(voter)
