@@ -3,7 +3,7 @@ import KeyArchive
 
 /// The state that the manifest loop shares with the tasks that maintain the location.
 struct ArchiveMaintenance {
-    /// The raw values begin the text of a failure.
+    /// A maintenance task. Its raw value is the start of the error message when it fails.
     enum Chore: String, CaseIterable {
         case scrubbing = "cannot check the archive's objects"
         case reading = "cannot verify the contents of the archive's objects"
@@ -13,23 +13,26 @@ struct ArchiveMaintenance {
     }
 
     private struct Failure {
-        /// Of the first attempt. Each new text would cost a manifest.
+        /// The message of the first failure. It is not updated, because each new text would cause a
+        /// new manifest.
         let message: String
         var isRepeated = false
         var retryAt: Instant
     }
 
-    /// So many objects that others have failed to read can wait for one check.
+    /// The most objects that can be queued in ``suspects`` for the next check.
     private static let suspectLimit = 64
 
-    /// This node's number as the writer of manifests. All else starts anew when it changes.
+    /// The random number under which this node writes manifests. All other fields are reset when it
+    /// changes.
     let writer: UInt64?
     var report = ScrubReport()
-    /// Whether ``report`` has had a verdict on every object.
+    /// Whether the scrubber has completed a check of all objects, so that ``report`` is complete.
     var hasChecked = false
     /// The objects that some node has failed to read.
     var suspects: [String] = []
-    /// When the location last failed, unless it was checked since.
+    /// When the archive location was last unavailable; nil once a check has been started for that
+    /// outage.
     var outageAt: Instant?
     /// The invariant that the last attempt at a manifest has broken.
     var violation: String?
@@ -56,21 +59,23 @@ struct ArchiveMaintenance {
         failures[chore, default: Failure(message: message, retryAt: retryAt)].retryAt = retryAt
     }
 
-    /// The leader could not write a manifest. That has a finding of its own, and explains why the
-    /// chores have failed.
+    /// Stops reporting the failures of chores. Called when the leader could not write a manifest,
+    /// which has a finding of its own and explains those failures.
     mutating func excuseFailures() {
         for chore in Chore.allCases { failures[chore]?.isRepeated = false }
     }
 
-    /// A node could not use the location. That calls for a check at most once in `interval`,
-    /// because listings cost money, and a monitor may ask a node with wrong credentials all day.
+    /// Notes that a node could not use the archive location. That triggers a check at most once per
+    /// `interval`, because listings cost money, and a monitor may poll a node with wrong
+    /// credentials all day.
     mutating func noteReportedOutage(at now: Instant, interval: Duration) {
         guard (quietUntil ?? now) <= now else { return }
         quietUntil = now.advanced(by: interval)
         outageAt = outageAt ?? now
     }
 
-    /// Whether the location has worked for this long since an outage. It says so once for each.
+    /// Whether the location has worked for `delay` since the last outage. Returns true only once
+    /// for each outage.
     mutating func takeRecovery(after delay: Duration, at now: Instant) -> Bool {
         guard let outageAt, outageAt.advanced(by: delay) <= now else { return false }
         self.outageAt = nil

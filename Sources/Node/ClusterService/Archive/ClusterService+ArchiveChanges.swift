@@ -29,10 +29,11 @@ extension ClusterService {
 
     // MARK: Restore points
 
-    /// Names the present moment. The commit returns when the archive can restore it.
+    /// Creates a named restore point for the present moment. The commit returns when the archive
+    /// can restore to it.
     ///
-    /// - Throws: The commit throws ``ClusterError/unsupported(_:)`` if that takes too long. The
-    ///   point is taken back then.
+    /// - Throws: The commit throws ``ClusterError/unsupported(_:)`` if that takes too long, and the
+    ///   restore point is then deleted again.
     package func createRestorePoint(
         named name: String, createdBy author: String
     ) async throws(ClusterError) -> PlannedChange<RestorePoint> {
@@ -106,7 +107,7 @@ extension ClusterService {
         let found = try? await catalog { $0.points.contains(point) && $0.has(point) }
         if found != nil { return point }
         let state = view.state
-        // Another request may have taken the name.
+        // Delete only our own restore point, because another request may have taken the name since.
         if (try? await restorePoints(in: state))?.contains(point) ?? true {
             try await unconditional.commit(.archive(.request(.deletePoint(point.id))))
         }
@@ -150,7 +151,8 @@ extension ClusterService {
     /// false if the archive has none with this id.
     package func deleteBackup(_ id: JobID) async throws(ClusterError) -> PlannedChange<Bool> {
         let state = try await archiveView().state
-        // The leader would list it again.
+        // The backup's job is still running, so the leader would add the backup to the manifest
+        // again.
         if state.archiveJob(id)?.request.backup != nil {
             return .refused(.conflictingJob(id), in: state)
         }
@@ -165,8 +167,10 @@ extension ClusterService {
         return removal(.deleteBackup(id), risk: catalog.needs(id) ? risk : nil)
     }
 
-    /// The commit throws ``ClusterError/outcomeUnknown`` if no manifest takes the request in time.
-    /// While the location takes no manifests, the log is enough, and the leader deletes by that.
+    /// Plans the removal of a backup or a restore point. The commit waits for a manifest that
+    /// applies it, and throws ``ClusterError/outcomeUnknown`` if none comes in time. While the
+    /// location is unavailable for writes, the commit does not wait, because the leader then
+    /// deletes objects according to the log.
     private func removal(_ request: CatalogRequest, risk: Risk? = nil) -> PlannedChange<Bool> {
         let command = ClusterCommand.archive(.request(request))
         if let refusal = view.state.archive.refusalOfRemovals {
@@ -210,13 +214,15 @@ extension ClusterService {
 
     // MARK: Reset
 
-    /// Goes on with what the location has. If the leader has no location, the archive stays off.
+    /// Resets the archive, so that the cluster continues from whatever the location now contains.
+    /// If the leader has no location, the archive is turned off.
     package func resetArchive() async throws(ClusterError) -> PlannedChange<Void> {
         try authorize(.admin)
         guard receipt == nil, try await viewToPlanOn().state.archive.isOn else {
             return .unchanged(())
         }
-        // Until a reset has written its manifest, nothing could be deleted from a full location.
+        // Refuse while the location is unavailable. If it is full, the reset could not write its
+        // manifest, and nothing can be deleted until it has.
         if archive != nil, let trouble = view.state.archive.trouble, trouble.kind == .unavailable {
             let message = """
                 \(trouble.message); fix this error first, because resetting the archive would \
@@ -272,7 +278,8 @@ extension ClusterService {
 
     private func lacksManifests(of state: ClusterState) async -> Bool {
         guard let archive, state.archive.trouble?.kind == .diverged else { return false }
-        // A location that fails to answer is not an empty mount point.
+        // An error does not show that the manifests are missing, as they are in an empty mount
+        // point.
         do { return try await archive.location.lastManifest(of: state.id) == nil } catch {
             return false
         }
@@ -285,7 +292,8 @@ extension ArchiveState {
         isOn && (summary.manifest > 0 && !adoptsLocation || trouble != nil)
     }
 
-    /// Nil unless the archive has diverged, so that no manifest is written.
+    /// The error for requests that need a new manifest; nil unless the archive has diverged, which
+    /// stops all manifests.
     var refusalOfWrites: ClusterError? {
         guard let trouble, trouble.kind == .diverged else { return nil }
         return .archiveUnavailable("\(trouble.message); see POST /v1/archive/reset")

@@ -15,7 +15,7 @@ package struct KeyRestoreRequest: Sendable {
     /// Writes Unix milliseconds for a message, in a form that the client can send back.
     package var timeText: @Sendable (Int64) -> String = { "\($0)" }
 
-    /// - Parameter cluster: The one that wrote the archive; nil for this one.
+    /// - Parameter cluster: The cluster that wrote the archive; nil for this cluster.
     package init(of moment: RestoreMoment, in cluster: ClusterID? = nil) {
         self.moment = moment
         self.cluster = cluster
@@ -40,7 +40,7 @@ extension ChangePlan {
         package let request: RestoreRequest
         /// Empty unless the shards are restored to different times.
         package var shards: [ShardMoment] = []
-        /// All keys of these slots are counted.
+        /// The slots whose keys have been counted completely.
         package var slots = SlotSet()
         package var counts = ArchiveCounts()
 
@@ -49,7 +49,8 @@ extension ChangePlan {
 }
 
 extension ClusterService {
-    /// Resolves the moment of a restore. A job that has the same key keeps its moment.
+    /// Resolves the requested moment of a restore to a backup and stream positions. A retry with
+    /// the same idempotency key gets the moment of the existing job.
     func archiveRequest(
         for request: KeyRestoreRequest, idempotencyKey key: String?
     ) async throws(ClusterError) -> ArchiveRequest {
@@ -59,7 +60,8 @@ extension ClusterService {
             restore.database = try await mapping(of: request, in: state).database
             restore.keptToken = earlier.keptToken
             restore.isOfPartialBackup = earlier.isOfPartialBackup
-            // The first request may have taken parts by default, when the cluster was empty.
+            // Keep the parts (users, functions, settings) that the first request got by default
+            // because the cluster was empty then.
             let policy = request.policy
             restore.parts = policy.added + earlier.parts.filter { !policy.skipped.contains($0) }
             return ArchiveRequest(.restore(restore))
@@ -85,7 +87,8 @@ extension ClusterService {
         return ArchiveRequest(.restore(restore))
     }
 
-    /// Refuses to put keys into an open cluster, unless the old one is known to have been open.
+    /// Refuses to restore keys into a cluster without authentication, unless the original cluster
+    /// is known to have had none either.
     private func requireProtection(
         ofKeysIn reading: ArchiveReading, in state: ClusterState
     ) async throws(ClusterError) {
@@ -120,14 +123,15 @@ extension ClusterService {
             return earlier
         }
         let reading = try await reading(of: moment, in: cluster, needsState: true)
-        // The primaries replay only the keys.
+        // Verify the saved users, functions and settings here, because the primaries replay only
+        // the keys.
         _ = try await savedState(of: reading)
         return ArchiveRequest(.verify(reading))
     }
 
     /// The request to verify a backup; nil if the archive has none with this id.
     ///
-    /// - Parameter cluster: The one that wrote it; nil for this one.
+    /// - Parameter cluster: The cluster that wrote the backup; nil for this cluster.
     package func verification(
         of id: JobID, in cluster: ClusterID?
     ) async throws(ClusterError) -> ArchiveRequest? {
@@ -144,15 +148,17 @@ extension ClusterService {
             .verify(ArchiveReading(id, of: catalog.cluster, at: backup.startedAt)))
     }
 
-    /// The blockers of the plan also refuse the real request.
+    /// Plans a backup, verification or restore. The commit makes the same checks as the plan, and
+    /// throws its first blocker.
     ///
-    /// - Parameter risks: Those that follow from the way in which the client has chosen the moment.
+    /// - Parameter risks: Additional risks that follow from how the client has chosen the moment.
     func startArchiveJob(
         _ request: ArchiveRequest, createdBy author: String, idempotencyKey key: String?,
         risks: [Risk] = []
     ) async throws(ClusterError) -> PlannedChange<Job> {
         let view = try await archiveView()
-        // The first request has passed the checks, and its job may have written keys since.
+        // A retry is not checked again: the first request has passed the checks, and its job may
+        // have written keys since.
         let isRepeat = view.state.archiveRequest(withKey: key) != nil
         return PlannedChange { _ throws(ClusterError) in
             let plan = try Self.plan(.archive(request), key, in: view)
@@ -225,7 +231,7 @@ extension ClusterState {
 }
 
 extension ClusterError {
-    /// Its text, without the words that say that it may be repeated.
+    /// The error's text for use within another message, without the advice to retry.
     package var clause: String {
         if case .notReady(let text) = self { text } else { description }
     }
@@ -258,7 +264,8 @@ extension ArchiveRequest: ServedJob {
         found += job.blockers.map {
             JobBlocker(address: $0.address, reason: .archiveUnavailable($0.reason.clause))
         }
-        // A backup and a verification end with a manifest.
+        // Trouble with the archive blocks a backup or a verification, because they end by writing a
+        // manifest. A restore does not.
         var trouble = restore == nil ? state.archive.trouble?.message : nil
         if !state.archive.isOn { trouble = "the archive is disabled" }
         if let trouble, job.blockers.isEmpty {

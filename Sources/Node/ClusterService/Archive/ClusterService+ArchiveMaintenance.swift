@@ -11,9 +11,11 @@ import RDBFormat
 import Synchronization
 
 extension ClusterService {
-    /// The scrubber reads at most so many bytes a second of objects that are not in doubt.
+    /// The scrubber's rate limit for routine reads, in bytes per second. It does not apply to
+    /// objects that are suspected of damage.
     private static let scrubByteRate = 32 << 20
-    /// After an outage, the scrubber waits so many intervals for the backlog to be listed.
+    /// After an outage, the scrubber waits this many intervals, so that a manifest can first list
+    /// the objects that were delayed.
     private static let scrubDelay = 15
 
     func maintainArchive() async {
@@ -47,8 +49,9 @@ extension ClusterService {
         }
     }
 
-    /// The last manifest, without what the log has removed since; nil if it is not this writer's
-    /// business.
+    /// The last manifest, without what the log has removed since. Nil unless `writer` is the
+    /// current writer, its manifest is up to date, and the archive is neither diverged nor being
+    /// reset.
     private func catalog(in archive: NodeArchive, maintainedBy writer: UInt64) -> Catalog? {
         let view = view
         let log = view.state.archive
@@ -78,8 +81,8 @@ extension ClusterService {
     /// Returns the last manifest with the damage and the deletions that have followed it. The
     /// leader needs this while the location takes no writes.
     ///
-    /// It is nil on a new leader until its scrubber has checked all objects. Otherwise that leader
-    /// would take back the damage that the former one has found.
+    /// If the log records damage, this is nil on a new leader until its scrubber has checked all
+    /// objects. Otherwise that leader would clear the damage that the former leader has found.
     func revisedCatalog(in archive: NodeArchive) -> Catalog? {
         let maintenance = archive.state.withLock { $0.maintenance }
         let state = view.state
@@ -136,8 +139,8 @@ extension ClusterService {
 
     /// Removes the objects that no manifest lists any more.
     ///
-    /// Only the present writer may do that. A reset lists deleted backups again if their objects
-    /// are still there, and a former leader's catalog would call those garbage.
+    /// Only the current writer may do that. A reset lists deleted backups again if their objects
+    /// still exist, and a former leader would delete them as garbage according to its old catalog.
     private func sweep(_ archive: NodeArchive) async {
         while isRunning {
             await control.sleep(for: archive.settings.interval)
@@ -161,7 +164,8 @@ extension ClusterService {
             case let page = try await archive.location.store.list(folder, after: cursor),
             !page.isEmpty, var catalog = archive.state.withLock({ $0.catalog })
         {
-            // A full location takes no manifest until something has been deleted.
+            // A full location accepts no manifest until something is deleted, so also apply the
+            // removals that are only in the log.
             let state = view.state
             if state.archive.isUnavailable { catalog = catalog.applyingRemovals(of: state) }
             guard catalog.violation == nil else { return }
@@ -202,7 +206,8 @@ extension ClusterService {
             }
         }
         let delay = settings.interval * Self.scrubDelay
-        // The former leader may have stopped within an outage.
+        // Check soon after taking over, because the former leader may have stopped during an
+        // outage.
         var dueAt = deadline(min(delay, settings.scrubInterval))
         var sampledUntil = wallMilliseconds() - settings.scrubInterval.wholeMilliseconds
         while isWriter(writer) {
@@ -247,12 +252,13 @@ extension NodeArchive {
 }
 
 extension ArchiveSettings {
-    /// From the start of a check that took so long to the start of the next one.
+    /// The time from the start of one check to the start of the next, given how long the check
+    /// took.
     fileprivate func scrubPeriod(after duration: Duration) -> Duration {
         min(max(scrubIntervalMin, duration * 20), scrubInterval)
     }
 
-    /// Whether the scrubber reads the object within these Unix milliseconds.
+    /// Whether the object's routine read falls within this range of Unix milliseconds.
     ///
     /// An object's name gives it a fixed moment in each ``readInterval``. That spreads the reads
     /// evenly, and a new leader needs no record of what the last one has read.

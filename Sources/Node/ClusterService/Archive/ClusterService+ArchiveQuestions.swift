@@ -8,9 +8,10 @@ import RDBFormat
 import Synchronization
 
 extension ClusterService {
-    /// A restore point holds writes back for so long at most, if a node fails in the middle.
+    /// The longest that a restore point pauses writes, which matters if a node fails in the middle.
     private static let pauseLimit = Duration.milliseconds(500)
-    /// Slots may change hands within the pause, or a primary may be late.
+    /// How often a restore point is attempted. An attempt fails if slots change owners during the
+    /// pause, or a primary is late.
     private static let pauseAttemptLimit = 5
 
     func answer(_ question: ArchiveQuestion) async -> ArchiveAnswer {
@@ -69,8 +70,9 @@ extension ClusterService {
 
     // MARK: Restore points
 
-    /// Marks one moment in the streams of all shards. First all primaries hold writes back, and
-    /// then each writes a mark and goes on. So no write before a mark depends on one behind a mark.
+    /// Marks one consistent moment in the streams of all shards. First all primaries pause writes,
+    /// and then each writes a mark and resumes. So no write before a mark can depend on a write
+    /// after another shard's mark.
     ///
     /// - Throws: ``ClusterError/notReady(_:)``, which names a primary that does not take part.
     func cutAllStreams() async throws(ClusterError) -> [StreamCut] {
@@ -150,7 +152,8 @@ extension ClusterService {
         return found
     }
 
-    /// The databases that the moment of a restore may have keys in, as far as some seconds show.
+    /// The databases that may have keys at the moment to be restored, as far as a few seconds of
+    /// reading the archive show.
     func usedDatabases(
         of reading: ArchiveReading
     ) async throws(ClusterError) -> (slots: SlotSet, isComplete: Bool) {

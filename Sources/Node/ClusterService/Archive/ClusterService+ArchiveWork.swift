@@ -10,10 +10,11 @@ import KeyArchive
 import RDBFormat
 
 extension ClusterService {
-    /// An interruption that lasts for so many intervals is a blocker, and slows the attempts.
+    /// An interruption that lasts this many intervals is reported as a blocker of the job, and
+    /// slows the retries.
     private static let interruptionLimit = 5
-    /// A job gets so many attempts, however long they take. One attempt at a large database can
-    /// outlast ``ArchiveSettings/stallLimit`` while it makes steady progress.
+    /// The minimum number of attempts before a job fails for lack of progress. One attempt at a
+    /// large database can outlast ``ArchiveSettings/stallLimit`` while it makes steady progress.
     private static let attemptCountMin = 4
 
     func workOnArchiveJobs() async {
@@ -53,8 +54,9 @@ extension ClusterService {
         }
     }
 
-    /// A database is one share, so only its keys show that the work goes on. Those of a cache do
-    /// not count, because each attempt creates the keys again that the last one has evicted.
+    /// Whether the failed attempt has made progress. A database is a single slot, so there only the
+    /// count of created keys shows progress. On a cache that count means nothing, because each
+    /// attempt creates the keys again that the last one has evicted.
     private func hasAdvanced(_ job: ArchiveJob, since share: ArchiveShare) async -> Bool {
         let view = view
         let later = view.state.archiveJob(job.id)
@@ -71,7 +73,8 @@ extension ClusterService {
         mayGiveUp: Bool = true
     ) async -> Bool {
         if case .interrupted = error {
-            // It never ends the job: this node may be cut off, while its successor does the work.
+            // An interruption never fails the job, because this node may be cut off while its
+            // successor does the work.
             guard duration >= archiveSettings.interval * Self.interruptionLimit else {
                 return false
             }
@@ -80,7 +83,8 @@ extension ClusterService {
             try? await end(job, .failed(error.clusterError))
             return true
         }
-        // One blocker is enough to find the cause, and each is an entry.
+        // Report only one blocker. That is enough to find the cause, and each report is a log
+        // entry.
         guard view.state.jobs[job.id]?.blockers.isEmpty == true else { return true }
         let blocker = JobBlocker(address: view.selfAddress.resp, reason: error.clusterError)
         try? await commitForArchive(.blockJob(job.id, [blocker]))
@@ -107,7 +111,8 @@ extension ClusterService {
         reader.checkpoint = { () throws(ArchiveError) in try requireWork(on: job, in: history) }
         reader.isVerified = job.record.isWriting
         let memory = await ownMemory()
-        // The disk has twice `diskRoom` to spare, so the two spools leave at least half of that.
+        // The free space on the disk is twice `diskRoom`, so the two spools (temporary files) leave
+        // at least half of it.
         reader.spoolByteLimit = (memory?.diskRoom ?? .max) / 2
         var counts = ArchiveCounts()
         if let request = job.request.restore, job.record.isWriting {
@@ -153,8 +158,8 @@ extension ClusterService {
                 the same directory or bucket
                 """)
         }
-        // A restore that has begun to write has read all its objects once. It waits for one that
-        // is refused now, instead of ending halfway.
+        // A restore that has begun to write has already read all its objects once. If access to one
+        // is refused now, it keeps retrying instead of failing halfway.
         let location =
             isWriting ? archive.location : archive.location.detectingRefusals(in: catalog.names)
         return try await ArchiveReader(
@@ -166,7 +171,7 @@ extension ClusterService {
 
     // MARK: Backups
 
-    /// Writes one part.
+    /// Writes one part of a backup, and reports it to the log.
     private func save(
         _ share: ArchiveShare, of job: ArchiveJob, in history: History, _ state: ClusterState,
         to archive: NodeArchive
@@ -188,7 +193,8 @@ extension ClusterService {
             await writer.abort()
             throw error
         }
-        // A failover within the in-sync set then keeps all that the part has.
+        // Wait until the disk and the in-sync replicas have everything in the part, so that a
+        // failover within the in-sync set cannot lose writes that the backup contains.
         guard let saved, await archive.stream.secure(history) else {
             if saved != nil { try await archive.location.store.remove([folder.part(part.id)]) }
             throw .interrupted("this backup attempt was interrupted before it saved any slots")
@@ -231,7 +237,8 @@ extension ClusterService {
 
     // MARK: Restores
 
-    /// It waits for a long command, because a restore without these limits could fill the node.
+    /// This node's memory usage and limits. It waits for a long command to end, because a restore
+    /// without these limits could fill the node.
     private func ownMemory() async -> NodeMemory? {
         guard let usage = try? published.responder.usage else { return nil }
         return await keys.read(usage).memory
@@ -254,7 +261,8 @@ extension ClusterService {
                 let settings = SettingsChange(restoring: saved).changed(state.settings)
                 memory?.follow(settings.parameters, after: state.settings.parameters)
             } catch {
-                // The leader ends the job for any other error, when it reads the same object.
+                // Other errors are ignored here, because the leader reads the same object and then
+                // fails the job.
                 if error.isRetryable { throw .unavailable("\(error)") }
             }
         }
@@ -359,8 +367,8 @@ extension ClusterService {
         if !written.isEmpty { try await report() }
     }
 
-    /// - Parameter retrying: Whether a batch that the node does not take is sent again. Otherwise
-    ///   its slots begin anew, which is too much work for a whole database.
+    /// - Parameter retrying: Whether to retry a batch that the node cannot write now. Otherwise its
+    ///   slots are restored again from their start, which is too much work for a whole database.
     private func write(
         _ batch: KeyBatch, by rules: WriteRules, of job: ArchiveJob, in history: History,
         retrying: Bool
@@ -372,7 +380,8 @@ extension ClusterService {
                 return try await stream.write(batch.keys, by: rules, in: history)
             } catch {
                 guard retrying, case .unavailable = error else { throw error }
-                // The next attempt frees the disk, which may be all that the append-only log needs.
+                // Give up this attempt if the disk is nearly full. The next attempt discards the
+                // spool, which may free all the space that the append-only log needs.
                 if await ownMemory()?.isDiskTight == true { throw error }
                 _ = await report(error, of: job, failingFor: start.duration(to: now()))
             }
@@ -396,13 +405,14 @@ private struct ArchiveShare: Hashable {
 }
 
 extension ClusterView {
-    /// Nil if the job has no work for this node now.
+    /// The slots of the job that this node should work on next; nil if there are none now.
     fileprivate func share(of job: ArchiveJob?) -> ArchiveShare? {
         guard let job, let shard = ledShard, !state.isClosingSlots(job.id) else { return nil }
         var slots = job.remaining.intersection(state.slots.slots(of: shard))
         // A backup must not save the half of a lost shard that has been restored so far.
         if job.request.backup != nil { slots = slots.subtracting(state.slotsInRecovery) }
-        // A restore writes to an open slot when it has closed.
+        // A restore waits until an open slot has closed. A backup saves open slots separately,
+        // below.
         if job.request.backup != nil || job.record.isWriting {
             for open in state.openSlots { slots.remove(open.slot) }
         }

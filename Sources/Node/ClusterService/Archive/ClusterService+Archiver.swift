@@ -7,7 +7,8 @@ import KeyArchive
 import Synchronization
 
 extension ClusterService {
-    /// The location is confirmed again after so many intervals. A directory may be unmounted.
+    /// The location is confirmed again after this many intervals, because its directory may have
+    /// been unmounted.
     private static let confirmationDistance = 10
 
     func archiveStream() async {

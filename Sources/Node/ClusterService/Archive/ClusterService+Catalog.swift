@@ -7,12 +7,13 @@ package import EmberCluster
 package import KeyArchive
 import Synchronization
 
-/// The keys that a client wants to restore.
+/// The backup or point in time that a client wants to restore.
 package enum RestoreMoment: Hashable, Sendable {
     case backup(JobID)
-    /// In Unix milliseconds. The time of a flush also undoes those of other shards that follow it.
+    /// A time in Unix milliseconds. If it is the time of a flush (`FLUSHALL` or `FLUSHDB`), the
+    /// flushes of other shards that closely follow it are undone too.
     case time(Int64)
-    /// The end of the window.
+    /// The latest time to which all shards can be restored: the end of the restorable window.
     case latest
     /// Each shard as far as its own data goes, which can be beyond the window.
     case latestPerShard
@@ -22,7 +23,7 @@ package enum RestoreMoment: Hashable, Sendable {
 }
 
 extension ClusterService {
-    /// A request for the present moment waits so many idle intervals for the archive to pass it.
+    /// How many idle intervals a request for the present moment waits for the archive to reach it.
     private static let catalogWait = 3
     private static let outsideWindow = ClusterError.invalidArgument(
         pointer: "/at",
@@ -54,7 +55,8 @@ extension ClusterService {
 
     /// The last manifest of a cluster; nil if the location has none.
     ///
-    /// - Parameter cluster: Nil for this one. Its manifest is the last that this node's log knows.
+    /// - Parameter cluster: Nil for this cluster, whose last manifest is the one that this node's
+    ///   log names.
     package func catalog(of cluster: ClusterID?) async throws(ClusterError) -> Catalog? {
         try authorize(.admin)
         let state = view.state
@@ -72,7 +74,8 @@ extension ClusterService {
             archive.state.withLock { $0.catalog = catalog }
             return catalog
         }
-        // Damage must shrink the window also while the location takes no manifest that says so.
+        // While no manifest can be written, ask the leader for the damage that it has found, so
+        // that the restorable window still shrinks.
         if state.archive.isUnavailable, catalog?.cluster == state.id,
             let checked = await catalogWithUnrecordedDamage(), checked.cluster == state.id,
             checked.number >= number
@@ -86,7 +89,8 @@ extension ClusterService {
         return catalog?.applyingRemovals(of: state)
     }
 
-    /// This cluster's first manifest that satisfies the claim; nil if none does in some seconds.
+    /// Waits for a manifest of this cluster that satisfies the condition; nil if none does within a
+    /// few seconds.
     func catalog(satisfying claim: (Catalog) -> Bool) async throws(ClusterError) -> Catalog? {
         let end = deadline(archiveSettings.idleInterval * Self.catalogWait)
         while true {
@@ -101,10 +105,11 @@ extension ClusterService {
     /// Finds the backup and the marks of a moment.
     ///
     /// - Parameters:
-    ///   - cluster: The one that wrote the archive; nil for this one.
-    ///   - slots: Those whose keys are needed.
+    ///   - cluster: The cluster that wrote the archive; nil for this cluster.
+    ///   - slots: The slots whose keys are needed.
     ///   - needsState: Whether the users, functions and settings of the moment are needed too.
-    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)``, which says what there is.
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` if the archive does not have
+    ///   the cluster or the moment.
     package func reading(
         of moment: RestoreMoment, in cluster: ClusterID?, slots: SlotSet = .all,
         needsState: Bool = false
@@ -162,7 +167,8 @@ extension ClusterService {
         return needsState && catalog.state(at: latest.time)?.damage != nil ? common : latest
     }
 
-    /// A later manifest, if this cluster's window is about to pass the time.
+    /// Waits for a manifest whose window reaches the time, if this cluster's archive is merely
+    /// behind. Otherwise returns `known`.
     private func catalog(
         _ known: Catalog, reaching time: Int64
     ) async throws(ClusterError) -> Catalog {
@@ -200,7 +206,7 @@ extension ClusterService {
         }
     }
 
-    /// The leader takes over the settings, functions and users that the restore asks for.
+    /// Restores the settings, functions and users that the request asks for. It runs on the leader.
     func takeOver(for request: RestoreRequest, of job: Job) async throws(ClusterError) {
         guard request.takesUsers || request.takesFunctions || request.takesSettings else { return }
         let (saved, wasClosed) = try await savedState(of: request.reading)
@@ -222,7 +228,8 @@ extension ClusterService {
 }
 
 extension Catalog {
-    /// In Unix milliseconds; 0 if there has never been a window.
+    /// The latest restorable time in Unix milliseconds; 0 if there has never been a window. Throws
+    /// if damage hides the whole window.
     fileprivate func endOfWindow() throws(ClusterError) -> Int64 {
         guard window.isEmpty, !recordedWindow.isEmpty else { return window.last?.end ?? 0 }
         throw .invalidArgument(
@@ -232,7 +239,8 @@ extension Catalog {
 }
 
 extension SettingsChange {
-    /// The settings that belong to the data. Parameters that they do not name stay as they are.
+    /// The change that restores those of the saved settings that belong to the data. Parameters
+    /// that the saved settings do not name stay as they are.
     init(restoring settings: ClusterSettings) {
         self.init(parameters: settings.parameters.mapValues { $0 })
         for setting in ClusterSetting.all where setting.isRestored {

@@ -94,8 +94,9 @@ extension ClusterService {
 extension ClusterState {
     /// The running or successful recovery that the request repeats.
     ///
-    /// An operator whose connection broke cannot know whether the recovery has ended. A refusal
-    /// because of the restored keys would suggest overwriting what clients have written since.
+    /// An operator whose connection broke cannot know whether the recovery has ended, and repeats
+    /// it. If that were refused because keys exist, the error would suggest overwriting them,
+    /// including what clients have written since.
     fileprivate func recovery(equalTo request: RestoreRequest) -> Job? {
         guard request.isClusterRecovery else { return nil }
         return jobs.first { job in

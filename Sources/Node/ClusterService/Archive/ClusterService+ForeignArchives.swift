@@ -10,11 +10,12 @@ import Synchronization
 
 /// What one node has found in the archives of other clusters.
 struct ForeignChecks {
-    /// So many of the latest suspects are kept.
+    /// The most entries in ``suspects``. The oldest are dropped first.
     private static let suspectLimit = 64
 
     var reports: [ClusterID: (report: ScrubReport, at: Instant)] = [:]
-    /// The objects that a dry run has failed to read. A listing does not show changed bytes.
+    /// The objects that a dry run has failed to read. The next check reads them, because a listing
+    /// would not reveal corrupted bytes.
     private(set) var suspects: [String] = []
 
     mutating func suspect(_ name: String) {
@@ -56,7 +57,7 @@ extension ClusterService {
         return catalog
     }
 
-    /// The next check reads the object, if it belongs to another cluster.
+    /// Has the next check read the object, if it belongs to another cluster.
     func suspect(foreignObject name: String) {
         guard !name.hasPrefix(ArchiveNames(of: view.state.id).folder) else { return }
         archive?.state.withLock { $0.foreignChecks.suspect(name) }
@@ -98,12 +99,14 @@ struct LossByDamage {
 }
 
 extension Catalog {
-    /// For a restore that takes only keys, and so reads no users, functions or settings.
+    /// Ignores damage to the saved users, functions and settings, for a restore that reads only
+    /// keys.
     mutating func ignoreDamagedStates() {
         for index in states.indices { states[index].damage = nil }
     }
 
-    /// If several shards lose writes, the loss of the oldest one.
+    /// The writes that the restore misses because of damage; nil if none. If several shards lose
+    /// writes, it describes the shard with the oldest restore time.
     fileprivate func lossByDamage(in restore: RestoreRequest) -> LossByDamage? {
         let moments = (restore.isPerShard ? moments(of: restore.reading) : [])
             .filter { !$0.slots.intersection(restore.slots).isEmpty }
@@ -118,7 +121,8 @@ extension Catalog {
         return LossByDamage(time: time, recordedTime: end, cause: causeOfLoss(from: time, to: end))
     }
 
-    /// Nil if the recovery has a fixed time, because damage cannot move that.
+    /// The writes that the recovery of a lost shard misses because of damage. Nil if there are
+    /// none, or if the recovery has a fixed time, which damage cannot move.
     func lossByDamage(
         of lost: ShardRecoveryRequest.Part, in readings: [SlotReading]
     ) -> LossByDamage? {

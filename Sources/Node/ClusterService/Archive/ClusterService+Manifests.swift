@@ -3,8 +3,9 @@
 // through their phases.
 //
 // 1) A leader commits a random number, and is the *writer* until another one does that.
-// 2) It compares the location's last manifest with the log. Only a former writer can have added one
-//    that the log does not know, and only one. Anything else is the work of a clone.
+// 2) It compares the location's last manifest with the log. The location may be one manifest ahead,
+//    if a former writer stopped before recording it. Any other difference means that the archive
+//    has diverged, for example because a clone of the cluster writes to it.
 // 3) It creates the next manifest only if there is none of that number, and then records it.
 
 import ArchiveReplay
@@ -20,17 +21,19 @@ private struct ManifestWriter {
     var catalog: Catalog?
     /// Whether ``catalog`` must be written even if nothing changes.
     var isAdopted = false
-    /// The manifest that shows the objects of a failed or interrupted one to be garbage.
+    /// The number of the manifest after which to sweep again. Only by then do the objects left by a
+    /// failed or interrupted manifest count as garbage.
     var sweepNumber: UInt64 = 0
-    /// The catalog at the last opening. A location that takes no writes is opened in each round,
-    /// and is swept only if something has changed.
+    /// The catalog when the location was last opened. A location that refuses writes is opened
+    /// again in each round, and is swept only if the catalog has changed since.
     var swept: Catalog?
     /// When the present trouble began.
     var troubleSince: Instant?
     /// When the catalog's time was last advanced.
     var passedAt: Instant?
-    /// ``passedAt`` of the last manifest that was written. After a failure the catalog is read
-    /// again, and its time goes on from here. So things also age while the location is full.
+    /// ``passedAt`` as of the last manifest that was written. After a failure the catalog is read
+    /// again, and its retention clock continues from here. So backups and segments still expire
+    /// while the location is full.
     var writtenAt: Instant?
 }
 
@@ -73,8 +76,9 @@ extension ClusterService {
         }
     }
 
-    /// Keeps the metrics and findings true while the location takes no manifest. When it works
-    /// again, this takes back a revision that no manifest has confirmed.
+    /// Updates the log's summary of the archive while no manifest can be written, so that metrics
+    /// and findings stay true. When the location works again, it undoes any update that no manifest
+    /// has confirmed.
     private func reviseSummary(as writer: ManifestWriter) async {
         let log = view.state.archive
         let wasRevised = writer.catalog.flatMap(log.summary.revision) != nil
@@ -90,7 +94,8 @@ extension ClusterService {
         writer.troubleSince = trouble == nil ? nil : since
         let known = view.state.archive.trouble
         let hasLasted = since.duration(to: now()) >= archiveSettings.interval * Self.troubleDelay
-        // The text of an error may differ with each attempt, and each report is an entry.
+        // Limit the reports, because the text of an error may differ with each attempt, and each
+        // report is a log entry.
         guard trouble?.kind != known?.kind || trouble != known && hasLasted,
             trouble?.kind != .unavailable || hasLasted, view.isLeading
         else { return }
@@ -110,7 +115,8 @@ extension ClusterService {
             writer.swept = nil
             writer.writtenAt = now()
             var maintenance = ArchiveMaintenance(writer: number)
-            // Only the log may know of this object, and a listing does not show changed bytes.
+            // Have the scrubber read the damaged object again. It may be recorded only in the log,
+            // and a listing would not reveal corrupted bytes.
             if let name = view.state.reportedDamagedObject { maintenance.suspect(name) }
             archive.state.withLock { [maintenance] in $0.maintenance = maintenance }
         }
@@ -141,7 +147,8 @@ extension ClusterService {
                 job.request.backup == nil
                 ? finished.contains(job.id) : catalog.backup(job.id) != nil
             if isListed { try await end(job, .succeeded) }
-            // An operator who has put objects back verifies them, and should not have to wait.
+            // An operator who has repaired damaged objects then runs a verification. Recheck the
+            // damage now, so that they need not wait for the next scrub.
             if job.request.reading != nil, let damage = catalog.damage.first {
                 archive.state.withLock { $0.maintenance.suspect(damage.object) }
             }
@@ -152,7 +159,8 @@ extension ClusterService {
 
     // MARK: Manifests
 
-    /// Step 2. Returns the trouble if the location has another chain.
+    /// Compares the location's last manifest with the log (step 2 above). Returns the trouble if
+    /// the archive has diverged.
     private func open(
         _ archive: NodeArchive, as writer: inout ManifestWriter
     ) async throws(ArchiveError) -> ArchiveTrouble? {
@@ -170,7 +178,8 @@ extension ClusterService {
             writer.writtenAt = now()
             try await record(catalog, in: archive, as: writer)
         } else if catalog.number != known.manifest || catalog.writer != known.writer {
-            // A later writer may have gone on while this one has read.
+            // This is no divergence if a newer leader has written manifests while this one was
+            // reading.
             guard (try? await linearizableView())?.state.archive.writers.last == writer.number
             else {
                 throw .interrupted(
@@ -215,11 +224,13 @@ extension ClusterService {
         return (runs, trouble)
     }
 
-    /// Step 3. Returns the last manifest, which may be the one before.
+    /// Writes the next manifest if one is due (step 3 above). Returns the last manifest, whether it
+    /// is new or not.
     private func writeManifest(
         with runs: [StreamRun], to archive: NodeArchive, as writer: inout ManifestWriter
     ) async throws(ArchiveError) -> Catalog {
-        // The state must have every job and move that the runs show, also on a deposed leader.
+        // Read linearizably, so that the state has every job and slot move that the primaries' runs
+        // reflect, even if this leader has been deposed.
         guard let state = runs.isEmpty ? view.state : try? await linearizableView().state else {
             throw .interrupted(
                 """
@@ -257,7 +268,8 @@ extension ClusterService {
         let age = Duration.milliseconds((time - last.time).magnitude)
         let isDue = state.archivesStreams && age >= idleInterval(from: last, to: next, in: state)
         guard isDue || writer.isAdopted || next.hasNews(since: last) else { return last }
-        // A location that was emptied or unmounted would take a manifest without its objects.
+        // Check that the last manifest still exists. An emptied or unmounted location would
+        // otherwise accept a manifest that lists objects which it does not have.
         if last.number > 0, !writer.isAdopted {
             _ = try await archive.location.store.read(
                 last.names.manifest(last.number), from: 0, count: 1)
@@ -316,7 +328,8 @@ extension ClusterService {
             var index = BackupIndex(job.id, of: state.id, state: saved(state))
             index.startedAt = job.job.createdAt
             index.finishedAt = catalog.time
-            // A source half without its target half does not count.
+            // An open slot is saved in two halves. Leave out a source half whose target half is
+            // missing.
             index.parts = job.record.parts.filter {
                 $0.slots.intersection(job.record.pending).isEmpty
             }
@@ -330,13 +343,15 @@ extension ClusterService {
     ) async throws(ArchiveError) {
         let revision = max(state.access.revision, state.functions.revision, state.settings.revision)
         guard state.archivesStreams, catalog.needsState(of: revision) else { return }
-        // The leader's clock may be behind the primaries'. The window keeps the states that it has.
+        // Date the state after the end of the window, even if the leader's clock is behind the
+        // primaries'. Otherwise times that are already restorable would get another state.
         var time = max(catalog.time, catalog.recordedWindow.last.map { $0.end + 1 } ?? .min)
         // A change that came just before a restore point belongs to that point.
         for pending in state.archive.pending where pending.index > revision {
             if case .createPoint(let point) = pending.request { time = min(time, point.time) }
         }
-        // Each backup lists the same state again. At an earlier time it would hide older states.
+        // Each backup causes the same state to be listed again. It must not get an earlier time
+        // than before, or it would hide older states.
         if let last = catalog.states.last, last.revision == revision { time = max(time, last.time) }
         let listed = ListedState(
             control.randomNumber(), after: catalog.number, revision: revision, at: time)
@@ -370,7 +385,7 @@ extension ClusterService {
         let request = ArchiveRequest(
             .backup(BackupRequest(schedule.map { .schedule($0.id) } ?? .archive)))
         guard request.refusal(in: state) == nil else { return }
-        // A base that has failed or was cancelled is not begun again at once.
+        // An automatic base backup that has failed or was cancelled is not started again at once.
         if schedule == nil, let last = state.jobs.last(where: { $0.kind == .archive(request) }),
             last.status != .succeeded,
             (time - (last.endedAt ?? time)).magnitude < settings.baseBackoff.wholeMilliseconds
@@ -382,7 +397,9 @@ extension ClusterService {
         try await commitForArchive(.createJob(job))
     }
 
-    /// A restore that has verified its objects takes users and settings over, and then writes.
+    /// Moves restores to their next phase. After the verification, the leader restores users,
+    /// functions and settings, and lets the primaries write the keys. When they are done, it ends
+    /// the job.
     private func advanceRestores(in view: ClusterView) async {
         for job in view.state.archiveJobs where job.remaining.isEmpty {
             guard let request = job.request.restore else { continue }
@@ -406,7 +423,8 @@ extension ClusterService {
 }
 
 extension ArchiveSummary {
-    /// This summary with what the catalog says now; nil if that is the same or of another manifest.
+    /// This summary, updated from the catalog; nil if nothing changes, or if the catalog is that of
+    /// another manifest.
     fileprivate func revision(by catalog: Catalog) -> ArchiveSummary? {
         var revised = self
         revised.revise(to: catalog.summary)
@@ -415,7 +433,8 @@ extension ArchiveSummary {
 }
 
 extension ClusterView {
-    /// A cluster without slots may still become part of another one, so it begins no archive.
+    /// Whether this node should run the leader's loop. A cluster without slots starts no archive,
+    /// because it may still join another cluster.
     fileprivate func leadsArchive(hasLocation: Bool) -> Bool {
         isLeading && (state.archive.isOn || hasLocation && state.slots.assignedCount > 0)
     }

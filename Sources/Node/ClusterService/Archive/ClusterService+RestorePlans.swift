@@ -38,7 +38,8 @@ extension ClusterService {
             let slots = mapping.targetSlots.intersection(request.slots)
             plan.checkKeys(try await keyCount(in: slots, state), in: slots, beside: request, state)
         }
-        // Counting takes seconds, so a real request does it only for a limit of memory.
+        // Counting the keys takes seconds, so outside a dry run it is done only to check a memory
+        // limit.
         let isLimited = shards.contains { memory[$0.primary]?.limit.byteCount ?? 0 > 0 }
         let isAccepted = context?.overrides.contains(.noMemory) == true
         guard isDryRun || isLimited && !isAccepted && plan.blockers.isEmpty else { return }
@@ -75,7 +76,8 @@ extension ClusterService {
             let share = found.first { $0.shard == shard.id }
             whole.slots = whole.slots.union(share?.slots ?? SlotSet())
             whole.counts.add(share?.counts ?? ArchiveCounts())
-            // Only hashed slots are samples of each other.
+            // Hash slots have similar sizes, so a partial count can be extrapolated. Databases do
+            // not.
             let owned = state.slots.slots(of: shard.id).intersection(request.slots)
             let isKnown = mapping == .slots ? share?.slots.isEmpty == false : share?.slots == owned
             if let share, let memory = memory[shard.primary], isKnown || mapping != .slots {
@@ -190,7 +192,8 @@ extension ClusterService {
         }
     }
 
-    /// The result is 0 only if all primaries of the slots have answered.
+    /// The number of keys in the slots. It returns 0 only if all their primaries have answered, and
+    /// throws if a silent primary may have keys.
     func keyCount(
         in slots: SlotSet, _ state: ClusterState
     ) async throws(ClusterError) -> UInt64 {
@@ -204,7 +207,8 @@ extension ClusterService {
 }
 
 extension ArchiveCounts {
-    /// A payload has a type, a length, a version and a checksum, which a store does not keep.
+    /// The bytes of a serialized value that take no memory in a store: its type, length, version
+    /// and checksum.
     private static let framingByteCount = 12
 
     /// The memory that so many of these keys take in a store, in bytes.
@@ -233,8 +237,8 @@ private struct Shortage {
 
     private var room: Int { memory.limit.byteCount - memory.byteCount }
 
-    /// The estimate can be up to a quarter too high. It must not refuse the keys that have filled
-    /// a node of the same size.
+    /// Whether the keys would not fit even if the estimate is a quarter too high, as it can be.
+    /// Without that margin, a backup of a full node would be refused by a node of the same size.
     var isCertain: Bool { neededByteCount / 5 * 4 > room }
 
     var clause: String {
@@ -293,10 +297,11 @@ extension ChangePlan {
 }
 
 extension Catalog {
-    /// In milliseconds. Healthy shards reach the archive within some seconds of each other.
+    /// How far one shard's archive may be ahead of the restore time without a warning, in
+    /// milliseconds. Healthy shards reach the archive within a few seconds of each other.
     private static let shardLeadLimit: Int64 = 10_000
 
-    /// A clause for a ``window`` that is shorter than the recorded one.
+    /// Says why ``window`` is shorter than the recorded window, as a clause for a message.
     var causeOfHiddenTimes: String {
         guard let backup = backups.last(where: \.isDamaged) else {
             return damage.last?.message ?? "an object in the archive is damaged"
@@ -388,7 +393,8 @@ extension Catalog {
         return flush.map { ($0.shard, $0.time) }
     }
 
-    /// If shards are lost one after the other, the window ends with the first of them.
+    /// Warnings about lost shards that accepted writes after the restore time. That happens when
+    /// shards are lost one after another, because the window ends with the first loss.
     private func doubtsAboutLostShards(in request: RestoreRequest) -> [String] {
         let reading = request.reading
         guard !request.isPerShard, window.contains(where: { $0.end == reading.time }) else {

@@ -17,7 +17,8 @@ package protocol PrimaryStream: StreamSource {
 
     /// Waits until the disk and all replicas in sync have the stream up to its present end.
     ///
-    /// - Returns: False if this node has left the history, or that takes more than some seconds.
+    /// - Returns: False if this node is no longer the primary of that history, or if the wait takes
+    ///   more than a few seconds.
     func secure(_ history: History) async -> Bool
 
     /// Writes whole values as a client would: it waits for the lease, for paused slots, for links
@@ -45,7 +46,7 @@ package protocol PrimaryStream: StreamSource {
 package struct WrittenKeys: Hashable, Sendable {
     /// The keys that were created, replaced, kept, or had expired.
     package var counts = ArchiveCounts()
-    /// The slots of the other keys. This node does not serve them alone any more.
+    /// The slots whose keys were skipped, because this node no longer serves them alone.
     package var unserved = SlotSet()
 
     package init() {}
@@ -57,7 +58,7 @@ package struct WriteRules: Hashable, Sendable {
     package var replaces: Bool
     /// Whether a cache evicts keys to make room, as it does for the writes of clients.
     package var evicts: Bool
-    /// The restore, whose writes pass the slots that it has closed.
+    /// The restore's job. Its writes are admitted to the slots that it has closed to clients.
     package var job: JobID?
 
     package init(replaces: Bool, evicts: Bool = false, job: JobID? = nil) {
@@ -69,24 +70,26 @@ package struct WriteRules: Hashable, Sendable {
 
 /// The pace of the archive. The simulator makes it faster.
 package struct ArchiveSettings: Sendable {
-    /// Between two rounds of the archive's work: manifests, retries, jobs and reports of trouble.
-    /// Segments follow ``ClusterSettings/archiveInterval``; see ``SegmentPace``.
+    /// The time between two rounds of the archive's work: manifests, retries, jobs and reports of
+    /// trouble. Segments follow ``ClusterSettings/archiveInterval``; see ``SegmentPace``.
     package var interval = Duration.seconds(1)
-    /// Between two manifests while no client writes. The window's end is so far behind then.
+    /// The time between two manifests while no client writes. The end of the restorable window then
+    /// lags by this much.
     package var idleInterval = Duration.seconds(5)
-    /// Between two bases, at most. Higher: a restore replays more.
+    /// The longest time between two base backups. If higher, a restore replays more of the stream.
     package var baseInterval = Duration.seconds(86_400)
-    /// Between two listings of all objects by the scrubber, at most.
+    /// The longest time between two listings of all objects by the scrubber.
     package var scrubInterval = Duration.seconds(600)
-    /// The interval while a listing takes less than a twentieth of it. Lower: more requests.
+    /// The shortest time between two listings. It applies while a listing takes less than a
+    /// twentieth of it. Lower costs more requests.
     package var scrubIntervalMin = Duration.seconds(600)
     /// The scrubber reads each object once within this time.
     package var readInterval = Duration.seconds(7 * 86_400)
-    /// A base, or a chore on the location, that has failed is begun again after this time.
+    /// The delay before a failed base backup or maintenance task is tried again.
     package var baseBackoff = Duration.seconds(30)
-    /// A job fails when a node has got nowhere with it for so long.
+    /// A job fails when a node has made no progress on it for this long.
     package var stallLimit = Duration.seconds(300)
-    /// A part of a backup ends with the next slots that are confirmed behind so many bytes. A
+    /// The size after which a part of a backup ends, as soon as further slots are confirmed. A
     /// failover loses the work on one part.
     package var partByteLimit = 256 << 20
     package var archiver = StreamArchiver.Settings()
@@ -98,9 +101,9 @@ package struct ArchiveSettings: Sendable {
 /// One node's access to the archive, and what its tasks share.
 package final class NodeArchive: Sendable {
     struct State {
-        /// The segments of this primary, for the leader.
+        /// The segments that this primary has uploaded. The leader asks for them.
         var run: StreamRun?
-        /// Why it has none, or no newer ones.
+        /// Why this primary cannot upload segments; nil if it can.
         var trouble: String?
         /// Set by ``ArchiveQuestion/catchUp``, until the archiver has seen it.
         var isAskedToCatchUp = false
@@ -108,19 +111,20 @@ package final class NodeArchive: Sendable {
         var catalog: Catalog?
         /// The folder in which the leader wants garbage removed.
         var sweep: String?
-        /// One dry run at a time has a scratch store.
+        /// Whether a dry run is counting keys. Only one may, because each needs a scratch store.
         var isPreviewing = false
         var maintenance = ArchiveMaintenance()
         var foreignChecks = ForeignChecks()
 
-        /// A sweep of a folder includes those below it.
+        /// Asks for garbage in the folder to be removed, unless a pending sweep of a parent folder
+        /// covers it.
         mutating func requestSweep(of folder: String) {
             if sweep.map(folder.hasPrefix) != true { sweep = folder }
         }
     }
 
     package let location: ArchiveLocation
-    /// The location for people, without credentials.
+    /// The location's URL for display, without credentials.
     package let url: String
     package let settings: ArchiveSettings
     let stream: any PrimaryStream
@@ -167,7 +171,8 @@ extension ClusterService {
         do { try await acting(for: .node).commit(command) } catch { throw .interrupted("\(error)") }
     }
 
-    /// Reads the last manifest. So a node never writes to a location that the leader does not see.
+    /// Checks that this node's location has the last manifest, so that the node never writes to
+    /// another location than the leader's.
     func confirmLocation(of state: ClusterState) async throws(ArchiveError) {
         let number = state.archive.summary.manifest
         guard number > 0, state.archive.trouble?.kind != .diverged else {

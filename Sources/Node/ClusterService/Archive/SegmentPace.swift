@@ -8,22 +8,26 @@ import KeyArchive
 
 /// Decides whether a primary may defer its segments. The archiver's task owns it.
 ///
-/// The window ends with the shard that is furthest behind. So all primaries catch up, also for
-/// something that has happened in one other shard.
+/// The restorable window ends with the shard that is furthest behind. So all primaries stop
+/// deferring and catch up, even for an event in another shard.
 struct SegmentPace {
     /// After a change of any of these, the archive must reach the present.
     private struct Triggers: Equatable {
-        /// A former owner of slots is given up, with a gap, unless its last writes arrive soon.
+        /// The topology. After slots have moved, the archive gets a gap unless the last writes of
+        /// their former owner arrive soon.
         let revision: Revision
-        /// A new replica can take over without a gap only when the archive has passed its copy.
+        /// The in-sync set. A new replica can be promoted without a gap only once the archive has
+        /// passed the offset of its full sync.
         let inSync: [InSyncMember]
-        /// A new run may have closed the window's span, and the next one needs all shards.
+        /// The runs of segments. A new run may have ended the current span of the window, and the
+        /// next span needs segments from all shards.
         let runs: [UInt64]
-        /// Somebody may want to undo it.
+        /// The last `FLUSHALL` or `FLUSHDB`, which somebody may want to undo at once.
         let lastFlush: UInt64?
     }
 
-    /// Longer than the flushes of one round take, and than a handover waits for the archive.
+    /// How long segments are not deferred after a trigger. It is longer than it takes to flush all
+    /// shards, and than a handover waits for the archive.
     static let catchUpTime = Duration.seconds(15)
 
     private var triggers: Triggers?

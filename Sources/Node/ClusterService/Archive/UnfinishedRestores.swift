@@ -1,11 +1,12 @@
-// A restore that has failed or was cancelled leaves some of its keys behind. That is a finding, and
-// these keys do not stand in the way of a repeat. It holds for the archive and for uploads alike.
+// A restore that has failed or was cancelled leaves some of its keys behind. That is reported as a
+// finding, and those keys do not block a repeat of the restore. This applies to restores from the
+// archive and to uploads.
 
 import EmberCluster
 import KeyArchive
 
 extension Job {
-    /// Nil unless the job is a restore.
+    /// The slots that the job restores; nil unless it is a restore.
     fileprivate var restoredSlots: SlotSet? {
         restoreRequest?.slots ?? importRequest?.upload?.slots
     }
@@ -91,7 +92,8 @@ extension ClusterState {
 }
 
 extension RestoreRequest {
-    /// The base of a moment does not count: a repeat takes an earlier one if it was damaged.
+    /// Whether both requests restore the same keys. For a point in time the base backup is ignored,
+    /// because a repeat uses an earlier one if the first was damaged.
     func hasSameKeys(as other: RestoreRequest) -> Bool {
         reading.cluster == other.reading.cluster && reading.cuts == other.reading.cuts
             && (!reading.cuts.isEmpty || reading.backup == other.reading.backup)
@@ -100,7 +102,8 @@ extension RestoreRequest {
 }
 
 extension ChangePlan {
-    /// The slots must be empty, unless an unfinished run of the same restore has found them empty.
+    /// Adds a blocker if the slots have keys. If an unfinished run of the same restore found them
+    /// empty, it only warns, because that run may have written the keys.
     mutating func checkKeys(
         _ count: UInt64, in slots: SlotSet, beside request: RestoreRequest, _ state: ClusterState
     ) {
