@@ -13,11 +13,11 @@ package import EmberCluster
 //       32      4  CRC32C of bytes 0..<32 and the payload
 //       36      n  payload
 //
-// Every field but the checksum is checked when the header is complete, so an outsider's length
-// never makes us wait for, or allocate, more than the limit of its kind.
+// Every field but the checksum is checked as soon as the header is complete. So a length sent by an
+// outsider can never make this node wait for, or allocate, more than the limit of the frame's kind.
 
-/// The content of a frame. Numbers stay as they are for ever; ranges are reserved so that the
-/// messages of one dialogue stand together.
+/// The kind of a frame's payload. The numbers never change, and ranges are reserved so that related
+/// kinds stay together.
 package enum FrameKind: UInt8, CaseIterable, Sendable {
     // 0x10...0x1F within a cluster
     /// A `BusMessage` between two nodes of one cluster.
@@ -41,13 +41,14 @@ package enum FrameKind: UInt8, CaseIterable, Sendable {
     /// Topics and messages of Pub/Sub.
     case pubSub = 0xA0
 
-    /// Whether the stream belongs to the data side behind such a frame.
+    /// Whether the stream is handed to the data plane after a frame of this kind.
     package var carriesData: Bool { self != .message && self != .join }
 
     /// Whether the other side may belong to another cluster.
     package var crossesClusters: Bool { Self.crossesClusters(rawValue) }
 
-    /// The same for a kind that this version may not know.
+    /// Whether frames with this kind number may come from another cluster, even if this version
+    /// does not know the kind.
     fileprivate static func crossesClusters(_ number: UInt8) -> Bool {
         (0x30...0x3F).contains(number)
     }
@@ -66,13 +67,13 @@ package struct BusFrame: Hashable, Sendable {
     package static let headerByteCount = 36
     package static let version: UInt8 = 3
 
-    /// As it came, also if this version does not know it.
+    /// The number of the frame's kind as received, even if this version does not know it.
     package let kindNumber: UInt8
-    /// The sender's. It differs from ours only if the kind crosses clusters.
+    /// The sender's cluster. It differs from ours only if the kind crosses clusters.
     package let cluster: ClusterID
     package let payload: [UInt8]
 
-    /// Nil for a kind that only a later version knows. Such a frame is skipped.
+    /// The frame's kind; nil if only a later version knows it. Such a frame is skipped.
     package var kind: FrameKind? { FrameKind(rawValue: kindNumber) }
 
     fileprivate init(kindNumber: UInt8, cluster: ClusterID, payload: [UInt8]) {
@@ -109,7 +110,8 @@ package struct BusFrame: Hashable, Sendable {
         bytes(kind: kind, cluster: cluster) { $0.value(value) }
     }
 
-    /// Decodes the payload. Fields behind the value are those of a later version.
+    /// Decodes the payload. Bytes after the value are ignored, because they are fields of a later
+    /// version.
     ///
     /// - Parameter level: Number of the highest ``FeatureLevel`` that the reader knows.
     package func decode<Value: WireCodable>(
@@ -135,8 +137,8 @@ package struct BusFrame: Hashable, Sendable {
 
 /// Cuts a connection's bytes into frames.
 ///
-/// An error is final: the stream has no point at which to start afresh, and the connection must be
-/// closed. Holds at most one frame and what arrived behind it.
+/// An error is final, and the connection must be closed, because the next frame boundary cannot be
+/// found. The decoder buffers at most one frame and the bytes that arrived after it.
 package struct BusFrameDecoder: Sendable {
     private var buffer: [UInt8] = []
     /// Consumed bytes at the front of `buffer`, cut off now and then rather than frame by frame.
@@ -145,7 +147,8 @@ package struct BusFrameDecoder: Sendable {
 
     package init() {}
 
-    /// Takes the next bytes of the connection, cut anywhere. After an error it drops them.
+    /// Takes the next bytes of the connection, which need not end at a frame boundary. After an
+    /// error it drops them.
     package mutating func receive(_ bytes: [UInt8]) {
         guard failure == nil else { return }
         if consumed == buffer.count {
@@ -160,10 +163,12 @@ package struct BusFrameDecoder: Sendable {
         buffer.append(contentsOf: bytes)
     }
 
-    /// The bytes behind the last frame. The stream carries something else from there on.
+    /// The bytes received after the last decoded frame, for a stream that switches to another
+    /// protocol there.
     package var rest: [UInt8] { Array(buffer[consumed...]) }
 
-    /// - Parameter cluster: Ours. Frames of another one are refused, unless their kind allows it.
+    /// - Parameter cluster: This node's cluster. Frames from another cluster are refused, unless
+    ///   their kind allows it.
     /// - Returns: Nil when the next frame is not complete yet.
     package mutating func next(in cluster: ClusterID) throws(WireError) -> BusFrame? {
         if let failure { throw failure }

@@ -232,7 +232,7 @@ extension BusReply: WireCodable {
         case 38: self = .formation(try reader.value(), try reader.optional("enrollment"))
         case 13: self = .queried(.weights(try reader.value()))
         case 14: self = .queried(.moves(try reader.records("moves", limit: MoveStatus.countLimit)))
-        // A primary speaks for its own shard only.
+        // The limit is one, because a primary reports only its own shard.
         case 15: self = .queried(.rooms(try reader.records("rooms", limit: 1)))
         case 16: self = .queried(.drain(try reader.value()))
         case 22: self = .forwarded(try reader.value())

@@ -2,19 +2,19 @@ package import EmberCluster
 package import GossipProtocol
 package import RaftConsensus
 
-/// A message from one node to another over a bus stream, behind the frame.
+/// A message from one node to another: the payload of a frame on a bus stream.
 ///
-/// A stream carries one direction only: answers come back over the answerer's own stream to the
-/// address that the sender announced, so that a message is fire and forget and every loss looks
-/// alike.
+/// A stream carries messages in one direction only. Replies come over the other node's own stream,
+/// to the address that the sender announced. So every message is fire and forget, and all losses
+/// are handled alike.
 package enum BusMessage: Equatable, Sendable {
-    /// First on every stream: who speaks.
+    /// The first message on every stream. It identifies the sender.
     case hello(PeerIdentity)
     case raft(from: RaftID, to: RaftID, RaftMessage<ClusterCommand>)
     case gossipSync(GossipSync)
     case request(id: UInt64, BusRequest)
     case reply(id: UInt64, BusReply)
-    /// Are you there? Asked when datagrams went unanswered.
+    /// Checks over TCP whether the receiver is alive, after datagrams went unanswered.
     case streamPing(UInt64)
     case streamPong(UInt64)
     /// The receiver was removed from the sender's cluster, if it was admitted before this revision.
@@ -30,7 +30,7 @@ package struct PeerIdentity: Hashable, Sendable {
     package let node: NodeID
     package let cluster: ClusterID
     package let boot: Boot
-    /// Where it listens, and so where answers go.
+    /// The address on which the node listens. Replies are sent there.
     package let address: NodeAddress
     /// Number of the highest ``FeatureLevel`` that its binary knows.
     package var level: Int
@@ -39,7 +39,7 @@ package struct PeerIdentity: Hashable, Sendable {
     /// The history of the cluster's log that its state belongs to.
     package var timeline = Timeline.original
 
-    /// In milliseconds: a day.
+    /// The upper limit of ``restartWait`` in milliseconds: one day.
     package static let restartWaitLimit = 86_400_000
 
     package init(
@@ -54,7 +54,7 @@ package struct PeerIdentity: Hashable, Sendable {
     }
 }
 
-/// A question that wants an answer; repeated until one comes.
+/// A request to another node. Unless its case says otherwise, it is repeated until a reply arrives.
 package enum BusRequest: Equatable, Sendable {
     /// "Who are you?", between nodes of different clusters, as the first step of a join.
     case introduce(Introduction)
@@ -62,23 +62,23 @@ package enum BusRequest: Equatable, Sendable {
     case join(NodeAdmission, into: ClusterID)
     /// A change handed on to the leader.
     case propose(ClusterCommand)
-    /// "Which index must I have applied for a read that is linearizable now?"
+    /// Asks the leader which index the sender must have applied before a read is linearizable.
     case readIndex
     case lease(LeaseRequest)
-    /// "Whom do you follow, and how far have you come?"
+    /// Asks which leader the receiver follows, and how much of the log it has applied.
     case standing
-    /// "What has been decided since?", from a node that no leader sends entries to.
+    /// Asks for the committed entries that the sender lacks, because no leader sends them to it.
     case topology(TopologyRequest)
-    /// "Hand leadership on", to this node, or to the one best suited.
+    /// Asks the leader to transfer leadership to this node, or to the best candidate if nil.
     case transfer(to: NodeID?)
     /// Asks whether another process of this node is alive, besides this boot. It is repeated until
     /// the answer is certain.
     case findClone(of: NodeID, Boot)
     /// The leader of this term chooses a shard's next primary, and asks its members to quiesce.
     case quiesce(QuiesceRequest, Term)
-    /// The members of the shard go on. If this is lost, they do so after 2 s.
+    /// Ends the pause of a shard's members. If this is lost, they resume after 2 s.
     case resume(ShardID, Term)
-    /// To the primary of a shard.
+    /// A question to the primary of a shard.
     case query(PrimaryQuestion)
     /// "Apply the log up to here, and say when your clients see it." It is sent once; without an
     /// answer the receiver counts as lagging.
@@ -86,12 +86,14 @@ package enum BusRequest: Equatable, Sendable {
     /// A request that only the receiver's service can answer. It is sent once: if it is lost, the
     /// caller gets an error that it may retry.
     case forward(ServiceRequest)
-    /// "How are you?", to any node. It is sent once; if it is lost, the node counts as silent.
+    /// Asks any node for its ``NodeReport``. It is sent once; if it is lost, the node counts as
+    /// silent.
     case report
-    /// To the leader, about once a second while the sender has a symptom or is listed as impaired.
-    /// It gets no answer.
+    /// Reports the sender's health to the leader, about once a second while the sender has a
+    /// symptom or is listed as impaired. It gets no reply.
     case health(HealthReport)
-    /// From the leader, about once a second while it cannot commit these. It gets no answer.
+    /// Impairments that the leader cannot commit yet. It sends them about once a second, and gets
+    /// no reply.
     case pendingImpairments([Impairment])
     /// A node that has founders describes itself to one of them, and may ask to be enrolled in the
     /// receiver's cluster. It repeats this as a poll.
@@ -105,15 +107,15 @@ package enum BusReply: Equatable, Sendable {
     /// The result of the entry at `revision`.
     case proposed(ApplyOutcome, at: Revision)
     case readIndex(Revision)
-    /// The lease lasts so long from its request.
+    /// Grants a lease of this length, counted from when it was requested.
     case leased(NodeStanding, for: Duration)
     case refused(ClusterError)
     case standing(NodeStanding)
     case topology(TopologyReply)
-    /// The leader of this term hands over to the member. The caller checks whether it
-    /// leads.
+    /// The leader of this term has begun a transfer to the member. The caller must check whether
+    /// that member becomes the leader.
     case handingOver(to: RaftID, from: Term)
-    /// The answerer has seen this later boot of the asker.
+    /// The replying node has seen this later boot of the requesting node.
     case superseded(by: Boot)
     case clone(CloneAnswer)
     /// The sender has cancelled the join with this nonce, so it does not become a member.
@@ -127,15 +129,15 @@ package enum BusReply: Equatable, Sendable {
     case formation(FormationStatus, Enrollment?)
 }
 
-/// The facts about a cluster that another one needs to see whether, and which way, one joins the
-/// other.
+/// Describes a cluster to another one, so that they can decide whether one may join the other, and
+/// which.
 package struct Introduction: Hashable, Sendable {
     package var identity: PeerIdentity
     package let intent: JoinIntent
     package let nodeCount: UInt32
     /// Every slot that the cluster has assigned.
     package let slots: SlotSet
-    /// The cluster it is on its way into.
+    /// The cluster that the sender is about to join; nil if there is none.
     package var sealedFor: ClusterID?
     /// Whether the cluster has a leader that can admit a node now.
     package let canAdmit: Bool
@@ -144,15 +146,17 @@ package struct Introduction: Hashable, Sendable {
     package let isInviting: Bool
     /// Some other members, in case the sender stops.
     package let others: [NodeAddress]
-    /// ``AccessState/credentialDigest``; 0 without users.
+    /// A hash of the cluster's users and tokens (``AccessState/credentialDigest``); 0 without
+    /// users.
     package var credentials: UInt64 = 0
-    /// Whether the sender has a bootstrap token file, and lets no anonymous client begin a meeting.
+    /// Whether the sender has a bootstrap token file, and so lets no anonymous client start a join.
     package var isClosedByFile = false
-    /// ``FunctionTable/digest``; 0 without libraries.
+    /// A hash of the cluster's function libraries (``FunctionTable/digest``); 0 without libraries.
     package var functions: UInt64 = 0
     package var keyspace = KeyspaceKind.slots
 
-    /// The number of members that may fail at the same time, plus one.
+    /// The most addresses in ``others``: the number of members that may fail at the same time, plus
+    /// one.
     package static let otherLimit = 3
 
     package init(
@@ -173,12 +177,12 @@ package struct Introduction: Hashable, Sendable {
 
 /// The admission is committed; the joiner becomes this member.
 package struct JoinAcceptance: Hashable, Sendable {
-    /// The node that is meant. Another node may use its address now.
+    /// The node that was admitted. It is named because another node may have its address by now.
     package let node: NodeID
     package let cluster: ClusterID
     package let raftID: RaftID
     package let revision: Revision
-    /// Answers the attempt with this nonce.
+    /// The nonce of the join attempt that this answers.
     package let nonce: UInt64
 
     package init(
@@ -201,12 +205,13 @@ package struct LeaseRequest: Hashable, Sendable {
     package let place: BootPlace
     /// The revision that its engine has applied.
     package let applied: Revision
-    /// The revision that each of its I/O threads has seen. What was taken from the shard up to
-    /// here, none of them serves. Never higher than ``applied``.
+    /// The revision that all its I/O threads have seen. None of them serves slots that the shard
+    /// lost up to this revision. Never higher than ``applied``.
     package let seen: Revision
-    /// End of the shard's stream; 0 without replicas. It shows how far these are behind.
+    /// The end of the shard's stream, which shows how far the replicas are behind; 0 without
+    /// replicas.
     package let offset: UInt64
-    /// An outage of the primary that a lease does not end.
+    /// A reason why the primary cannot serve even with a lease; nil if there is none.
     package let outage: Outage.Kind?
 
     /// - Parameter seen: Nil for `applied`.
@@ -225,7 +230,8 @@ package struct LeaseRequest: Hashable, Sendable {
 }
 
 extension BusMessage {
-    /// The steps of forming and joining, and reports, pass between clusters; nothing else does.
+    /// The kind of frame that carries the message. Only reports, and the steps of forming and
+    /// joining, may pass between clusters.
     package var frameKind: FrameKind {
         switch self {
         case .hello, .request(_, .introduce), .request(_, .join), .reply(_, .introduced),

@@ -7,7 +7,7 @@ extension PeerIdentity {
     }
 }
 
-/// Reads one incoming stream: who speaks, and then what it says.
+/// Reads one incoming stream: first the sender's greeting, and then its messages.
 ///
 /// An error is final, and the stream must be closed. A message of a kind that only a later version
 /// knows is no error: it is skipped.
@@ -15,8 +15,8 @@ package struct BusStreamReader: Sendable {
     package enum Event: Sendable {
         case greeting(PeerIdentity)
         case message(BusMessage, from: PeerIdentity)
-        /// The stream carries data of this kind from here on. The peer greets for the other
-        /// direction with these bytes.
+        /// From here on the stream carries data of this kind. `greeting` is the payload of the
+        /// frame that announced it.
         case data(FrameKind, greeting: [UInt8], from: PeerIdentity)
         /// A message had an unknown part.
         case skipped(WireError)
@@ -33,10 +33,10 @@ package struct BusStreamReader: Sendable {
 
     package mutating func receive(_ bytes: [UInt8]) { frames.receive(bytes) }
 
-    /// The bytes behind the last event, for the reader of a stream of data.
+    /// The bytes received after the last event. The reader of a data stream starts with them.
     package var rest: [UInt8] { frames.rest }
 
-    /// - Parameter cluster: Ours, at this moment.
+    /// - Parameter cluster: The cluster that this node is in now.
     /// - Returns: Nil when the next message is not complete yet.
     package mutating func next(in cluster: ClusterID) throws(WireError) -> Event? {
         guard let frame = try frames.next(in: cluster) else { return nil }

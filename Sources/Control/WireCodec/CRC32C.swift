@@ -15,7 +15,7 @@ package struct CRC32C: Sendable {
     /// - Parameter bytes: Less than 2 GiB.
     package mutating func add(_ bytes: UnsafeRawBufferPointer) {
         guard let start = bytes.baseAddress else { return }
-        // The library only reads them.
+        // The cast to a mutable pointer is safe, because the library only reads the bytes.
         let pointer = UnsafeMutableRawPointer(mutating: start).assumingMemoryBound(to: UInt8.self)
         register = crc32_iscsi(pointer, Int32(bytes.count), register)
     }

@@ -4,9 +4,9 @@ package import EmberCluster
 // a new layout is a new kind.
 // Kinds from 32 on stand in `ClusterCommand+Records.swift`.
 
-/// Text in a command: phases, keys, names, messages.
+/// The byte limit of a text in a command, such as a phase, key, name or message.
 let commandTextLimit = 4_096
-/// Slots are 16,384, so no more assignments than that can be meant.
+/// The most assignments in a command: one for each of the 16,384 slots.
 private let assignmentLimit = HashSlot.count
 
 extension ClusterCommand: WireCodable {
@@ -70,7 +70,8 @@ extension ClusterCommand: WireCodable {
         }
     }
 
-    /// A command above the level of the reader is of an unknown kind, as it is for older binaries.
+    /// Decodes a command. One above the reader's feature level is refused as an unknown kind, as an
+    /// older binary would refuse it.
     package init(from reader: inout WireReader) throws(WireError) {
         let start = reader.offset
         let kind = try reader.uint8("command kind")

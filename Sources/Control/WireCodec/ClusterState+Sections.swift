@@ -163,7 +163,7 @@ extension ClusterState {
         return sections
     }
 
-    /// The part that has a hash.
+    /// Encodes the part of the state that ``hash64`` covers.
     func encodeDecisions(into writer: inout WireWriter) {
         writer.uint8(Self.format)
         writer.value(featureLevel)

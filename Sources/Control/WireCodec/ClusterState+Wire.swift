@@ -2,11 +2,12 @@ package import EmberCluster
 
 // The body of a Raft snapshot. `ClusterState+Sections.swift` has its layout.
 //
-// The state hash is taken of everything before the processes: equal states have equal bytes. The
-// topology, of which gossip carries the hash, is the part that moves with the revision alone.
+// The state hash covers everything before the processes, and equal states have equal bytes. Gossip
+// carries a second hash, of the topology alone, which changes only with the revision.
 
 extension ClusterState: WireCodable {
-    /// The first byte of a snapshot. Those of a lower format are of ``FeatureLevel/unnamed``.
+    /// The format number, which is the first byte of a snapshot. Snapshots of a lower format have
+    /// the level ``FeatureLevel/unnamed``.
     package static let format: UInt8 = 6
 
     package func encode(into writer: inout WireWriter) { encodeSections(into: &writer) }
@@ -40,8 +41,8 @@ extension ClusterState: WireCodable {
         return Self.hash(writer.bytes)
     }
 
-    /// The same over the topology alone. Jobs, quarantine and seal change between two revisions, so
-    /// that two nodes at one revision may differ in them.
+    /// Like ``hash64``, but of the topology alone. Jobs, quarantine and seal can change without a
+    /// new revision, so two nodes at the same revision may differ in them.
     package var topologyHash64: UInt64 {
         var writer = WireWriter()
         encodeTopologySection(into: &writer)
@@ -54,7 +55,8 @@ extension ClusterState: WireCodable {
 }
 
 extension WireReader {
-    /// Records in the order of their ids, none twice: the one form that a table is written in.
+    /// Reads a table. Its records must be in strictly ascending order of id, so that a table has
+    /// only one encoding.
     mutating func table<Record: WireCodable & Identifiable>(
         _ field: StaticString, limit: Int
     ) throws(WireError) -> [Record] where Record.ID: Comparable {
@@ -92,13 +94,15 @@ extension WireReader {
         }
     }
 
-    /// As the table keeps them: no record is older than its window.
+    /// Reads the sessions of the proposal table. The table drops sessions older than its window,
+    /// which limits their count.
     mutating func sessions() throws(WireError) -> [ProposalTable.Session] {
         try table(
             "sessions", limit: Int(ProposalTable.window + ProposalTable.sweepInterval))
     }
 
-    /// Ascending, disjoint and maximal, as the map gives them.
+    /// Reads runs of slots with their shards. They must be ascending, disjoint and maximal, as the
+    /// slot map produces them.
     mutating func slotRuns() throws(WireError) -> [(range: SlotRange, shard: ShardID)] {
         let start = offset
         let count = try count("slot runs", limit: HashSlot.count, elementByteCountMin: 24)
@@ -146,7 +150,7 @@ extension WireReader {
 }
 
 extension WireWriter {
-    /// Only jobs that have blockers, each with its id.
+    /// Writes the blockers of each job that has any, with the job's id.
     mutating func blockers(of jobs: some Collection<Job>) {
         list(jobs.filter { !$0.blockers.isEmpty }) { writer, job in
             writer.value(job.id)

@@ -8,21 +8,22 @@ package import EmberCluster
 /// ClusterEngine/DESIGN.md).
 package struct FormationStatus: Hashable, Sendable {
     package enum Stage: UInt8, Hashable, Sendable, CaseIterable {
-        /// It has not read its own log yet.
+        /// The node has not read its own log yet.
         case starting = 0
-        /// It is alone, and has neither slots nor users.
+        /// The node is alone, and has neither slots nor users.
         case blank = 1
-        /// The same, and every founder has promised its attempt.
+        /// The node is blank, and every founder has promised to support its attempt to found the
+        /// cluster.
         case decided = 2
-        /// It knows of a cluster, and is on its way into it.
+        /// The node has found a cluster, and is joining it.
         case joining = 3
-        /// It is a member of a cluster that still waits for some founders.
+        /// The node is a member of a cluster that still waits for some founders.
         case gathering = 4
-        /// It is a member of a cluster.
+        /// The node is a member of a cluster.
         case formed = 5
-        /// It was removed from its cluster, or reset.
+        /// The node was removed from its cluster, or reset.
         case removed = 6
-        /// It is alone, and would lose its users or functions by a join.
+        /// The node is alone, and would lose its users or functions if it joined a cluster.
         case hasUsers = 7
 
         /// Whether the node may found a cluster, or join one by itself.
@@ -31,20 +32,21 @@ package struct FormationStatus: Hashable, Sendable {
     }
 
     package var stage: Stage
-    /// A hash of its list of founders, whatever their order.
+    /// A hash of the node's list of founders, independent of their order.
     package var digest: UInt64 = 0
-    /// 0 for a node that has no list.
+    /// The length of the node's list of founders; 0 if it has none.
     package var founderCount = 0
     package var replicasPerShard = 0
-    /// The one that it would found.
+    /// The keyspace of the cluster that the node would found.
     package var keyspace = KeyspaceKind.slots
-    /// Whether it has found itself in its list.
+    /// Whether the node is in its own list of founders.
     package var isFounder = false
     /// See ``Introduction/isClosedByFile``.
     package var isClosedByFile = false
     /// Whether its cluster can admit a node now.
     package var hasLeader = false
-    /// The latest attempt that it has promised; this is on its disk.
+    /// The latest founding attempt that the node has promised to support. The promise is on its
+    /// disk.
     package var promise: FoundingAttempt?
 
     package init(_ stage: Stage) { self.stage = stage }

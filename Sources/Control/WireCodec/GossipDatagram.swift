@@ -17,9 +17,10 @@ public import GossipProtocol
 /// checksum does not authenticate the sender.
 public enum GossipDatagram {
     package static let headerByteCount = 30
-    /// In bytes from the start. The witness process writes the checksum of a death notice there.
+    /// The byte offset of the checksum. The witness process writes the checksum of a death notice
+    /// there.
     package static let checksumPosition = 26
-    /// It does not change any more; see ``BusFrame``.
+    /// The format version. No release may change it, for the same reason as that of ``BusFrame``.
     package static let version: UInt8 = 2
 
     /// Encodes a packet for the nodes of `cluster`.

@@ -1,6 +1,7 @@
 package import EmberCluster
 
-/// The leader's question to a member of a shard, before it decides about the next primary.
+/// The leader's request that a member of a shard pause its data and report its position, so that
+/// the leader can choose the next primary.
 package struct QuiesceRequest: Hashable, Sendable {
     package let shard: ShardID
     /// ``Shard/primarySince`` of the present primary.
@@ -17,9 +18,10 @@ package struct QuiesceRequest: Hashable, Sendable {
 
 /// How new the data of a replica is, by its own knowledge.
 package struct Freshness: Hashable, Sendable {
-    /// Since the replica has had everything that its primary had.
+    /// The time since the replica last had everything that its primary had.
     package let ageMilliseconds: UInt64
-    /// Of the shard's slots, with the generations that their keys have in the replica's store.
+    /// A hash of the shard's slots, with the generations that their keys have in the replica's
+    /// store.
     package let generationDigest: UInt64
 
     package init(ageMilliseconds: UInt64, generationDigest: UInt64) {
@@ -31,18 +33,19 @@ package struct Freshness: Hashable, Sendable {
 /// How far the data of a member goes. It is quiesced from then on: a primary executes nothing for
 /// clients, and a replica takes nothing from its primary.
 package struct StreamReport: Hashable, Sendable {
-    /// Nil when the member has no data of the shard.
+    /// The member's position in the stream; nil if it has no data of the shard.
     package let position: StreamPosition?
-    /// Whether its first synchronisation has ended. A primary is always complete.
+    /// Whether the member has finished its first full sync. A primary is always complete.
     package let isComplete: Bool
     /// The last end of the primary's stream that the member knows.
     package let primaryOffset: UInt64
     /// Whether the data is from the member's disk only, so that others may have more.
     package let isRecovered: Bool
-    /// Of recovered data: the last process of the member whose acknowledged effects are all there.
-    /// ``Boot/none``: some may be missing.
+    /// For data recovered from disk: the member's last process whose acknowledged effects are all
+    /// present. It is ``Boot/none`` if some may be missing.
     package let keptBoot: Boot
-    /// Nil for a primary, and for a replica that has never caught up.
+    /// How recent a replica's data is; nil for a primary, and for a replica that has never caught
+    /// up.
     package var freshness: Freshness?
 
     /// Whether damage has cut the member's files. The position is that of what is left.

@@ -13,12 +13,12 @@ package import RaftConsensus
 //                    0 entries: previous index, previous term, list of entries
 //                    1 state: SnapshotChunk
 
-/// Whom a node follows, and how far it has come.
+/// The leader that a node follows, and how much of the log the node has applied.
 package struct NodeStanding: Hashable, Sendable {
-    /// Nil unless the node leads or hears the leader itself: nobody passes on hearsay, so that a
-    /// leader who is gone is soon named by nobody.
+    /// The leader; nil unless the node leads or hears the leader directly. Second-hand information
+    /// is not passed on, so that nodes soon stop naming a leader that is gone.
     package let leader: RaftID?
-    /// In which `leader` leads.
+    /// The term in which `leader` leads.
     package let term: Term
     package let applied: LogIndex
     package let hint: TopologyHint
@@ -31,14 +31,14 @@ package struct NodeStanding: Hashable, Sendable {
     }
 }
 
-/// Asks for what was committed after what the asker has.
+/// Asks for the committed entries that the requesting node lacks.
 package struct TopologyRequest: Hashable, Sendable {
-    /// Known to the asker to be committed.
+    /// The highest index that the requesting node knows to be committed.
     package let committed: LogIndex
-    /// The end of the asker's log. If the answerer has applied this very entry, then everything
-    /// before it is the same too, and only what follows is sent.
+    /// The end of the requesting node's log. If the receiver has applied this very entry, their
+    /// logs match up to it, and only later entries are sent.
     package let last: LogPosition
-    /// Set when the whole state is wanted: the piece to go on with.
+    /// The next piece of a snapshot to send; nil unless the whole state is wanted.
     package let state: StatePosition?
 
     package init(committed: LogIndex, last: LogPosition, state: StatePosition?) {
@@ -64,13 +64,13 @@ package struct StatePosition: Hashable, Sendable {
 /// The answer to a ``TopologyRequest``.
 package struct TopologyReply: Equatable, Sendable {
     package enum Content: Equatable, Sendable {
-        /// Committed, consecutive, following the entry at the position.
+        /// Consecutive committed entries, which follow the entry at the position.
         case entries(after: LogPosition, [RaftEntry<ClusterCommand>])
-        /// The entries that the asker lacks are compacted here.
+        /// A piece of a snapshot, because the entries that the requesting node lacks are compacted.
         case state(SnapshotChunk)
     }
 
-    /// Of the answerer.
+    /// The leader and the progress of the replying node.
     package let standing: NodeStanding
     package let content: Content
 

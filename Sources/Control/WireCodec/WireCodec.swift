@@ -1,7 +1,7 @@
 // The binary form of everything that crosses the bus or reaches the disk.
 //
-// Why an own format: messages must decode in the simulator exactly as on a socket, every length
-// must be checked against a limit before a byte is allocated, and the same values (terms,
+// We use our own format because messages must decode in the simulator exactly as on a socket, every
+// length must be checked against a limit before a byte is allocated, and the same values (terms,
 // addresses, slot ranges) are needed by the bus and by the log on disk.
 //
 // Conventions
@@ -17,8 +17,8 @@
 
 /// A value with one binary form.
 ///
-/// `init(from:)` reads exactly what `encode(into:)` wrote, and throws on everything else: it meets
-/// bytes that an outsider sent.
+/// `init(from:)` reads exactly what `encode(into:)` wrote, and throws on everything else, because
+/// its input may come from an attacker.
 package protocol WireCodable {
     func encode(into writer: inout WireWriter)
     init(from reader: inout WireReader) throws(WireError)
@@ -32,22 +32,23 @@ extension WireCodable {
         return writer.bytes
     }
 
-    /// The encoded value, for one that was made here and will be kept or sent.
+    /// Encodes a value that will be stored or sent, and checks that it can be decoded again.
     ///
-    /// Limits are checked where bytes are read, and in a log that is too late: a value beyond them
-    /// would be committed, and no member could start again. So it is read back before it is
-    /// proposed.
+    /// Limits are checked only when bytes are read, which is too late for the log: a value beyond
+    /// them would be committed, and no member could start again. So a value is read back before it
+    /// is proposed.
     package func readableWireBytes() throws(WireError) -> [UInt8] {
         let bytes = wireBytes
         _ = try WireReader.read(bytes) { (reader) throws(WireError) in
-            // Peers read it, too.
+            // Apply the lower limit for peers, because they will read the value too.
             reader.counterLimit = WireLimit.peerCounter
             return try Self(from: &reader)
         }
         return bytes
     }
 
-    /// Decodes the message of a peer. Bytes behind the value are the fields of a later version.
+    /// Decodes the message of a peer. Bytes after the value are ignored, because they are fields of
+    /// a later version.
     package init(message bytes: [UInt8]) throws(WireError) {
         self = try WireReader.read(bytes) { (reader) throws(WireError) in
             let value = try Self(from: &reader)
@@ -186,7 +187,7 @@ extension WireReader {
     }
 
     /// - Parameters:
-    ///   - limit: The most elements that a well-meant message has.
+    ///   - limit: The most elements that a valid message has.
     ///   - elementByteCountMin: The fewest bytes of one element. A count that the remaining bytes
     ///     cannot hold is refused before anything is allocated.
     package mutating func list<Value: WireCodable>(

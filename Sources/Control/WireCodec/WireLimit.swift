@@ -3,12 +3,12 @@
 /// A limit stands well above what the cluster's own limits produce: a message beyond it is damaged,
 /// hostile, or from a version with other limits, and is refused in every case.
 package enum WireLimit {
-    /// Terms, indexes, epochs, incarnations. At a million a second 2^62 lasts 146,000 years; the
-    /// two bits to spare let the machines add and subtract without a thought to overflow.
+    /// The largest term, index, epoch or incarnation. At a million a second, 2^62 lasts 146,000
+    /// years. The two spare bits let the machines add and subtract without checking for overflow.
     package static let counter = 1 << 62
 
-    /// The same in what a peer says. This node may count on from there, and what it writes down
-    /// then must still be readable.
+    /// The largest counter accepted from a peer. It is below ``counter`` because this node may
+    /// increment the value, and must still be able to read what it then stores.
     package static let peerCounter = 1 << 61
 
     /// Payload of one frame: the 16 MiB that a leader may hold uncommitted, and room around them.
@@ -34,6 +34,6 @@ package enum WireLimit {
     /// for.
     package static let memberCount = 1 << 14
 
-    /// Ranges in a slot set: every second slot.
+    /// The most ranges in a slot set, which is reached if the set has every second slot.
     package static let slotRangeCount = 8_192
 }

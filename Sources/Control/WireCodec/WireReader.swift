@@ -1,4 +1,5 @@
-/// Reads values from borrowed bytes and never leaves them. Conventions: head of `WireCodec.swift`.
+/// Reads values from a borrowed buffer, and never reads past its end. The conventions of the format
+/// are at the top of `WireCodec.swift`.
 ///
 /// Valid only as long as the buffer it was made from; ``read(_:_:)`` keeps that scope.
 package struct WireReader {
@@ -12,7 +13,8 @@ package struct WireReader {
     package var level = Int.max
     /// Bytes consumed so far.
     package private(set) var offset = 0
-    /// Whether the bytes hold more than the value. This version would write fewer bytes for it.
+    /// Whether fields of a later version were skipped, so that encoding the value again would give
+    /// fewer bytes.
     package private(set) var isOtherForm = false
 
     package init(_ buffer: UnsafeRawBufferPointer) {
@@ -65,8 +67,8 @@ package struct WireReader {
         offset = end
     }
 
-    /// Refuses optional fields at the end of a record that have their defaults, because a writer
-    /// leaves them out. Before the fields of a later version they must be there.
+    /// Refuses a record that ends with optional fields at their default values, because a writer
+    /// omits those. They are allowed if fields of a later version follow them.
     package func refuseDefaults(_ field: StaticString, _ areDefaults: Bool) throws(WireError) {
         guard areDefaults, remaining == 0 else { return }
         throw error(
@@ -117,8 +119,8 @@ package struct WireReader {
         }
     }
 
-    /// Refuses every form but the shortest. Use ``counter(_:)`` for a number that a machine adds
-    /// to.
+    /// Reads a varint, and refuses every encoding but the shortest. Use ``counter(_:)`` for a
+    /// number that will be incremented.
     package mutating func varint(_ field: StaticString) throws(WireError) -> UInt64 {
         let start = offset
         var value: UInt64 = 0

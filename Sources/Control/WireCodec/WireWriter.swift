@@ -9,7 +9,7 @@ package struct WireWriter: Sendable {
         bytes.reserveCapacity(capacity)
     }
 
-    /// Goes on behind bytes that are already there.
+    /// Creates a writer that appends to existing bytes.
     package init(appendingTo bytes: consuming [UInt8]) {
         self.bytes = bytes
     }
@@ -30,7 +30,7 @@ package struct WireWriter: Sendable {
         varint(UInt64(bitPattern: value << 1 ^ value >> 63))
     }
 
-    /// The bytes alone; the reader must know how many.
+    /// Writes the bytes without a length, which the reader must know.
     package mutating func raw(_ value: some Sequence<UInt8>) {
         bytes.append(contentsOf: value)
     }

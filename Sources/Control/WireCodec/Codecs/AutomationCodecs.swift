@@ -11,7 +11,7 @@ package import EmberCluster
 // AutomationChange   u8 kind: 0 pause, 1 resume, 2 skip, 3 acknowledge, 4 report, 5 specify,
 //                    6 diagnose, 7 note failures, 8 adapt lease, 9 report keys; then its subject
 
-/// Text that names a client. A client's address is short.
+/// The byte limit of a text that names a client. A client's address is far shorter.
 private let clientByteLimit = 4_096
 
 extension NodeDescription: WireCodable {

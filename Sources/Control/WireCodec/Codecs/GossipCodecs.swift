@@ -214,7 +214,7 @@ extension GossipSync: WireCodable {
 }
 
 extension GossipSync.Record: WireCodable {
-    /// Identifier, an address with an empty host, standing.
+    /// The size of the smallest encoding: an id, an address with an empty host, and the `standing`.
     fileprivate static let wireByteCountMin = 20 + 7 + 17
 
     package func encode(into writer: inout WireWriter) {

@@ -138,7 +138,8 @@ extension RaftEntry: WireCodable where Command: WireCodable {
 }
 
 extension WireWriter {
-    /// A count and the bodies; the reader must know the index of the first.
+    /// Writes the count and the bodies of consecutive entries. The reader must know the index of
+    /// the first.
     package mutating func entries<Command: WireCodable>(
         _ entries: some Collection<RaftEntry<Command>>, after previous: LogIndex
     ) {
@@ -155,7 +156,7 @@ extension WireWriter {
 extension WireReader {
     /// - Parameters:
     ///   - previous: The index before the first entry.
-    ///   - term: Of the entry before the first; terms never go back in a log.
+    ///   - term: The term of the entry before the first. No entry may have a lower term.
     package mutating func entries<Command: WireCodable>(
         after previous: LogIndex, of term: Term
     ) throws(WireError) -> [RaftEntry<Command>] {

@@ -4,7 +4,8 @@ import EmberCluster
 // QuorumRecoveryRequest  list of nodes, ascending
 
 extension Timeline: WireCodable {
-    /// Each number takes a billion indexes of the log, which must stay valid counters.
+    /// The highest timeline number. Each new timeline skips a billion log indexes, and indexes must
+    /// stay below the limit for counters.
     private static let numberLimit = 1 << 20
 
     package func encode(into writer: inout WireWriter) {

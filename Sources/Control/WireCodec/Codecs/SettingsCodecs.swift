@@ -145,7 +145,7 @@ extension WireReader {
         return .milliseconds(milliseconds)
     }
 
-    /// Nil at the end of the record.
+    /// Reads a lease length if the record has bytes left; nil otherwise.
     mutating func trailingLeaseLength() throws(WireError) -> Duration? {
         remaining > 0 ? try leaseLength() : nil
     }

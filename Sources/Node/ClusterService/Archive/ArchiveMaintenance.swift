@@ -31,8 +31,7 @@ struct ArchiveMaintenance {
     var hasChecked = false
     /// The objects that some node has failed to read.
     var suspects: [String] = []
-    /// When the archive location was last unavailable; nil once a check has been started for that
-    /// outage.
+    /// When the archive location last failed; nil once a check has been started for that outage.
     var outageAt: Instant?
     /// The invariant that the last attempt at a manifest has broken.
     var violation: String?
