@@ -211,7 +211,8 @@ package struct LeaseRequest: Hashable, Sendable {
     /// The end of the shard's stream, which shows how far the replicas are behind; 0 without
     /// replicas.
     package let offset: UInt64
-    /// A reason why the primary cannot serve even with a lease; nil if there is none.
+    /// An outage of the primary that a new lease would not end, such as a full disk; nil if there
+    /// is none.
     package let outage: Outage.Kind?
 
     /// - Parameter seen: Nil for `applied`.
