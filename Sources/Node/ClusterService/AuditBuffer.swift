@@ -1,14 +1,14 @@
 package import EmberCluster
 import Synchronization
 
-/// The audit records of this node that the log does not have yet.
+/// The audit records of this node that have not been committed to the Raft log yet.
 ///
-/// These are refusals, and changes that are no entry of the log. Like refusals are counted in one
-/// record, so a flood of them takes no more room than a few.
+/// The buffer holds refusals, and changes that have no log entry of their own. Similar refusals are
+/// counted in one record, so that a flood of them takes no more room than a few.
 package final class AuditBuffer: Sendable {
     /// Lets ``reportLimit`` records through in each period.
     private struct ReportQuota {
-        /// In milliseconds.
+        /// The length of a period, in milliseconds.
         private let length: Int64
         /// The period of the latest record.
         private var period: Int64 = 0
@@ -27,10 +27,10 @@ package final class AuditBuffer: Sendable {
         }
     }
 
-    /// Refusals that share their limits.
+    /// A group of refusals with its own limits on buffered records and on reports to the observer.
     private struct Refusals {
         private var records: [AuditRecord] = []
-        /// Counts those that have found no room.
+        /// One record that counts the refusals that were dropped because `records` was full.
         private var others: AuditRecord?
         private var quota = ReportQuota()
 
@@ -67,8 +67,8 @@ package final class AuditBuffer: Sendable {
 
     private struct State {
         var changes: [AuditRecord] = []
-        /// Apart from the others, so that a flood of anonymous clients cannot hide guessed
-        /// passwords.
+        /// The refusals of known users. They are kept apart, so that a flood of anonymous clients
+        /// cannot hide attempts to guess a user's password.
         var ofUsers = Refusals()
         var ofAnonymous = Refusals()
         var flushQuota = ReportQuota()
@@ -87,25 +87,27 @@ package final class AuditBuffer: Sendable {
             return change.flush == nil || flushQuota.admits(change)
         }
 
-        /// The position of the smallest flush that is no event. It goes in place of the oldest one,
-        /// because the first flush of a loop has removed the keys that matter.
+        /// The position of the flush with the fewest keys, among those not announced as events. A
+        /// full buffer drops this flush instead of the oldest one, because when a client flushes in
+        /// a loop, its first flush is the one that removed the important keys.
         private var leastFlush: Int? {
             changes.indices.filter { changes[$0].flush?.isAnnounced == false }
                 .min { changes[$0].flush?.keyCount ?? 0 < changes[$1].flush?.keyCount ?? 0 }
         }
     }
 
-    /// Different refusals of users in one batch, and as many of anonymous clients. For each of the
-    /// two, one more record counts all others.
+    /// The maximum number of distinct refusals in one batch. It applies separately to users and to
+    /// anonymous clients, and each group has one more record that counts the overflow.
     package static let refusalLimit = 32
-    /// Refusals of users that the observer gets in a second, as many of anonymous clients, and as
-    /// many flushes of keys. As many flushes in a minute are events.
+    /// The maximum number of records that the observer gets per second. It applies separately to
+    /// refusals of users, refusals of anonymous clients, and flushes of keys. It is also the
+    /// maximum number of flushes per minute that are announced as events.
     package static let reportLimit = 10
-    /// Stands for a name that no user has.
+    /// Recorded in place of a user name that does not exist.
     package static let unknownUser = "(unknown)"
 
     private let state = Mutex(State())
-    /// Has an element after a record was added. One task may read it.
+    /// Yields an element whenever a record is added. Only one task may read it.
     let additions = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
 
     /// Gives records to `observer` as they come, on the thread that adds them.

@@ -1,15 +1,16 @@
 package import EmberCluster
 
-/// Who asks for a use case. The service checks it, and the audit records it.
+/// The client that makes a request. The service checks its role, and the audit log records it.
 package struct Caller: Sendable {
     package var principal: Principal
     /// The client's `host:port`. Empty for the node itself.
     package var address: String
     /// What was asked, without arguments that could be secret: `POST /v1/nodes`, `CLUSTER MEET`.
     package var action: String
-    /// Why, in the client's own words.
+    /// The reason that the client has given for the request, as free text.
     package var reason: String?
-    /// How the client has proved its name; nil where that cannot be revoked.
+    /// The credential with which the client has authenticated; nil if there is none that can be
+    /// revoked.
     package internal(set) var login: Login?
 
     package init(principal: Principal, address: String, action: String, reason: String? = nil) {
@@ -24,10 +25,10 @@ package struct Caller: Sendable {
         self.login = login
     }
 
-    /// Whether no client has asked.
+    /// Whether the node acts on its own, and not for a client.
     package var isNode: Bool { address.isEmpty }
 
-    /// The node, for what it does by itself.
+    /// The caller of everything that the node does on its own.
     package static let node = Caller(
         principal: Principal(name: "node", role: .admin), address: "", action: "")
 }

@@ -1,4 +1,4 @@
-// The changes that are one entry of the log. Each has a plan of its own for dry runs.
+// Changes that take a single entry of the Raft log. Each has its own plan for dry runs.
 
 import ClusterEngine
 package import EmberCluster
@@ -17,9 +17,10 @@ package enum ChangeRequest: Sendable {
 }
 
 extension ClusterService {
-    /// What the state is in the way of is a blocker of the plan, and an error of the commit.
+    /// Prepares the change. If the state of the cluster prevents it, the plan lists the reason as a
+    /// blocker, and the commit throws the reason as an error.
     ///
-    /// - Throws: What is wrong with the settings of a request.
+    /// - Throws: An error if the request contains invalid settings.
     package func change(_ request: ChangeRequest) throws(ClusterError) -> PlannedChange<Void> {
         switch request {
         case .configure(let given):
@@ -64,8 +65,9 @@ extension ClusterService {
         }
     }
 
-    /// Gives the defaults to the settings that are not named, and removes such parameters. The
-    /// length of leases, the keyspace, the number of databases and the archive's settings stay.
+    /// Replaces all settings: those that `given` omits return to their defaults, and omitted
+    /// parameters are removed. The lease duration, the keyspace, the number of databases and the
+    /// archive's settings are never reset.
     package func replaceSettings(
         with given: SettingsChange
     ) async throws(ClusterError) -> PlannedChange<Void> {
@@ -88,8 +90,9 @@ extension ClusterService {
         return try change(.configure(wanted))
     }
 
-    /// Records that an operator has seen the failover, or that it was skipped. Failovers of its
-    /// shard up to then block no further ones. The result is false if the log has no such failover.
+    /// Records that an operator has acknowledged a failover, or a skipped one. After that, the
+    /// shard's failovers up to this one no longer block new ones. The result is false if the log
+    /// has no such failover.
     package func acknowledgeFailover(_ id: JobID) async throws(ClusterError) -> PlannedChange<Bool>
     {
         guard let record = try await stableState().failoverRevision(of: id) else {
@@ -115,7 +118,7 @@ extension ClusterService {
         _ command: ClusterCommand, plan: @escaping PlannedChange<Void>.Plan
     ) -> PlannedChange<Void> {
         PlannedChange(plan: plan) { () throws(ClusterError) in
-            // The plan asks other nodes, which a client without the role must not cause.
+            // Check the role first, because planning sends requests to other nodes.
             try authorize(command.requiredRole)
             try await commit(command, plannedBy: plan)
         }

@@ -11,13 +11,14 @@ package final class ChangeSignal: Sendable {
     private let state = Mutex(State())
     private let changes = Atomic<UInt64>(1)
 
-    /// Increases with every change; never 0. Read it before the data that it stands for.
+    /// The change counter, which is never 0. Read it before the data that it tracks, so that no
+    /// change is missed.
     package var generation: UInt64 { changes.load(ordering: .acquiring) }
 
     /// Counts a change. ``resumeAll()`` must follow.
     func advance() { changes.wrappingAdd(1, ordering: .releasing) }
 
-    /// There will be no more changes.
+    /// Announces that there will be no more changes, and wakes all waiters.
     func close() {
         state.withLock { $0.isClosed = true }
         resumeAll()
@@ -57,7 +58,8 @@ package final class ChangeSignal: Sendable {
     }
 }
 
-/// The result of the operation; nil if the time is over first, which cancels it.
+/// Runs the operation and returns its result. If the timeout expires first, it cancels the
+/// operation and returns nil.
 package func withTimeout<Value: Sendable>(
     _ timeout: Duration, _ operation: @escaping @Sendable () async -> Value
 ) async -> Value? {

@@ -17,7 +17,8 @@ package struct ChangeSummary: Hashable, Sendable {
 }
 
 extension ChangeSummary {
-    /// A command without a case here is shown by its name, as a change of the cluster.
+    /// Summarizes a command. A command that has no case below is shown by its name, with the whole
+    /// cluster as its subject.
     init(_ command: ClusterCommand, in cluster: ClusterID) {
         let name = command.name
         let whole = "cluster:\(cluster)"
@@ -108,7 +109,8 @@ extension User {
 }
 
 extension ClusterSpec {
-    /// The audit cuts a long text, so this has short names, and no fields without a value.
+    /// The spec as text for the audit log. That log truncates long texts, so the names are
+    /// shortened and fields without a value are omitted.
     fileprivate var summary: String {
         fields.filter { !["", "null"].contains($0.value) }
             .map { "\($0.name.split(separator: ".").last ?? "")=\($0.value)" }

@@ -1,13 +1,14 @@
-// The one way by which a client's terms reach the log (see "The HTTP contract" in
-// HTTPAdapter/DESIGN.md). A use case knows nothing of them: it returns a `PlannedChange`, which
-// `perform` shows or commits. `commit` skips a repeat, and adds the key and the condition to the
-// first entry.
+// Applies the terms of a request (dry run, precondition, idempotency key) in one location; see
+// "The HTTP contract" in HTTPAdapter/DESIGN.md. A use case does not deal with them: it returns a
+// `PlannedChange`, which `perform` plans or commits. `commit` skips a retried request, and attaches
+// the idempotency key and the precondition to the request's first log entry.
 
 import ClusterEngine
 package import EmberCluster
 import Synchronization
 
-/// What a client may demand of any change.
+/// The options that a client may attach to any change: a dry run, a precondition, an idempotency
+/// key, and the risks that it accepts.
 package struct ChangeTerms: Sendable {
     /// Finds the object that is changed. A condition is about its revision.
     let subject: @Sendable () throws -> Precondition.Subject
@@ -16,11 +17,13 @@ package struct ChangeTerms: Sendable {
     /// Make the change only if the subject has one of these revisions; empty if any will do. For a
     /// node or a shard, the revision of the whole topology counts too.
     package var revisions: [Revision]?
-    /// Make the change once, however often it is asked for. 1 to 64 printable characters.
+    /// The idempotency key, of 1 to 64 printable characters. The change is made only once, however
+    /// often it is requested with this key.
     package var key: IdempotencyKey?
     /// The risk that the client accepts: some of ``Blocker/Code/overrides``.
     package var overrides: Set<Blocker.Code> = []
-    /// If this is off, the key and the condition are checked against the last known state.
+    /// Whether the request needs a Raft leader. If false, the idempotency key and the condition are
+    /// checked against the last state that this node knows.
     package var needsLeader = true
 
     /// - Parameter subject: Evaluated only for a dry run or a condition, and not for a repeat.
@@ -43,9 +46,10 @@ final class ChangeContext: Sendable {
     let overrides: Set<Blocker.Code>
     /// The state that a dry run plans on.
     let dryRun: Reading?
-    /// What the same request has made before.
+    /// The result of an earlier request with the same idempotency key.
     let receipt: Receipt?
-    /// A job has the key, and there is no receipt. The request may only ask for that job again.
+    /// Whether a job has this idempotency key although no receipt does. In that case the request
+    /// may only ask for the same job again.
     let repeatsJob: Bool
     /// Whether the log has the request's first entry.
     let hasCommitted = Mutex(false)
@@ -63,7 +67,7 @@ final class ChangeContext: Sendable {
         self.repeatsJob = repeatsJob
     }
 
-    /// Whether the terms still wait for an entry to carry them.
+    /// Whether the idempotency key and the condition still have to be attached to a log entry.
     var isOpen: Bool { receipt == nil && !hasCommitted.withLock { $0 } }
 
     /// - Throws: ``ClusterError/idempotencyKeyReused(_:)`` if a job has the key, and the command
@@ -77,8 +81,9 @@ final class ChangeContext: Sendable {
 }
 
 extension ClusterService {
-    /// Runs a use case under the terms, and shows or commits its change. A repeated request runs it
-    /// again with the ``receipt`` of the first, and commits nothing.
+    /// Runs a use case under the client's terms, and plans or commits its change. For a retried
+    /// request, the use case runs again with the ``receipt`` of the first attempt, and nothing is
+    /// committed.
     ///
     /// - Parameter useCase: Gets the service for this request. The result of its change is the
     ///   adapter's reply, which may be a refusal too.
@@ -111,13 +116,14 @@ extension ClusterService {
         }
         let reply: Reply
         do { reply = try await useCase(service).commit().get() } catch {
-            // The same request at another node may have come first.
+            // The same request may have been committed through another node in the meantime.
             guard context.isOpen, let first = try view.state.repeatContext(for: terms.key)
             else { throw error }
             return .done(try await useCase(with(first)).commit().get())
         }
         if terms.key != nil, context.isOpen {
-            // There was nothing to do. A repeat must do nothing either, whatever the state is then.
+            // The request changed nothing. Store its key with an empty entry, so that a retry also
+            // changes nothing, even if the state is different by then.
             do { try await service.commit(.audit([])) } catch {
                 guard try view.state.repeatContext(for: terms.key) != nil else { throw error }
             }
@@ -127,7 +133,7 @@ extension ClusterService {
 
     private func subject(of terms: ChangeTerms) throws -> Precondition.Subject {
         guard terms.isDryRun || terms.revisions != nil else { return .topology }
-        // A repeat has no condition, and its subject may be gone.
+        // A retry does not check the condition again, and its subject may no longer exist.
         if let key = terms.key, view.state.receipt(for: key.text) != nil { return .topology }
         return try terms.subject()
     }
@@ -144,7 +150,7 @@ extension ClusterService {
         let view = reading.view
         let dryRun = terms.isDryRun ? reading : nil
         if let first = try view.state.repeatContext(for: terms.key, dryRun: dryRun) { return first }
-        // A job can outlive its receipt. The condition held when it was made.
+        // A job can outlive its receipt. The condition was checked when the job was created.
         if let key = terms.key, view.state.jobs.contains(where: { $0.idempotencyKey == key.text }) {
             return ChangeContext(key: key, dryRun: dryRun, repeatsJob: true)
         }
@@ -153,8 +159,10 @@ extension ClusterService {
             overrides: terms.overrides, dryRun: dryRun)
     }
 
-    /// A node that lags could accept an old revision, or miss a key. One that joins another cluster
-    /// takes only the withdrawal of that join, which must not wait for its end.
+    /// The state against which the terms are checked. It is read linearizably, because a lagging
+    /// node could accept an old revision or miss an idempotency key. A node that is joining another
+    /// cluster accepts only the cancellation of that join, so such a request must not wait for the
+    /// join to end.
     private func reading(for terms: ChangeTerms) async throws(ClusterError) -> Reading {
         guard terms.needsLeader else { return localReading }
         let isWithdrawal = view.state.seal != nil && terms.key == nil
@@ -164,7 +172,7 @@ extension ClusterService {
 
     // MARK: For use cases
 
-    /// What the same request has made before; nil unless this is a repeat.
+    /// The result of an earlier request with the same idempotency key; nil unless this is a retry.
     package var receipt: Receipt? { context?.receipt }
 
     var isDryRun: Bool { context?.dryRun != nil }
@@ -178,9 +186,10 @@ extension ClusterService {
         return try await planningView()
     }
 
-    /// Commits a change for the caller and on its terms, and waits for it here.
+    /// Commits a command for the caller and under its terms, and waits until this node has applied
+    /// it.
     ///
-    /// - Parameter summary: What the audit says, if the command does not say it.
+    /// - Parameter summary: The text for the audit log; nil to derive it from the command.
     @discardableResult
     func commit(
         _ command: ClusterCommand, as summary: ChangeSummary? = nil

@@ -1,6 +1,7 @@
-// The audit says who has changed what, and who was refused (see "Access" in
-// ClusterService/DESIGN.md). A change that is an entry of the log carries its record. All other
-// records wait in the node's buffer for an entry of their own, so every node has the same audit.
+// The audit log records who has changed what, and who was refused (see "Access" in
+// ClusterService/DESIGN.md). A change that is a Raft log entry carries its own audit record. All
+// other records are buffered on the node and then committed in batches, so that every node has the
+// same audit log.
 
 package import ClusterEngine
 package import EmberCluster
@@ -18,16 +19,17 @@ extension ClusterService {
         audit.add(record(.refusal, of: caller, ChangeSummary("", of: "", cause)))
     }
 
-    /// Records a change of the caller that is no entry of the log. It does not wait.
+    /// Records a change by the caller that has no Raft log entry of its own. It does not wait.
     package func recordChange(_ summary: ChangeSummary) {
         if !caller.isNode { audit.add(record(.change, of: caller, summary)) }
     }
 
-    /// Records that the caller has removed all keys of this node's shard. It does not wait. A flush
-    /// of no keys has no record, so repeats do not displace the one that mattered.
+    /// Records that the caller has flushed all keys of this node's shard. It does not wait. A flush
+    /// that removed no keys is not recorded, so that repeated flushes do not push out the one that
+    /// mattered.
     ///
-    /// - Parameter markTime: Of the stream's mark before the flush. The record has this time, so a
-    ///   restore to it gives the keys that the flush has removed.
+    /// - Parameter markTime: The time of the mark written to the replication stream just before the
+    ///   flush. The record gets this time, so that a restore to it brings the flushed keys back.
     package func recordFlush(of keyCount: Int, in database: Database? = nil, at markTime: Int64?) {
         let view = view
         guard keyCount > 0, !caller.isNode, let shard = view.state.nodes[view.selfID]?.shard else {
@@ -53,15 +55,16 @@ extension ClusterService {
 
     /// Commits the buffered records until the task is cancelled.
     ///
-    /// Anybody can cause refusals. So after a batch of them a node waits one second for each member
-    /// of the cluster: all nodes together add one entry a second, on average.
+    /// Any client can cause refusals. So after committing a batch of refusals, a node waits one
+    /// second per member of the cluster. All nodes together then add one log entry per second on
+    /// average.
     package func flushAudit() async {
         var refusalsDue = Instant.zero
         for await _ in audit.additions.stream { await drainAudit(refusalsDue: &refusalsDue) }
     }
 
-    /// Commits batches until the buffer is empty. The pause after each bounds the entries that
-    /// clients without a role can cause.
+    /// Commits batches until the buffer is empty. It pauses after each batch, to limit the rate of
+    /// log entries that clients without a role can cause.
     ///
     /// - Parameter refusalsDue: When the next batch of refusals may be committed.
     /// - Returns: False if the task is cancelled or the node stops first.

@@ -1,5 +1,5 @@
-// The keys of a shard as an RDB stream. `SlotClaim` has the rule by which a node confirms them;
-// this file waits for what its steps need.
+// Streams the keys of a shard in RDB format, for backups. `SlotClaim` has the rule by which a node
+// confirms that it holds the slots; this file does the waiting that the rule requires.
 
 import BackupExport
 package import ClusterEngine
@@ -15,7 +15,8 @@ extension ClusterService {
     /// The node that should send the shard's keys: this one if it can, else a replica that is in
     /// sync and alive, else the primary.
     ///
-    /// - Parameter isOpen: Only primaries send the halves of an open slot.
+    /// - Parameter isOpen: Whether the request is for an open slot, whose keys are split between
+    ///   two shards. Only a primary sends its part of such a slot.
     /// - Throws: ``ClusterError/unknownShard(_:)``.
     package func exporter(
         of id: ShardID, isOpen: Bool, in view: ClusterView
@@ -90,7 +91,8 @@ extension ClusterService {
         return (export, claim.slots.count)
     }
 
-    /// The end of the shard's stream. It is behind every write that a client has seen succeed.
+    /// The current end of the shard's replication stream. It covers every write that has been
+    /// acknowledged to a client.
     ///
     /// - Throws: ``ClusterError/notReady(_:)`` unless this node serves the shard.
     func leasedPosition(of id: ShardID) async throws(ClusterError) -> ReplicationPosition {
@@ -98,7 +100,7 @@ extension ClusterService {
         guard let end = await replicas.position() else {
             throw .notReady("the primary cannot report its replication offset yet; retry shortly")
         }
-        // The position must be that of a primary, too.
+        // Check again, because this node may have lost its lease while it read the position.
         try requireLease(of: id)
         return end
     }
@@ -129,7 +131,7 @@ extension ClusterService {
 }
 
 extension ClusterState {
-    /// Why a client gets no copy of these slots; nil if none of them is closed to all commands.
+    /// The reason to refuse a copy of these slots; nil if none of them is closed to all commands.
     package func refusal(ofCopying slots: SlotSet) -> String? {
         closures(of: slots).first { $0.mode == .all }.map {
             """

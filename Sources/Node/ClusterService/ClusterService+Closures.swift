@@ -30,7 +30,7 @@ extension ClusterService {
 }
 
 extension ClusterState {
-    /// What an admin accepts by opening these slots of the closure, as a clause.
+    /// The risk that an admin accepts by reopening these slots, as a clause for a message.
     fileprivate func risk(ofOpening opened: SlotSet, _ closure: SlotClosure) -> String {
         let job = jobs[closure.id]
         let slots = name(of: opened)
@@ -61,7 +61,8 @@ extension ClusterState {
         }
     }
 
-    /// Work on the keys of these slots waits for those that are closed.
+    /// The blockers of a job that reads or writes these slots: one for each closure that it must
+    /// wait for.
     func blockers(ofClosed wanted: SlotSet, isWrite: Bool) -> [JobBlocker] {
         closures(of: wanted).filter { $0.refuses(isWrite: isWrite) }.map { closure in
             let closed = closure.slots.intersection(wanted)

@@ -6,8 +6,8 @@ package import EmberCluster
 import KeyImport
 
 extension ClusterService {
-    /// Has an import or an export copy its last changes and end, or lets the slots of a migration
-    /// change hands.
+    /// Starts the cutover of a job. An import or export copies its last changes and ends; a
+    /// migration may transfer the ownership of its slots.
     ///
     /// - Parameter timeout: How long to wait for that end; may be zero. The wait also ends when the
     ///   cutover is abandoned.
@@ -44,22 +44,25 @@ extension ClusterService {
         return entry(.updateCopy(job.id, .cutOver(options)), about: job.id)
     }
 
-    /// Asks the node that runs an import or an export to end it, and waits for that. Until then its
-    /// last keys may arrive.
+    /// Asks the node that runs an import or an export to stop it, and waits until it has stopped,
+    /// because keys may still arrive until then.
     fileprivate func stopCopy(_ id: JobID) async throws(ClusterError) {
         try await commit(.advanceJob(id, phase: CopyPhase.cancelling.rawValue))
-        // A node that hears nothing of this has lost its lease for writing keys by then.
+        // If the node never learns of the cancellation, its lease for writing keys expires before
+        // this deadline.
         _ = await control.published.view(by: deadline(.seconds(10))) {
             $0.state.jobs[id]?.status != .running
         }
-        // The node may be slow or gone, and primaries may still have requests of it.
+        // Fence the import, because its node may be slow or down, and the primaries may still have
+        // its requests queued.
         guard view.state.jobs[id]?.importRequest != nil else { return }
         await imports.fence(importRoutes(view.state))
     }
 
     // MARK: For the node that runs the job
 
-    /// Does nothing if the job runs already, or is not for this process.
+    /// Starts running an import or an export in this process. Does nothing if the job is already
+    /// running, or belongs to another process.
     func begin(_ job: Job, _ credentials: ImportCredentials) {
         guard let request = job.copyRequest, job.status == .running, request.node == view.selfID,
             request.boot == view.boot
@@ -67,8 +70,9 @@ extension ClusterService {
         imports.begin(job, credentials, reportingTo: acting(for: .node))
     }
 
-    /// Begins the uploads of this process until the task is cancelled. Their requests may not have
-    /// heard that the log has taken them, and they need no password.
+    /// Starts the upload jobs that belong to this process, until the task is cancelled. The request
+    /// that created such a job may never have learned that it was committed. Uploads need no
+    /// password, so they can start without that request.
     package func beginUploads() async {
         while !Task.isCancelled {
             for job in view.state.jobs where job.importRequest?.upload != nil {
@@ -84,7 +88,7 @@ extension ClusterService {
     }
 }
 
-/// What the service does alike for imports and exports.
+/// The behavior that imports and exports share as jobs of the service.
 protocol ServedCopy: ServedJob {}
 
 extension ServedCopy {

@@ -3,17 +3,17 @@ package import EmberCluster
 
 /// A way to empty a node. Afterwards it can be stopped or removed.
 private enum Drain {
-    /// A job that does it already, or has done it for the same request.
+    /// A job is already draining the node, or has done so for the same idempotency key.
     case existing(Job)
     /// A replica becomes the primary of its shard.
     case handOver(FailoverRequest)
-    /// Other shards get its slots. No slots: there is nothing to do.
+    /// The node's slots move to other shards. An empty plan means that there is nothing to do.
     case migrate(MigrationPlan)
 }
 
 extension ClusterService {
-    /// Starts a job that leaves the node without slots to serve. If one is under way that will, it
-    /// is that job.
+    /// Starts a job that leaves the node without slots to serve. If such a job is already running,
+    /// that job is returned.
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` when no other node can take over.
     ///   ``ClusterError/conflictingJob(_:)`` when a migration brings the node slots, and has not
@@ -112,8 +112,8 @@ extension ClusterView {
 }
 
 extension ClusterState {
-    /// The shards that migrations have left without slots, or will. Operators who drain nodes do
-    /// not want the slots of the next one to go to the last one.
+    /// The shards that migrations have emptied, or are emptying. When an operator drains several
+    /// nodes in turn, the slots of the next node must not go to one that was just drained.
     fileprivate var emptiedShards: Set<ShardID> {
         let moves = jobs.flatMap { job in
             guard case .migration(let plan) = job.kind else {

@@ -31,7 +31,7 @@ extension ClusterService {
             try await plan(request, submission, key, countsKeys: true, in: view)
         } commit: { () throws(ClusterError) in
             let view = try await planningView()
-            // A request that is repeated finds its target filled by itself.
+            // Skip the checks for a retry, which would find the target filled by its own export.
             let isRepeat = view.state.jobs.contains {
                 $0.status == .running && $0.exportRequest == request
             }

@@ -3,7 +3,8 @@ package import EmberCluster
 import GossipProtocol
 
 extension ClusterService {
-    /// Starts a job that gives a shard another primary. The same request under way is the same job.
+    /// Starts a job that gives a shard another primary. If a job for the same request is running,
+    /// that job is returned.
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` when the job could not succeed.
     package func startFailover(
@@ -67,7 +68,8 @@ extension ClusterService {
         return plan
     }
 
-    /// The same plan, after the replicas have said whether the keys fit their memory limits.
+    /// The plan of a failover, with its risks. It asks the nodes whether the keys fit the memory
+    /// limit of the successor.
     func planFailoverWithRisk(
         _ request: FailoverRequest, idempotencyKey: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
@@ -77,7 +79,7 @@ extension ClusterService {
                 shard, naming: request.successor, mode: request.mode, in: view
             ).successor
         else { return plan }
-        // Only a handover can wait for the primary.
+        // Only a graceful failover asks the primary, because in other modes it may be down.
         let asked = request.mode == .graceful ? [shard.primary, successor] : [successor]
         let memory = await self.memory(of: asked, in: view)
         plan.addRisk(of: .handOver(shard.id, to: successor), in: view, memory: memory)
@@ -86,7 +88,8 @@ extension ClusterService {
 }
 
 extension Shard {
-    /// Nil if the shard has this replica, or any replica when none is named.
+    /// The blocker for a failover that has no candidate. It is nil if `node` is a replica of the
+    /// shard, or if `node` is nil and the shard has any replica.
     fileprivate func blocker(ofSuccessor node: NodeID?, in state: ClusterState) -> Blocker? {
         guard !replicas.contains(where: { node == nil || $0 == node }) else { return nil }
         let lack =
@@ -104,7 +107,7 @@ extension Shard {
 package enum Handover: Hashable, Sendable {
     /// The node is no primary, or nobody else has the shard's data.
     case notNeeded
-    /// This node is the primary now.
+    /// The handover has succeeded, and the given node is the new primary.
     case done(NodeID)
     /// The shard is not served until this node is back, or another one takes over.
     case failed(ClusterError)
@@ -137,8 +140,9 @@ extension ClusterService {
         return .done(primary)
     }
 
-    /// A replica that has just restarted may be ready by its own view before this node has heard
-    /// that it is in sync and alive. Its link shows that it is there.
+    /// Waits for a connected replica to become eligible as successor. A replica that has just
+    /// restarted may report itself ready before this node has learned that it is in sync and alive.
+    /// Its replication link shows that it is worth waiting for.
     private func awaitSuccessor(among heirs: [NodeID], within limit: Duration) async {
         let end = deadline(limit)
         let hasSuccessor: @Sendable (ClusterView) -> Bool = { view in

@@ -5,7 +5,7 @@ package import ClusterEngine
 @_spi(Mutants) package import EmberCluster
 package import Keyspace
 
-/// The commands of clients during a measurement, for each second.
+/// The rates of client commands during a hot key measurement, per second.
 package struct KeyRates: Equatable, Sendable {
     /// A key that commands have named. Its rates are estimates.
     package struct Key: Equatable, Sendable {
@@ -13,7 +13,7 @@ package struct KeyRates: Equatable, Sendable {
         package let slot: HashSlot
         package fileprivate(set) var reads: Double
         package fileprivate(set) var writes: Double
-        /// Of requests and replies.
+        /// Bytes per second of the requests and replies for this key.
         package fileprivate(set) var bytes: Double
         /// The nodes that have reported it. Empty in the answer of one node.
         package fileprivate(set) var nodes: [NodeID] = []
@@ -32,17 +32,18 @@ package struct KeyRates: Equatable, Sendable {
         }
     }
 
-    /// The most keys that a client may ask for. Each node reports so many, so that sums over
-    /// replicas lack few parts. A sampler keeps a few more.
+    /// The maximum number of keys that a client may request. Each node always reports up to this
+    /// many, so that a key's sum over several nodes rarely misses a part. A sampler tracks a few
+    /// more.
     package static let keyLimit = 100
     /// How long a measurement may take. It must end before common proxies time out.
     package static let windowRange = Duration.milliseconds(10)...Duration.seconds(60)
 
-    /// All commands on keys.
+    /// Commands per second, on all keys.
     package fileprivate(set) var commands: Double
-    /// Of their requests and replies.
+    /// Bytes per second of the requests and replies of those commands.
     package fileprivate(set) var bytes: Double
-    /// The hottest first.
+    /// The most used keys, hottest first.
     package fileprivate(set) var keys: [Key]
 
     package init(commands: Double, bytes: Double, keys: [Key]) {
@@ -51,7 +52,7 @@ package struct KeyRates: Equatable, Sendable {
         self.keys = keys
     }
 
-    /// Adds the measurement of a node. The keys are out of order then.
+    /// Adds the measurement of a node. Afterwards, `keys` is no longer sorted.
     fileprivate mutating func add(_ other: KeyRates, of node: NodeID) {
         commands += other.commands
         bytes += other.bytes
@@ -80,8 +81,8 @@ extension ClusterService {
     /// ``mayReadKeys``.
     ///
     /// - Parameter database: Nil in the keyspace `slots`.
-    /// - Returns: The sum, with up to `count` keys; and the members that it lacks, ascending. This
-    ///   node can be one of them.
+    /// - Returns: The summed rates, with up to `count` keys, and the members that have not
+    ///   reported, in ascending order. This node can be one of those members.
     package func hotKeys(
         of database: Database? = nil, by order: HotKeyOrder = .requests, for window: Duration,
         count: Int, in view: ClusterView

@@ -7,16 +7,16 @@ import RDBFormat
 package struct ImportSubmission: Sendable {
     let source: ImportRequest.Source
     let credentials: ImportCredentials
-    /// The cluster may have keys already.
+    /// Whether the import may merge into a cluster that already has keys.
     let merges: Bool
-    /// What this cluster does not store is left out.
+    /// Whether data that this cluster cannot store is skipped, instead of failing the import.
     let isPartial: Bool
     let usesTLS: Bool
     /// For an upload: the memory that the keys of each slot need, in bytes; nil if it is not known.
     package var slotByteCounts: SlotWeights?
     /// The part of ``slotByteCounts`` that keys without an expiry time need; nil for all of it.
     package var slotPersistentByteCounts: SlotWeights?
-    /// A cache that has no other keys may evict some of those that come.
+    /// Whether a cache that has no other keys may evict some of the imported keys.
     package var allowsEviction = false
     /// See ``ImportRequest/closesSlots``.
     package var closesSlots = false
@@ -60,7 +60,8 @@ extension ClusterService {
         if let earlier = state.job(repeating: request, idempotencyKey)
             ?? state.job(receiving: request)
         {
-            // Its first request may not have heard that the log has taken it.
+            // The first request may never have learned that the job was committed, and so not have
+            // started it.
             begin(earlier, submission.credentials)
             return earlier
         }
@@ -130,7 +131,7 @@ extension ClusterService {
         return try published.normalized(change).changed(state.settings)
     }
 
-    /// Tries the source and each primary, and compares the keys with their memory.
+    /// Contacts the source and each primary, and checks whether the keys fit the primaries' memory.
     func survey(
         _ request: ImportRequest, _ submission: ImportSubmission, _ terms: ImportTerms,
         in state: ClusterState
@@ -180,8 +181,8 @@ extension ChangePlan {
 }
 
 extension ChangePlan.ImportBlocker {
-    /// The answer to a request that starts an upload. A primary that does not answer may be failing
-    /// over.
+    /// The error with which a request to start an upload is refused. Anything but a lack of memory
+    /// counts as temporary, because a primary that does not answer may be failing over.
     fileprivate var refusal: ClusterError {
         guard case .noMemory(let shortage) = reason else { return .notReady("\(reason)") }
         let subject = "address:\(shortage.address)"

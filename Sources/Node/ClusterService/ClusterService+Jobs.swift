@@ -2,8 +2,8 @@ import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// Starts a job that takes one node in. The same join under way, or the same key, is the same
-    /// job.
+    /// Starts a job that adds one node to the cluster. If the same join is running, or a job has
+    /// the same idempotency key, that job is returned.
     ///
     /// - Parameters:
     ///   - createdBy: Who asks, for the record.
@@ -14,7 +14,8 @@ extension ClusterService {
         try await start(.join(target), createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
-    /// The join of a client. Only one that makes a replica can do harm, or contradict the spec.
+    /// Prepares a join that a client has requested. It is reviewed only if it adds a replica,
+    /// because no other join can be risky or contradict the spec.
     func join(
         _ target: JoinTarget, createdBy author: String, idempotencyKey key: String?
     ) -> PlannedChange<Job> {
@@ -48,7 +49,8 @@ extension ClusterService {
         return .joinRefused(.addressTaken(by: holder.id, address: target.bus))
     }
 
-    /// Starts the job that makes a cluster of these nodes. The same manifest again is the same job.
+    /// Starts the job that forms a cluster from the manifest's nodes. Repeating the same manifest
+    /// returns the same job.
     ///
     /// - Throws: ``ClusterError/conflictingJob(_:)`` for another manifest than before.
     package func startBootstrap(
@@ -76,9 +78,10 @@ extension ClusterService {
 
     /// The manifest for an even split of the slots.
     ///
-    /// - Parameter replicasPerShard: Nil for none, or with databases for all other nodes.
-    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` unless the nodes make whole
-    ///   shards, or with databases at least one.
+    /// - Parameter replicasPerShard: If nil, there are no replicas in the keyspace `slots`, and all
+    ///   nodes but one are replicas in the keyspace `databases`.
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` unless the nodes divide evenly
+    ///   into shards. In the keyspace `databases`, they only need to fill one shard.
     package static func manifest(
         of nodes: [JoinTarget], replicasPerShard: Int?, writesSpec: Bool,
         keyspace: KeyspaceKind = .slots
@@ -130,7 +133,8 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/jobEnded(_:)`` when the job has already ended in another way.
     package func cancelJob(_ text: String) async throws(ClusterError) -> PlannedChange<Job> {
-        // The first request may have ended between its entries.
+        // A cancellation can take two log entries, and the first attempt may have stopped between
+        // them. So a retry runs again.
         if receipt != nil { return try await unconditional.cancelJob(text) }
         // The job may have been made through another node a moment ago.
         if let id = JobID(text), view.state.jobs[id] == nil { _ = try await planningView() }
@@ -158,11 +162,12 @@ extension ClusterService {
         entry(command).then { _ throws(ClusterError) in try job(id.description) }
     }
 
-    /// The job when it has ended, or as it stands when the time is over.
+    /// Waits for the job to end and returns it. After the timeout, it returns the job as it is
+    /// then.
     ///
-    /// Several nodes may be asked at once to form one cluster. All but one of them are taken into
-    /// the cluster of that one, and their own jobs are lost. What these were to do goes on as a job
-    /// of that cluster.
+    /// Several nodes may be asked at the same time to form the same cluster. One of them wins, and
+    /// the others join its cluster and lose their own jobs. Such a lost job is started again in the
+    /// new cluster.
     package func waitForEnd(
         of job: Job, within timeout: Duration
     ) async throws(ClusterError) -> Job {
@@ -179,7 +184,8 @@ extension ClusterService {
         }
     }
 
-    /// Nil if the cluster does not know the job.
+    /// Waits until the job ends or the deadline passes. Returns nil if the cluster does not know
+    /// the job.
     private func ended(_ job: Job, by end: Instant) async -> Job? {
         let view = await control.published.view(by: end) { view in
             view.isStable && view.state.job(standingFor: job)?.status.isEnded ?? true
@@ -201,7 +207,8 @@ extension ClusterService {
         do {
             outcome = try await commit(command)
         } catch {
-            // Another node that was asked for the same has been faster, and takes this one in.
+            // Another node got the same request first, and is adding this node to its cluster.
+            // Retry in that cluster.
             guard case .joining = error, kind.request.outlivesCluster, await leaves(cluster) else {
                 throw error
             }

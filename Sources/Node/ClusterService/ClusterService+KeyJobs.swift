@@ -58,7 +58,8 @@ extension ClusterService {
 }
 
 extension KeyJobRequest: ServedJob {
-    /// Only an admin starts it, but whoever is on call must be able to stop a wrong deletion.
+    /// Only an admin may start a key job, but an operator on call must be able to stop a mistaken
+    /// deletion.
     var cancellingRole: AccessRole { .operator }
 
     func blockers(of job: Job, in view: ClusterView) -> [JobBlocker] {

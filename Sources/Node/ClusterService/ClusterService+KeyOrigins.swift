@@ -1,11 +1,12 @@
-// Each primary tells the log when its shard gets its first keys, and when it has begun without the
-// keys that the shard had. That takes one entry for each, and nothing on the path of a write.
+// A primary records in the Raft log when its shard gets its first keys, and when it has restarted
+// without the keys that the shard had. Each event takes one log entry, and adds no work to writes.
 
 import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// A shard that loses its first keys within this time counts as one that never had any.
+    /// How often the primary checks. A shard that loses its first keys within this interval counts
+    /// as never having had any.
     private static let keyOriginInterval = Duration.seconds(1)
 
     /// Reports the origin of this primary's keys until the task is cancelled.
@@ -24,7 +25,7 @@ extension ClusterService {
                     announced = restart.id
                     onEmptyRestart(restart)
                 }
-                // After a failure the next round finds the same difference.
+                // A failed commit is retried in the next round, which finds the same difference.
                 if origins != state.automation.keyOrigins {
                     _ = try? await commit(.automate(.reportKeys(report)))
                 }
@@ -33,7 +34,8 @@ extension ClusterService {
         }
     }
 
-    /// Nil unless this node serves its shard, and the log may lack something about its keys.
+    /// A report on the origin of this node's keys. It is nil unless this node serves its shard and
+    /// the log does not have that origin yet.
     private func keyOriginReport(in state: ClusterState) async -> KeyOriginReport? {
         guard holdsLease, let status = replicas.status, let shard = state.shards[status.shard],
             shard.primary == view.selfID, shard.primarySince == status.historySince,

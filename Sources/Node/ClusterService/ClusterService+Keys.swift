@@ -16,7 +16,8 @@ package struct KeyName: Hashable, Sendable {
         self.init(Array(name.prefix(limit)), isTruncated: name.count > limit)
     }
 
-    /// Drops the rest of a character that the cut has split, if the name is text then.
+    /// If the truncation has split a UTF-8 character, and the name is otherwise valid text, the
+    /// partial character is dropped.
     package init(_ bytes: [UInt8], isTruncated: Bool) {
         let isText = { (count: Int) in
             String(validating: bytes.dropLast(count), as: UTF8.self) != nil
@@ -30,7 +31,7 @@ package struct KeyName: Hashable, Sendable {
 
 /// A key that a scan has found.
 package struct ListedKey: Equatable, Sendable {
-    /// A page must fit into a reply of another node, whatever its last key is.
+    /// Longer names are truncated, so that a page always fits into a reply between nodes.
     static let nameByteLimit = 4 << 10
 
     package let name: KeyName
@@ -55,15 +56,16 @@ package struct ListedKey: Equatable, Sendable {
     }
 }
 
-/// Some keys of a scan.
+/// One page of the keys that a scan has found.
 package struct KeyPage: Equatable, Sendable {
-    /// A page visits so many keys at most, which takes a node some tens of milliseconds.
+    /// The maximum number of keys visited for one page. That takes a node some tens of
+    /// milliseconds.
     package static let visitLimit = 100_000
-    /// The keys that another node returns at a time. No page of the API has more.
+    /// The maximum number of keys in one reply from another node, and in one page of the API.
     package static let keyLimit = 1_000
-    /// Bytes of the names in a page. The client's JSON can take six times as many.
+    /// The limit on the total bytes of key names in a page. As JSON they can be six times as large.
     package static let byteLimit = 256 << 10
-    /// Bytes of the pattern of a scan, which is sent to each primary.
+    /// The maximum size in bytes of a scan's pattern, which is sent to each primary.
     package static let patternByteLimit = 4 << 10
 
     package var keys: [ListedKey]
@@ -80,10 +82,11 @@ package struct KeyPage: Equatable, Sendable {
 }
 
 extension ClusterService {
-    /// A page takes about so long at most. It is long enough to ride out most failovers.
+    /// The approximate time limit for filling one page. It is long enough to outlast most
+    /// failovers.
     private static let pageTimeout = Duration.seconds(2)
-    /// A read waits so long for a slow command. It is less than the timeout of emberctl, so that
-    /// the user learns the reason.
+    /// How long a read waits for a slow command. It is shorter than the timeout of emberctl, so
+    /// that the user sees the reason.
     private static let readTimeout = Duration.seconds(3)
 
     /// Runs work on the store for a request; see ``SlotKeys/perform(_:)``.
@@ -98,7 +101,8 @@ extension ClusterService {
         return await isShort ? keys.read(work) : keys.perform(work)
     }
 
-    /// The same for a read whose client waits. It also throws if a slow command delays it too long.
+    /// Runs a read on the store for a waiting client. Like `withKeys`, but it also throws if a slow
+    /// command delays the read too long.
     package func readKeys<Value: Sendable>(
         isShort: Bool = false, _ read: @escaping @Sendable () -> Value
     ) async throws(ClusterError) -> Value {
@@ -135,7 +139,7 @@ extension ClusterService {
                     "the node joined another cluster during the key scan; start the scan again")
             }
             if let refusal = state.refusal(ofReading: cursor.slot) {
-                // After any progress, the next page meets the refusal.
+                // If this page has made progress, return it. The next page gets the error.
                 guard cursor == start else { break }
                 throw refusal
             }
@@ -156,7 +160,7 @@ extension ClusterService {
                 page.budget = part.budget
                 guard now() < end else { break }
             } else if !page.keys.isEmpty {
-                // The next page meets the blocker.
+                // Return the keys found so far. The next page gets the error if it persists.
                 break
             } else if now() < end, !Task.isCancelled {
                 await control.sleep(for: .milliseconds(10))
@@ -179,7 +183,8 @@ extension ClusterService {
         return .notReady("cannot read the keys of \(location): \(reason)")
     }
 
-    /// Goes on with a scan as far as this node can. The cursor stays if it cannot go on at all.
+    /// Continues a scan through the slots that this node serves. The cursor is unchanged if the
+    /// node cannot make any progress.
     func scanHere(
         _ filter: KeyFilter, from cursor: ScanCursor, budget: KeyScan.Budget
     ) async throws(ClusterError) -> KeyPage {
@@ -217,7 +222,7 @@ extension ClusterError {
 }
 
 extension KeyFilter {
-    /// The cursor, or the position at which a scan with this filter goes on from it.
+    /// The position at which a scan with this filter continues, at or after `cursor`.
     fileprivate func start(at cursor: ScanCursor?) -> ScanCursor? {
         KeyScan(self, from: cursor, budget: KeyScan.Budget(visits: 0), now: 0).cursor
     }

@@ -5,8 +5,8 @@ import ClusterEngine
 import EmberCluster
 
 extension ClusterService {
-    /// Adds a blocker for each target that has no room for its keys, and a warning for each one of
-    /// which that is not known. Running migrations count as done.
+    /// Adds a blocker for each target shard that has too little memory for its new keys, and a
+    /// warning for each target whose free memory is unknown. Running migrations count as completed.
     func compareMemory(
         for migration: MigrationPlan, in view: ClusterView, into plan: inout ChangePlan
     ) async {
@@ -67,7 +67,8 @@ extension ClusterService {
 }
 
 extension [MemoryRoom] {
-    /// Each primary as a store that has this much room. A limit of 0 would mean none.
+    /// Models each primary as an empty store whose memory limit is its free room. The limit is at
+    /// least 1 byte, because 0 would mean unlimited.
     fileprivate func memory(in state: ClusterState) -> [NodeID: NodeMemory] {
         var memory: [NodeID: NodeMemory] = [:]
         for room in self {

@@ -3,7 +3,8 @@ package import EmberCluster
 import GossipProtocol
 
 extension ClusterService {
-    /// Starts a job that moves slots with their keys. The same plan under way is the same job.
+    /// Starts a job that moves slots with their keys. If a job with the same plan is running, that
+    /// job is returned.
     ///
     /// - Throws: ``ClusterError/slotBusy(_:owner:)`` when a slot has left its source since the plan
     ///   was made. ``ClusterError/conflictingJob(_:)`` when another job moves some of the slots, or
@@ -21,7 +22,7 @@ extension ClusterService {
             expecting: condition)
     }
 
-    /// Changes how a migration goes.
+    /// Changes the options of a running migration.
     ///
     /// - Throws: ``ClusterError/jobEnded(_:)`` when it is too late for that.
     package func steerMigration(
@@ -124,7 +125,7 @@ extension ClusterService {
         return weights
     }
 
-    /// How far the sources of a migration are. Those that do not answer are missing in the result.
+    /// The progress of a migration at each source shard. Sources that do not answer are omitted.
     package func moveStatuses(of job: JobID, _ plan: MigrationPlan) async -> [MoveStatus] {
         let sources = Set(plan.moves.map(\.source))
         guard
@@ -194,7 +195,8 @@ extension ClusterService {
         try await waitForArrival(of: rest, at: target, by: job)
     }
 
-    /// Whether somebody else has brought some of the slots, or does. Returns when these are there.
+    /// Whether `error` only means that another request has moved some of the slots to the target,
+    /// or is moving them. If so, this waits until those slots have arrived.
     private func areComing(
         _ slots: SlotSet, to target: ShardID, despite error: ClusterError
     ) async -> Bool {
@@ -218,8 +220,8 @@ extension ClusterService {
         }
     }
 
-    /// Slots with many keys get a minute. Those that something is in the way of get the time of a
-    /// failover.
+    /// Waits until the target owns the slots, for up to a minute because they may have many keys.
+    /// If the job is blocked, it waits only 5 seconds, which is enough for a failover.
     private func waitForArrival(
         of slots: SlotSet, at target: ShardID, by job: Job
     ) async throws(ClusterError) {
@@ -242,8 +244,9 @@ extension ClusterService {
             "the slots have not moved yet\(trouble); operation \(job.id) is still running")
     }
 
-    /// The slots may have moved a moment ago. The leader ends such a job a little later, and until
-    /// then it stands in the way of the next one.
+    /// Waits up to a second for completed migrations of these slots to be marked as ended. The
+    /// leader ends such a job shortly after its last move, and until then a new job would conflict
+    /// with it.
     func waitForEnd(ofMovesOf slots: SlotSet) async {
         _ = await control.published.view(by: deadline(.seconds(1))) { view in
             !view.state.jobs.contains { job in
@@ -261,9 +264,10 @@ package struct MigrationProgress: Hashable, Sendable {
     package let slotCount: Int
     package let movedSlotCount: Int
     package let movedKeyCount: Int
-    /// On average since the start; nil before the first slots have moved.
+    /// The average rate since the start; nil before the first slots have moved.
     package let keysPerSecond: Int?
-    /// Nil unless slots are changing hands.
+    /// The estimated time left. It is nil before the first slots have moved, while the cutover is
+    /// held back, and after the end.
     package let remainingTime: Duration?
     /// Number of migrations ahead of this one, at the source where most are ahead. Nil when it is
     /// paused or has ended.
@@ -327,7 +331,8 @@ extension ClusterView {
 extension MigrationPlan: ServedJob {
     var cancellingRole: AccessRole { .operator }
 
-    /// Shards that cannot take part in the moves come first, because they cause the rest.
+    /// What the migration is waiting for. Unavailable shards are listed first, because they cause
+    /// the other blockers.
     func blockers(of job: Job, in view: ClusterView) -> [JobBlocker] {
         let all = view.blockers(of: self) + job.blockers + view.cutOvers(before: job.id, self)
         return Array(all.prefix(JobBlocker.countLimit))
@@ -337,7 +342,8 @@ extension MigrationPlan: ServedJob {
 }
 
 extension ClusterView {
-    /// One for each shard that has slots to give or to get, and no primary that does its work.
+    /// One blocker for each shard that still has slots to send or receive, but has no working
+    /// primary.
     fileprivate func blockers(of plan: MigrationPlan) -> [JobBlocker] {
         let open = plan.moves.filter { !state.remaining(of: $0).isEmpty }
         return Set(open.flatMap { [$0.source, $0.target] }).sorted()

@@ -2,8 +2,8 @@ import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// Brings this cluster and that of another node together, whichever way is right (see "Joining"
-    /// in ClusterEngine/DESIGN.md).
+    /// Joins this cluster and that of another node. The engine decides which side joins the other
+    /// (see "Joining" in ClusterEngine/DESIGN.md).
     ///
     /// - Parameter busPort: Nil for the convention, `respPort + 10000`.
     /// - Returns: The other node, which is a member together with this one now.
@@ -50,8 +50,9 @@ extension ClusterService {
     package func forgetNode(_ id: NodeID) async throws(ClusterError) {
         let state = try await stableState()
         let serving = Set(state.slots.runs.map(\.shard))
-        // The replicas may have the last keys of slots without an owner. A shard that is getting
-        // slots needs them too. A migration that begins during this call is not seen.
+        // Do not move the replicas while slots are unassigned, because they may hold the last copy
+        // of those slots' keys. A shard that is receiving slots also keeps its replicas. A
+        // migration that begins during this call is not noticed.
         if let shard = state.shards.first(where: { $0.primary == id }),
             !serving.contains(shard.id), state.slots.unassigned.isEmpty,
             state.migration(to: [shard.id]) == nil
@@ -102,7 +103,8 @@ extension ClusterService {
                 by: .holdsKeys, of: "node:\(node.id)",
                 message: "the node still holds \(keyCount.keys); move or delete all keys first")
         }
-        // Before the slots go, because the removal would be refused after that.
+        // Check this before unassigning the slots. Otherwise the node would lose its slots, and its
+        // removal would then be refused.
         if !isReplica, let blocker = view.state.blockerOfReplicas(in: node.shard) {
             throw .blocked([blocker])
         }
@@ -117,8 +119,7 @@ extension ClusterService {
         }
     }
 
-    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` for a port or host that cannot
-    ///   be.
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` for an invalid host or port.
     package func joinTarget(
         host: String, respPort: Int, busPort: Int?
     ) throws(ClusterError) -> JoinTarget {

@@ -1,6 +1,6 @@
-// The per-key protocol of the Redis Cluster specification (see "Migration" in
-// SlotMigration/DESIGN.md). Scripts send one step to several nodes in a row, so each step is judged
-// on a state that has all steps before it.
+// Key-by-key slot migration with `CLUSTER SETSLOT`, as in the Redis Cluster specification (see
+// "Migration" in SlotMigration/DESIGN.md). Scripts send a step to several nodes in a row, so each
+// step is checked against a linearizable read, which includes all earlier steps.
 
 import ClusterEngine
 package import EmberCluster
@@ -15,12 +15,14 @@ package enum SlotAction: Hashable, Sendable {
 }
 
 extension ClusterService {
-    /// How long a cancellation waits for the keys. Most slots are closed by then.
+    /// How long a cancellation waits for the keys to move back to the source. That is enough for
+    /// most slots.
     private static let returnGrace = Duration.milliseconds(500)
-    /// How long a change waits that needs the slot closed.
+    /// How long a change waits for an open slot's keys to move back, if it needs the slot to be
+    /// stable.
     private static let returnTimeout = Duration.seconds(30)
 
-    /// Executes `CLUSTER SETSLOT` as this node. A step that is made already succeeds.
+    /// Executes `CLUSTER SETSLOT` on this node. Repeating a step that is already done succeeds.
     ///
     /// - Parameter author: Who asks, for the record.
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` with the text of Redis, where
@@ -65,9 +67,9 @@ extension ClusterService {
         }
     }
 
-    /// Closes an open slot of which one side is gone for good. The other side gets the slot with
-    /// the keys that it has, and the job fails with the loss. A repeat completes a request that has
-    /// ended between these two entries.
+    /// Ends the migration of an open slot whose source or target is permanently lost. The surviving
+    /// shard gets the slot with the keys that it has, and the job fails and reports the loss. This
+    /// can take two log entries, so a retry completes a request that stopped between them.
     ///
     /// - Throws: ``ClusterError/unsupported(_:)`` for another job, or unless all nodes of exactly
     ///   one side are gone.
@@ -152,7 +154,8 @@ extension ClusterService {
         do throws(ClusterError) {
             let since = try await drain(slot, opening: open?.opening ?? 0, at: owner)
             guard let open else {
-                // Clients may still make keys. These move along.
+                // Clients may still create keys in the slot, so use a migration, which moves those
+                // too.
                 let primary = state.shards[shard]?.primary ?? view.selfID
                 return try await bring(SlotSet(slot), to: primary, createdBy: author)
             }
@@ -188,7 +191,7 @@ extension ClusterService {
         .closeSlot(SlotClosing(open.slot, opening: open.opening, outcome, at: wallMilliseconds()))
     }
 
-    /// Gives a cancelled job a moment to close its slot.
+    /// Waits briefly for a cancelled job to move the keys of its open slot back.
     func waitForReturn(by job: JobID) async {
         _ = await published.view(by: deadline(Self.returnGrace)) {
             $0.state.openSlot(of: job) == nil

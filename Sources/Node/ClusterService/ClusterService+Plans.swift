@@ -1,6 +1,6 @@
-// Plans show what a change would do. A plan applies the very command to a copy of the state in a
-// view, so it cannot disagree with what the log would do at that revision. Nothing here leaves the
-// view.
+// Plans show what a change would do. A plan applies the actual command to a copy of a view's state,
+// so it cannot disagree with what the log would do at that revision. The functions in this file use
+// only the view, and contact no other node.
 
 package import ClusterEngine
 package import EmberCluster
@@ -14,13 +14,13 @@ package struct ChangePlan: Hashable, Sendable {
     package enum Step: Hashable, Sendable {
         case addNode(JoinTarget)
         case removeNode(NodeID)
-        /// Only slots that the shard does not own yet.
+        /// Assigns slots. It lists only those that the recipient does not own yet.
         case assignSlots([SlotRange], to: Recipient)
         case unassignSlots([SlotRange], from: ShardID)
         case setVoting(NodeID)
         case raiseLevel(ClusterID)
         case replicate(NodeID, ShardID)
-        /// Neither node needs to be a member yet.
+        /// Makes one node a replica of another. Neither node needs to be a member yet.
         case addReplica(JoinTarget, primary: JoinTarget)
         case failOver(ShardID)
         case configure(ClusterID)
@@ -39,7 +39,7 @@ package struct ChangePlan: Hashable, Sendable {
         case closeToClients([SlotRange], ClusterID)
         /// Clients may use the slots again that this job has closed.
         case reopenSlots([SlotRange], of: JobID)
-        /// The planner's steps after the change.
+        /// A step that the planner would take after the change.
         case planned(ClusterPlan.Step)
         /// Any change without a step of its own.
         case change(ChangeSummary)
@@ -54,32 +54,33 @@ package struct ChangePlan: Hashable, Sendable {
 
     /// A remark for the author of a change. It does not stop the change.
     package enum Warning: Hashable, Sendable {
-        /// So many nodes that are to join have not answered; this is the first.
+        /// `count` of the joining nodes have not answered. The first of them is given.
         case targetsSilent(JoinTarget, count: Int)
         case isMember(JoinTarget)
         case survivesNoFailure
-        /// So many nodes have not said in which zone they are; this is the first.
+        /// The zones of `count` nodes are unknown. The first of these nodes is given.
         case zonesUnknown(JoinTarget, count: Int)
-        /// So many shards would have two members in one zone.
+        /// `shardCount` shards would have two members in the same zone.
         case sharesZones(shardCount: Int)
         case everySlotIsAssigned
         case removesThisNode
         case nodeIsAbsent
-        /// The node has data that was set aside, and its findings would end with its membership.
+        /// The node has set-aside data, which no finding would report once the node is removed.
         case leavesSetAsideData
         case ownsSlotsAlready(ShardID)
         case ownsNoneOfThem
         /// Keys stay on a node that does not serve them, until the shard gets the slots back.
         case leavesKeys(LeftBehind)
-        /// The primary is not asked to hand over.
+        /// The latest writes may be lost, because the primary does not take part in the failover.
         case losesLatestWrites
         case takesIncompleteData
         case waitsForReplica
-        /// The spec has no replicas, and writes need one.
+        /// The spec asks for no replicas, but one is kept because the settings require it for
+        /// writes.
         case keepsOneReplica
         /// The operation, or the work toward a spec, begins and then waits for this reason.
         case waits(String)
-        /// Nobody has said whether the keys fit into the memory of this target.
+        /// It is not known whether the keys fit into the memory of this target.
         case roomUnknown(ShardID)
         /// The migration begins, and fails when this target is full.
         case movesInPart(ShardID)
@@ -96,20 +97,24 @@ package struct ChangePlan: Hashable, Sendable {
         case sourceHasModules
         /// This job runs already, and takes the rest of the upload.
         case continuesUpload(JobID)
-        /// This job has not finished the same restore, and so many keys are there.
+        /// The given job has left the same restore unfinished, and `keyCount` keys are already
+        /// there.
         case repeatsRestore(JobID, keyCount: UInt64)
-        /// The slots of an upload have so many keys.
+        /// The slots of an upload already contain `count` keys.
         case overwritesKeys(count: UInt64)
         case lacksMemory(MemoryShortage)
         /// The cluster has other users, tokens or function libraries of these names.
         case replaces(String, names: [String])
-        /// The user `default` of a backup would open a closed cluster.
+        /// The user `default` is not restored, because the backup's version would open the cluster
+        /// to clients without credentials.
         case keepsDefaultUser
         /// Users of the keyspace `slots` come into `databases`. Their `db=0` was never stored.
         case opensAllDatabases
-        /// The client uses the token of this name, and a backup has another one.
+        /// The token of this name is not replaced by the backup's version, because the client is
+        /// using it.
         case keepsToken(String)
-        /// The rules of a user give keys, but not the commands that find their nodes.
+        /// A user's ACL rules allow access to keys, but not the commands that discover which node
+        /// has them.
         case userCannotFindNodes
         /// The rules of a user allow `FLUSHALL` or `FLUSHDB`.
         case userErasesAllKeys
@@ -119,7 +124,7 @@ package struct ChangePlan: Hashable, Sendable {
 
     /// What would stop an import or an export after it has begun.
     package struct ImportBlocker: Hashable, Sendable {
-        /// For an export, its target.
+        /// The source of an import, or the target of an export.
         package let source: ImportRequest.Source
         package let reason: ImportError
         package var isOfExport = false
@@ -132,19 +137,20 @@ package struct ChangePlan: Hashable, Sendable {
     package var warnings: [Warning] = []
     /// The zones by which a bootstrap with replicas has placed its nodes.
     package var zones: [JoinTarget: String] = [:]
-    /// Nil unless the change is a key job.
+    /// The keys that a key job would match; nil for other changes.
     package var matches: Matches?
-    /// Nil unless the change is a restore whose keys were counted.
+    /// What a restore would bring back; nil unless the change is a restore whose keys were counted.
     package var restore: RestorePreview?
-    /// Nil unless the change is an import from a server that has answered.
+    /// What the source server supports; nil unless the change is an import from a server that has
+    /// answered.
     package var sourceAbilities: SourceAbilities?
-    /// Nil unless the change is an export whose target has answered.
+    /// What was found at the target; nil unless the change is an export whose target has answered.
     package var export: ExportSurvey?
-    /// Nil unless the change recovers lost shards.
+    /// What a recovery of lost shards would do; nil for other changes.
     package var shardRecovery: ShardRecoveryPreview?
-    /// Nil unless the change closes connections.
+    /// The client connections that would be closed; nil for other changes.
     package var clients: ClusterClients?
-    /// Nil unless the change stores a spec.
+    /// The fields of the spec that would change; nil unless the change stores a spec.
     package var changedFields: [FieldChange]?
     package var revision: Revision
 }
@@ -189,7 +195,7 @@ extension ClusterService {
 
     /// The plan of ``startBootstrap(_:createdBy:idempotencyKey:)``.
     ///
-    /// - Parameter zones: Of the nodes that are members, or have answered.
+    /// - Parameter zones: The zones of the nodes that are members or have answered.
     /// - Throws: What is wrong with the request itself, as the change would.
     package static func planBootstrap(
         _ manifest: BootstrapManifest, zones: [JoinTarget: String] = [:], idempotencyKey: String?,
@@ -296,7 +302,7 @@ extension ClusterService {
         return plan
     }
 
-    /// Returns the log's present answer to the command, without steps.
+    /// A plan without steps that shows whether the command would be accepted in this view.
     static func plan(
         _ command: ClusterCommand, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
@@ -349,7 +355,8 @@ extension ChangePlan {
 }
 
 extension ClusterError {
-    /// Whether the state of the cluster is in the way of a request that is right in itself.
+    /// Whether the request is valid in itself, and only the current state of the cluster prevents
+    /// it.
     fileprivate var isInTheWay: Bool {
         switch self {
         case .slotBusy, .slotUnassigned, .slotQuarantined, .blocked, .conflictingJob,
@@ -366,7 +373,7 @@ extension ClusterError {
 }
 
 extension ClusterState {
-    /// The member's address for people; nil if another node has taken it over.
+    /// The member's address, for use in messages; nil if another node has taken the address over.
     func address(of id: NodeID) -> String? {
         nodes[id].flatMap { $0.address == .none ? nil : $0.address.respAuthority }
     }

@@ -9,7 +9,7 @@ extension ClusterService {
     private static let primaryChanged = ClusterError.notReady(
         "this node is no longer the shard's primary; retry the request")
 
-    /// How far the replicas of the shard are.
+    /// The replication progress of the shard's replicas, as its primary sees it.
     ///
     /// - Throws: ``ClusterError/unknownShard(_:)``; ``ClusterError/notReady(_:)`` just after a
     ///   change of roles.

@@ -1,6 +1,6 @@
-// What only another node knows is fetched over the bus (see "Any node answers" in
-// ClusterService/DESIGN.md): the reply to the request of a client, or the answer to a
-// `NodeQuestion`. Nothing is sent until somebody asks.
+// Fetches over the bus what only another node knows: the reply to a forwarded client request, or
+// the answer to a `NodeQuestion` (see "Any node answers" in ClusterService/DESIGN.md). These
+// messages are sent only on demand.
 
 package import ClusterEngine
 package import EmberCluster
@@ -19,12 +19,13 @@ extension ClusterService {
     /// ``ForwardedReply``.
     package typealias ForwardHandler = @Sendable (ForwardedRequest) async -> ForwardedReply
 
-    /// So many nodes are asked at a time. More would crowd Raft and gossip on the control thread.
+    /// The maximum number of nodes asked concurrently. More would delay Raft and gossip on the
+    /// control thread.
     private static let surveyWidth = 64
 
     // MARK: Asking
 
-    /// Has the node that the request names answer it.
+    /// Sends the request to the node that it names, and waits for the answer.
     ///
     /// - Throws: ``ClusterError/unknownNode(_:)``; ``ClusterError/overloaded`` or
     ///   ``ClusterError/notReady(_:)`` of either node.
@@ -60,17 +61,18 @@ extension ClusterService {
             guard case .answered(.answer(let answer)) = outcome else { return nil }
             return try? NodeAnswer(message: answer)
         } catch {
-            // Only here is the question at fault, so that asking again is of no use.
+            // Only this error is caused by the question itself, so a retry cannot help. Any other
+            // error counts as a missing answer.
             if error == ClusterError.slowPattern { throw error }
             return nil
         }
     }
 
-    /// Asks several members side by side. One that does not answer leaves a hole.
+    /// Asks several members concurrently. Members that do not answer are missing from the result.
     ///
     /// - Parameters:
     ///   - view: Members that are down in it are not asked; nil to ask all.
-    ///   - width: So many are asked at a time.
+    ///   - width: The maximum number of members asked concurrently.
     func survey(
         _ question: NodeQuestion, of nodes: [NodeID], in view: ClusterView?,
         width: Int = ClusterService.surveyWidth
@@ -90,21 +92,23 @@ extension ClusterService {
         }
     }
 
-    /// Leaves out the members that are down, take more than a second, or run a slow script.
+    /// The resource usage of the members. It omits those that are down, take more than a second to
+    /// answer, or are running a slow script.
     package func usage(of nodes: [NodeID], in view: ClusterView) async -> [NodeID: NodeUsage] {
         await survey(.usage, of: nodes, in: view).compactMapValues {
             if case .usage(let usage) = $0 { usage } else { nil }
         }
     }
 
-    /// Leaves out the same members as ``usage(of:in:)``.
+    /// The memory use and limits of the members. It omits the same members as ``usage(of:in:)``.
     package func memory(of nodes: [NodeID], in view: ClusterView) async -> [NodeID: NodeMemory] {
         await survey(.memory, of: nodes, in: view).compactMapValues {
             if case .memory(let memory) = $0 { memory } else { nil }
         }
     }
 
-    /// Leaves out the members that are down or take more than a second.
+    /// The recent usage samples of the members. It omits those that are down or take more than a
+    /// second to answer.
     package func usageHistory(
         of nodes: [NodeID], in view: ClusterView
     ) async -> [NodeID: [UsageSample]] {
@@ -137,7 +141,7 @@ extension ClusterService {
         }
         do throws(ClusterError) {
             let encoded = try await answer(question).wireBytes
-            // The node that asks would close the stream.
+            // An oversized answer would make the asking node close the stream.
             guard encoded.count <= ServiceReply.answerByteLimit else {
                 return .failure(
                     .unsupported(

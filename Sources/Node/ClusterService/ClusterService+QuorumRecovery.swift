@@ -12,11 +12,14 @@ extension QuorumRecoveryRequest: ServedJob {
 }
 
 extension ClusterService {
-    /// A survivor is silent for a moment while it changes its timeline or restarts its streams.
+    /// How long to wait for a survivor that does not answer. A survivor is briefly silent while it
+    /// changes its timeline or restarts its streams.
     private static let silenceTimeout = Duration.seconds(3)
-    /// For the last leader to be forgotten, and for several attempts.
+    /// The time limit of a recovery. It allows for the survivors to forget the last leader, and for
+    /// several attempts.
     private static let recoveryTimeout = ClusterEngine.leaderSilence + .seconds(10)
-    /// For the promises to reach the disks, and for the forced snapshot to reach this node.
+    /// How long to wait for the promises to reach the disks, and again for the forced snapshot to
+    /// reach this node.
     private static let stepTimeout = Duration.seconds(3)
 
     func recoverQuorum(
@@ -36,7 +39,7 @@ extension ClusterService {
         }
     }
 
-    /// This node's part as a survivor.
+    /// Carries out one step of a quorum recovery on this node, as a survivor.
     func take(_ step: RecoveryStep) async throws(ClusterError) -> SurvivorReport {
         guard case .survivor(let report) = try await control.call(.recover(step)) else {
             throw .internal("unexpected response to a step of a recovery; please report this bug")
@@ -77,12 +80,14 @@ extension ClusterService {
                 await attempt(request, as: job, after: reports, in: state)
                 silenceEnd = deadline(Self.silenceTimeout)
             }
-            // Two coordinators that have refused each other's attempt must not meet again.
+            // Wait a random time, so that two coordinators whose attempts collided do not collide
+            // again.
             await control.sleep(for: .milliseconds(20 + control.randomNumber() % 200))
         }
     }
 
-    /// Returns without a result, because the next survey shows what has become of the attempt.
+    /// Makes one attempt at the recovery. It returns no result, because the next survey shows
+    /// whether the attempt has succeeded.
     private func attempt(
         _ request: QuorumRecoveryRequest, as job: Job, after survey: [NodeID: SurvivorReport],
         in state: ClusterState
@@ -91,7 +96,7 @@ extension ClusterService {
         let attempt = Timeline(
             after: state.timeline, replacing: survivors.compactMap { survey[$0]?.promise },
             id: control.randomNumber())
-        // The logs may have grown until the promises, so the choice follows from those.
+        // The logs may have grown since the survey, so choose the node from the promises.
         guard let promises = await collectPromises(for: attempt, of: survivors),
             case .recover(let chosen) = QuorumRecoveryPlan(
                 for: request, in: state, reports: promises)
@@ -106,7 +111,8 @@ extension ClusterService {
         }
     }
 
-    /// Nil unless every survivor has the promise on its disk.
+    /// Asks the survivors to promise this attempt. Returns nil unless every survivor has written
+    /// the promise to its disk.
     private func collectPromises(for attempt: Timeline, of survivors: [NodeID]) async
         -> [NodeID: SurvivorReport]?
     {
