@@ -4,7 +4,8 @@ import GossipProtocol
 package import RaftConsensus
 
 extension ClusterService {
-    /// Says whether a node should vote. The autopilot acts on it within moments.
+    /// Sets whether a node should be a Raft voter. The leader acts on the preference within
+    /// moments.
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` when nobody else may vote.
     package func setVoting(
@@ -14,11 +15,10 @@ extension ClusterService {
         try await commit(.preferVoting(node, preference))
     }
 
-    /// Hands leadership of the Raft group on, and waits until this node has heard of the new
-    /// leader.
+    /// Transfers the Raft leadership, and waits until this node has heard of the new leader.
     ///
     /// - Parameter node: A voter, or nil for the one best suited.
-    /// - Returns: Who leads, since which term.
+    /// - Returns: The new leader, and the term in which it was elected.
     package func transferLeadership(
         to node: NodeID?
     ) throws(ClusterError) -> PlannedChange<(leader: NodeID, term: Term)> {
@@ -34,8 +34,9 @@ extension ClusterService {
         to node: NodeID?
     ) async throws(ClusterError) -> (leader: NodeID, term: Term) {
         guard let key = context?.key else { return try await transfer(to: node) }
-        // A transfer is no entry of the log. So the key is first committed with the target, and a
-        // repeat cannot choose another one. A second key keeps the term; no client can send it.
+        // A transfer has no log entry that could carry the idempotency key. So the key is first
+        // committed together with the target, so that a retry cannot choose another target. A
+        // second key records the resulting term. It ends in a newline, so no client can send it.
         let resultKey = IdempotencyKey(key.text + "\n", fingerprint: key.fingerprint)
         let target: NodeID
         if let receipt, let chosen = NodeID(receipt.subject) {
@@ -50,7 +51,7 @@ extension ClusterService {
             try await commit(.audit([]), as: ChangeSummary("", of: "\(target)"))
         }
         let result = try await transfer(to: target)
-        // Without this entry a repeat asks for the same leader again.
+        // If this entry is lost, a retry merely transfers to the same leader again.
         _ = try? await with(ChangeContext(key: resultKey)).commit(
             .audit([]), as: ChangeSummary("", of: "\(result.term.rawValue)"))
         return result
@@ -110,8 +111,8 @@ extension ChangeSummary {
 }
 
 extension ClusterView {
-    /// The node if it can take over, or else the best voter that this node knows of. It refuses as
-    /// the leader would.
+    /// The target of a leadership transfer: the named node, or else the live voter whose log is
+    /// furthest. It throws the same errors as the leader would.
     fileprivate func nextLeader(_ named: NodeID?) throws(ClusterError) -> NodeID {
         let voters = raft.members.filter(\.isVoter).sorted { $0.match ?? .zero > $1.match ?? .zero }
             .compactMap { member in state.nodes.first { $0.raftID == member.id.rawValue }?.id }

@@ -24,7 +24,8 @@ package struct Reading: Sendable {
 }
 
 extension ClusterService {
-    /// The view at hand. After a restart it is the last state on the disk, until a leader is heard.
+    /// This node's current view. After a restart it is the last state on disk, until a leader is
+    /// heard.
     package var localReading: Reading { Reading(view: view.lastKnown, consistency: .local) }
 
     /// - Throws: What ``linearizableView()`` throws.
@@ -32,7 +33,8 @@ extension ClusterService {
         Reading(view: try await linearizableView(), consistency: .linearizable)
     }
 
-    /// The state for a dry run without terms. Without a quorum it is the local one.
+    /// The state for a dry run without an idempotency key or a condition. Without a quorum, it
+    /// falls back to the local state.
     func dryRunReading() async -> Reading {
         guard view.leader != nil, let view = try? await planningView() else { return localReading }
         return Reading(view: view, consistency: .linearizable)

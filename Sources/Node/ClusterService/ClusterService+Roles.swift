@@ -2,10 +2,11 @@ import ClusterEngine
 import DataPath
 package import EmberCluster
 
-/// Whether this node does the work of a role at this moment, for load balancers.
+/// Whether this node currently works in a role (primary, replica or leader). Load balancers use it
+/// for their health checks.
 package struct RoleVerdict: Hashable, Sendable {
     package let holds: Bool
-    /// One clause, as in "the node leads".
+    /// The explanation, as one clause, such as "the node is the leader".
     package let reason: String
 
     fileprivate static func yes(_ reason: String) -> RoleVerdict {
@@ -50,8 +51,9 @@ extension ClusterService {
     /// Whether the lease has lapsed, and commands wait for a new one.
     package var awaitsRenewal: Bool { ServingGate(published.serving, at: now()).awaitsRenewal }
 
-    /// ``primaryRole`` once the wait for a new lease is over, or after a second. A load balancer
-    /// drops its clients at the first negative answer, although their commands only wait.
+    /// ``primaryRole``, after waiting up to a second for a pending renewal of the lease. Without
+    /// the wait, a load balancer would drop its clients at the first negative answer, although
+    /// their commands are only delayed.
     package func primaryRoleAfterRenewal() async -> RoleVerdict {
         for _ in 0..<50 where awaitsRenewal { await control.sleep(for: .milliseconds(20)) }
         return primaryRole
@@ -75,7 +77,7 @@ extension ClusterService {
 
     /// Whether this node answers reads of its shard with the present data.
     ///
-    /// - Parameter limit: How far it may be behind its primary; nil for any lag.
+    /// - Parameter limit: How far the replica may lag behind its primary; nil to accept any lag.
     package func replicaRole(within limit: Duration?) -> RoleVerdict {
         let view = view
         guard let shard = view.selfNode.flatMap({ view.state.shards[$0.shard] }),

@@ -29,7 +29,8 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/slotUnassigned(_:)`` for the first slot that nobody owns.
     package func unassign(_ slots: SlotSet) async throws(ClusterError) {
-        // `redis-cli --cluster fix` sends this right behind `SETSLOT STABLE`.
+        // `redis-cli --cluster fix` sends this right after `SETSLOT STABLE`, when keys may still be
+        // moving back.
         await waitForReturn(of: slots)
         let state = try await stableState()
         if let free = state.slots.unassigned.intersection(slots).ranges.first {
@@ -57,7 +58,7 @@ extension ClusterService {
         return (epoch, outcome == .changed)
     }
 
-    /// A transaction of `CLUSTER` commands: one result per command, in their order.
+    /// Runs a transaction of `CLUSTER` commands, and returns one result per command, in order.
     ///
     /// A command that would change nothing costs no entry of the log. So what `redis-cli --cluster
     /// fix` sends for a slot that nobody serves is one entry: `DELSLOTS` finds nothing to take,
@@ -82,9 +83,10 @@ extension ClusterService {
         return results
     }
 
-    /// For a slot with keys on both sides, `redis-cli --cluster fix` makes the node with more keys
-    /// the owner, by `DELSLOTS` and `ADDSLOTS`. It counts on the other one's keys to stay valid.
-    /// So the slot comes with its keys if its owner is alive.
+    /// Runs a `DELSLOTS` followed by an `ADDSLOTS` of the same slot as a migration, if the slot's
+    /// owner is alive. When a slot has keys on two nodes, `redis-cli --cluster fix` sends this pair
+    /// to make the node with more keys the owner, and it expects the other node's keys to stay
+    /// valid.
     ///
     /// - Returns: The results of the two commands; none for other transactions.
     private func takeOver(

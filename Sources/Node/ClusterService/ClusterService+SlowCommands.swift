@@ -10,7 +10,8 @@ package import Keyspace
 package struct SlowCommand: Equatable, Sendable {
     package let command: LoggedCommand
     package let kinds: [CommandLog.Kind]
-    /// The command's duration and end are then those of the moment when the node was asked.
+    /// Whether this is a script that is still running. If so, its duration and end time are as of
+    /// the moment when the node was asked.
     package let isRunning: Bool
 
     package init(_ command: LoggedCommand, kinds: [CommandLog.Kind], isRunning: Bool) {
@@ -20,13 +21,14 @@ package struct SlowCommand: Equatable, Sendable {
     }
 }
 
-/// Selects commands. Each node applies it to its own log, and the asked node to all the answers.
+/// Selects entries of the command logs. Each node applies the query to its own log, and the node
+/// that has the client's request applies it again to the merged answers.
 package struct SlowCommandQuery: Hashable, Sendable {
     package enum Order: String, CaseIterable, Sendable {
         case newest, slowest
     }
 
-    /// So many commands of the largest size fit into the answer of a node.
+    /// The maximum ``count``. That many commands of the largest size fit into one node's answer.
     package static let countLimit = 200
 
     /// Nil for all kinds.
@@ -40,7 +42,7 @@ package struct SlowCommandQuery: Hashable, Sendable {
         self.count = count
     }
 
-    /// Of equal commands, the earlier in `items` comes first.
+    /// The first ``count`` items in the query's order. Ties keep their order in `items`.
     fileprivate func select<Item>(from items: [Item], _ command: (Item) -> SlowCommand) -> [Item] {
         let ranks = items.map { rank(of: command($0)) }
         return items.indices.sorted { ranks[$0] > ranks[$1] }.prefix(count).map { items[$0] }
@@ -55,9 +57,10 @@ package struct SlowCommandQuery: Hashable, Sendable {
 }
 
 extension ClusterService {
-    /// The result has keys and arguments; see ``mayReadKeys``.
+    /// Merges the command logs of these nodes. The result contains keys and arguments; see
+    /// ``mayReadKeys``.
     ///
-    /// - Returns: Also the nodes that have not answered, ascending.
+    /// - Returns: The commands, and the nodes that have not answered, in ascending order.
     package func slowCommands(
         _ query: SlowCommandQuery, of nodes: [NodeID], in view: ClusterView
     ) async -> (commands: [(node: NodeID, command: SlowCommand)], unreported: [NodeID]) {

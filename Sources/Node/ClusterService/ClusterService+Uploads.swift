@@ -1,4 +1,5 @@
-// An import whose RDB files a client sends. They are those of a backup, or of another server.
+// Uploads: imports from RDB files that a client sends. The files come from a backup or from another
+// server.
 
 import ClusterEngine
 package import EmberCluster
@@ -7,7 +8,7 @@ import KeyImport
 extension ClusterService {
     /// Gives a running upload its next piece. The job's progress says which byte it wants next.
     ///
-    /// - Returns: The job. Nothing is taken if another node runs it.
+    /// - Returns: The job. The bytes are ignored if another node runs the job.
     /// - Throws: ``ClusterError/jobEnded(_:)``, and
     ///   ``ClusterError/invalidArgument(pointer:message:)`` for bytes beyond the announced ones.
     package func upload(
@@ -86,7 +87,8 @@ extension ClusterState {
         }
     }
 
-    /// By the order of the log. Ids follow the clocks of the nodes.
+    /// The latest import, by the order of the log. Job ids cannot decide this, because they depend
+    /// on the clocks of the nodes.
     fileprivate var lastImport: Job? {
         jobs.filter { $0.importRequest != nil }.max { $0.revision < $1.revision }
     }
@@ -101,7 +103,7 @@ extension ClusterState {
 }
 
 extension Job {
-    /// What finishes an upload of another server's files that has ended early; nil for other jobs.
+    /// Advice on how to finish an interrupted upload of another server's files; nil for other jobs.
     var adviceToUploadAgain: String? {
         guard importRequest?.upload?.isOfBackup == false else { return nil }
         return "upload the same files again with 'emberctl import --file'"
@@ -117,7 +119,8 @@ extension ChangePlan {
         }
     }
 
-    /// The slots must be empty, unless their keys can be those of an unfinished run of the upload.
+    /// Adds a blocker if the slots of the upload already have keys. Existing keys are allowed when
+    /// merging, or if they can come from an unfinished run of the same upload.
     fileprivate mutating func checkKeys(
         _ count: UInt64, beside upload: ImportUpload, merges: Bool, _ state: ClusterState
     ) {
@@ -132,7 +135,8 @@ extension ChangePlan {
             return warnings.append(.repeatsRestore(job.id, keyCount: count))
         }
         var note: String?
-        // A job that has all bytes ends without its client.
+        // A job that has received all bytes finishes by itself, so its client may not know that it
+        // has succeeded.
         if let job = state.lastImport, job.status == .succeeded, job.importRequest?.upload == upload
         {
             note = "operation \(job.id) has already imported this upload"
@@ -159,7 +163,7 @@ extension ImportUpload {
     /// Whether operators know the job as a restore, and not as an import.
     var isOfBackup: Bool { origin != nil }
 
-    /// The same share of the bytes for each slot.
+    /// An estimate of the bytes in each slot, which assumes an even distribution.
     var spread: SlotWeights {
         var weights = SlotWeights()
         for slot in slots.slots { weights[slot] = UInt64(byteCount / slots.count) }

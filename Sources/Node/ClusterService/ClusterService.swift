@@ -1,12 +1,13 @@
 // The use cases of a cluster: the one API behind HTTP, RESP and tools. A read is answered from the
-// view at hand; a change is handed to the engine and returns once it is applied on this node.
+// node's current view. A change is handed to the engine, and returns once this node has applied it.
 
 package import ClusterEngine
 package import EmberCluster
 package import Keyspace
 import RaftConsensus
 
-/// One function for each use case. It has no state of its own, so any task may call it.
+/// The service layer of a node, with one function for each use case. It has no state of its own, so
+/// any task may call it.
 package struct ClusterService: Sendable {
     let control: any ControlPlane
     package let keys: any SlotKeys
@@ -16,15 +17,15 @@ package struct ClusterService: Sendable {
     package let keyFiles: any KeyFiles
     /// Nil when the keys are in memory only.
     package let persistence: (any KeyPersistence)?
-    /// Takes over keys of other servers.
+    /// Runs imports and exports.
     package let imports: any KeyImports
     /// Sends the keys for backups. Nil for a node without a store.
     let exports: KeyExports?
-    /// For scans and hot keys. Nil for a node without a store.
+    /// The store, for scans and hot key measurements. Nil for a node without a store.
     let store: (any InspectedKeyspace & Sendable)?
     /// Nil for a node without a location for backups.
     package let archive: NodeArchive?
-    /// For whom the use cases are carried out.
+    /// The client on whose behalf the use cases run.
     package private(set) var caller = Caller.node
     /// The audit records that wait for the log. All copies of a service share them.
     package let audit = AuditBuffer()
@@ -66,7 +67,7 @@ package struct ClusterService: Sendable {
 
     package var published: PublishedState { control.published }
 
-    /// The present knowledge of this node.
+    /// This node's current view of the cluster.
     package var view: ClusterView { control.published.view }
 
     package func now() -> Instant { control.now() }
@@ -89,7 +90,7 @@ package struct ClusterService: Sendable {
         }
         // An index of one cluster says nothing about the log of another.
         guard view.state.id == cluster else { return try await linearizableView() }
-        // This node lags behind what it was promised, and an older view would not be linearizable.
+        // This node has not applied the log up to the read index, so its view is not linearizable.
         guard view.raft.applied.rawValue >= index else { throw .outcomeUnknown }
         return view
     }
@@ -97,9 +98,10 @@ package struct ClusterService: Sendable {
     /// Whether this node may serve its slots at this moment.
     package var holdsLease: Bool { control.published.leaseDeadline > control.now() }
 
-    /// Waits for a join that is under way, which takes a moment.
+    /// Checks that this node is a member of a cluster. It waits up to two seconds for a join in
+    /// progress.
     ///
-    /// - Throws: ``ClusterError/notReady(_:)`` if this node speaks for no cluster.
+    /// - Throws: ``ClusterError/notReady(_:)`` if this node is not a member of a cluster.
     package func requireMembership() async throws(ClusterError) {
         let view = await published.view(by: deadline(.seconds(2))) { $0.membership != .joining }
         if let refusal = view.membership.refusal { throw refusal }
@@ -108,8 +110,8 @@ package struct ClusterService: Sendable {
     // MARK: Steps
 
     /// Waits until this node knows its cluster, then returns the view. After a start, or during a
-    /// join, this takes a moment. Clients send changes from the first PONG on, so they wait here,
-    /// at most as long as a change may take.
+    /// join, this takes a moment. Clients send changes as soon as the node answers `PING`, so those
+    /// changes wait here, for up to five seconds.
     func stableView() async -> ClusterView {
         let view = view
         if view.isStable { return view }
@@ -140,7 +142,8 @@ package struct ClusterService: Sendable {
         }
     }
 
-    /// Whether this node shows another cluster than this one, now or in a moment.
+    /// Whether this node has moved from `cluster` to another cluster, or does so within two
+    /// seconds.
     func leaves(_ cluster: ClusterID) async -> Bool {
         await published.view(by: deadline(.seconds(2))) { $0.state.id != cluster }.state.id
             != cluster
@@ -153,7 +156,8 @@ package struct ClusterService: Sendable {
 
     func deadline(_ timeout: Duration) -> Instant { control.now().advanced(by: timeout) }
 
-    /// Hands an entry to the log and waits for it here. Use cases call ``commit(_:as:)``.
+    /// Proposes an entry to the Raft log, and waits until this node has applied it. Use cases call
+    /// ``commit(_:as:)`` instead.
     func propose(
         _ command: ClusterCommand, in cluster: ClusterID
     ) async throws(ClusterError) -> ApplyOutcome {
@@ -167,13 +171,14 @@ package struct ClusterService: Sendable {
                 this bug
                 """)
         }
-        // A key that is taken has a receipt, which the caller will want to read.
+        // If the idempotency key was used before, wait for the view before throwing, because the
+        // caller will read that key's receipt from it.
         if case .refused(let error) = outcome, !error.isOfKey { throw error }
         // The answer may overtake the view that shows the change.
         let view = await control.published.view(by: deadline(.seconds(5))) {
             $0.raft.applied.rawValue >= revision || $0.state.id != cluster
         }
-        // Committed, but not to be seen here yet: no success to report.
+        // The entry is committed but not visible on this node yet, so success cannot be reported.
         guard view.raft.applied.rawValue >= revision || view.state.id != cluster else {
             throw .outcomeUnknown
         }
@@ -195,16 +200,17 @@ package struct ClusterService: Sendable {
                 guard case .slotQuarantined(let slot, let shard) = error,
                     control.now() < deadline
                 else { throw error }
-                // Until that very slot is free: each attempt is an entry in the log, and two that
-                // wait for any change would wake each other for ever.
+                // Wait until this particular slot is free, and not for any change. Each attempt
+                // adds a log entry, so two callers that waited for any change would wake each other
+                // forever.
                 let view = await control.published.view(by: deadline) { view in
                     view.state.id != cluster
                         || !view.state.quarantine.contains {
                             $0.shard == shard && $0.slots.contains(slot)
                         }
                 }
-                // This node has been removed meanwhile: what was asked of one cluster is not done
-                // in another.
+                // If this node has been removed meanwhile, the request must not run in its new
+                // cluster.
                 guard view.state.id == cluster else { throw error }
             }
         }
@@ -212,7 +218,7 @@ package struct ClusterService: Sendable {
 }
 
 extension ClusterError {
-    /// The refusal of a guard that has one reason.
+    /// A `blocked` error with a single blocker.
     static func blocked(by code: Blocker.Code, of subject: String, message: String) -> Self {
         .blocked([Blocker(code: code, subject: subject, message: message)])
     }

@@ -4,7 +4,7 @@ package import GossipProtocol
 
 /// The three-level answer to "how is the cluster?", by the conditions of `/v1/cluster`.
 package enum ClusterHealth: String, Hashable, Sendable, CaseIterable {
-    /// Nothing of the following is the case.
+    /// Neither degraded nor failing.
     case healthy
     /// Not failing, but a node is not alive or is impaired, a shard lacks a replica or one is not
     /// in sync, a shard is on one of several hosts, a link is cut, a node is slow or locks clients
@@ -20,26 +20,26 @@ package enum ClusterHealth: String, Hashable, Sendable, CaseIterable {
 package struct ClusterSummary: Hashable, Sendable {
     package let health: ClusterHealth
     package let slotsAssigned: Int
-    /// Slots by ``ClusterView/service(of:)``.
+    /// The number of slots that are served, according to ``ClusterView/service(of:)``.
     package let slotsServed: Int
     /// Those of ``slotsServed`` that an operation has closed to all commands.
     package let slotsClosed: Int
     package let slotsSuspect: Int
     package let slotsDead: Int
-    /// Indexed by the raw value of `MemberHealth`.
+    /// The number of nodes in each state, indexed by the raw value of `MemberHealth`.
     package let nodesByHealth: [Int]
     /// Shards that own at least one slot.
     package let shardsWithSlots: Int
-    /// Those of them whose primary is there.
+    /// Shards that own slots, and whose service is alive or only suspect.
     package let servingShards: Int
-    /// How many voters may be lost before nothing can be decided.
+    /// How many voters can fail without the loss of the quorum.
     package let failureTolerance: Int
     package let replicaCount: Int
     /// Replicas that lack a part of their primary's data, so that they could not take over.
     package let replicasBehind: [NodeID]
     /// See ``Impact/wantedReplicaCount``.
     package let wantedReplicaCount: Int
-    /// Shards with slots that have fewer replicas than that.
+    /// Shards with slots that have fewer replicas than ``wantedReplicaCount``.
     package let shardsLackingReplicas: [ShardID]
     /// Shards with slots and replicas whose members are all on one host. Empty if the cluster has
     /// no other host.
@@ -110,9 +110,11 @@ package struct ClusterSummary: Hashable, Sendable {
 }
 
 extension ClusterView {
-    /// A dead member does not count, because its replacement may use the same public address.
+    /// The client addresses that several live members announce. A dead member does not count,
+    /// because its replacement may use the same public address.
     fileprivate var sharedClientAddresses: [String: [NodeID]] {
-        // The log already keeps the addresses for peers apart.
+        // Only separate client addresses can collide, because the log ensures that the addresses
+        // for peers are unique.
         guard state.nodes.contains(where: { $0.clientAddress != .same }) else { return [:] }
         var members: [String: [NodeID]] = [:]
         for node in state.nodes where node.address != .none && health(of: node.id) == .alive {

@@ -4,21 +4,22 @@ import Synchronization
 
 /// The latest commands of this node that were slow or very large, as in Valkey's `COMMANDLOG`.
 ///
-/// Writers: the I/O threads. Owner of the entries: the mutex. Nobody waits for anything else while
-/// holding it, so the log can be read while all I/O threads are stuck.
+/// The I/O threads write the log, and a mutex protects its entries. No thread waits for anything
+/// else while it holds that mutex, so the log can be read even while all I/O threads are stuck.
 package final class CommandLog: Sendable {
     /// Each kind has its own threshold and its own list, so a flood of one does not hide another.
     package enum Kind: UInt8, CaseIterable, Sendable {
         case slow, largeRequest, largeReply
     }
 
-    /// A class, because one command can be in the lists of several kinds.
+    /// One logged command. It is a class, because one command can be in the lists of several kinds.
     package final class Entry: Sendable {
         package let command: LoggedCommand
         /// The thresholds that it has reached.
         package let kinds: [Kind]
         package let endedAt: Instant
-        /// Whether the command has answered later. Its duration has then delayed no other client.
+        /// Whether the command was suspended and replied later. If so, its duration has not delayed
+        /// other clients.
         package let hasWaited: Bool
 
         package init(
@@ -46,7 +47,8 @@ package final class CommandLog: Sendable {
 
     // MARK: Settings
 
-    /// Commands are logged from so many microseconds or bytes on. Negative: none is.
+    /// The duration in microseconds, or the size in bytes, from which a command is logged. A
+    /// negative value turns logging off.
     package func threshold(of kind: Kind) -> Int {
         switch kind {
         case .slow: slowMicroseconds.load(ordering: .relaxed)
@@ -63,7 +65,8 @@ package final class CommandLog: Sendable {
         }
     }
 
-    /// No command is logged whose time, request and reply all stay below these.
+    /// The lowest thresholds, for a quick check: a command is not logged if its duration, request
+    /// size and reply size are all below them.
     package var bounds: (nanoseconds: Int64, byteCount: UInt) {
         // A negative threshold becomes larger than every size and time.
         let microseconds = UInt(bitPattern: threshold(of: .slow))
@@ -112,10 +115,10 @@ package final class CommandLog: Sendable {
 
     package func count(of kind: Kind) -> Int { withList(of: kind) { $0.entries.count } }
 
-    /// All entries so far, also those that are gone.
+    /// The number of entries ever added, including those that have been dropped.
     package func total(of kind: Kind) -> Int { withList(of: kind) { $0.total } }
 
-    /// The newest first. Each kind numbers its entries from 0.
+    /// The latest `count` entries, newest first. Each kind numbers its entries from 0.
     package func latest(_ count: Int = .max, of kind: Kind) -> [(id: Int, entry: Entry)] {
         withList(of: kind) { list in
             zip((0..<list.total).reversed(), list.entries.suffix(count).reversed()).map { ($0, $1) }

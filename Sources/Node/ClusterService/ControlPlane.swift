@@ -1,20 +1,21 @@
 package import ClusterEngine
 package import EmberCluster
 
-/// The node around the service layer. `NodeRuntime` implements it over the engine.
+/// The port through which the service reaches its node's engine and clocks. `NodeRuntime`
+/// implements it.
 package protocol ControlPlane: Sendable {
     /// Where the engine publishes what it knows.
     var published: PublishedState { get }
 
     /// Hands a call to the engine and waits for its answer, or its time-out.
     ///
-    /// - Parameter cluster: Refused when the node has moved to another one meanwhile; nil where it
-    ///   does not matter.
+    /// - Parameter cluster: The cluster that the call is meant for. The call is refused if the node
+    ///   has moved to another cluster meanwhile. Nil skips this check.
     func call(
         _ call: EngineCall, in cluster: ClusterID?
     ) async throws(ClusterError) -> EngineAnswer
 
-    /// The clock of views and leases: monotonic, counting suspend.
+    /// The monotonic clock of views and leases. It keeps running while the machine is suspended.
     func now() -> Instant
 
     /// Returns when the time has passed on that clock, or the task is cancelled.
@@ -23,7 +24,8 @@ package protocol ControlPlane: Sendable {
     /// Milliseconds since 1970, to date jobs.
     func wallMilliseconds() -> Int64
 
-    /// For the ids of jobs. Those of one millisecond are ordered by it.
+    /// A random number, for example for job ids. It decides the order of ids made in the same
+    /// millisecond.
     func randomNumber() -> UInt64
 }
 
@@ -37,11 +39,11 @@ extension ControlPlane {
 
 /// The type and the size of a key's value.
 package struct ValueDescription: Hashable, Sendable {
-    /// As `TYPE` names it.
+    /// The name of the type, as the `TYPE` command returns it.
     package let type: String
     /// The bytes of a string, and the elements of any other value.
     package let length: Int
-    /// Of key and value, in bytes.
+    /// The memory that the key and its value use, in bytes.
     package let memoryBytes: Int
 
     package init(type: String, length: Int, memoryBytes: Int) {
@@ -53,26 +55,28 @@ package struct ValueDescription: Hashable, Sendable {
 
 /// The keys on this node, for the control plane. Answers cover this node's keys only.
 ///
-/// A slow script holds its partition for seconds. The few threads of HTTP and of tasks must not
-/// wait for it, so their requests for keys use only ``perform(_:)`` or ``unlessStalled(_:)``.
+/// A slow script can hold the lock of its partition for seconds. The few threads that run HTTP and
+/// tasks must not block on that lock, so they access keys only through ``perform(_:)`` or
+/// ``unlessStalled(_:)``.
 package protocol SlotKeys: Sendable {
     /// Keys, memory and traffic of the slot on this node, even if another node serves it.
     func load(of slot: HashSlot) -> SlotLoad
-    /// The same for many slots, by number.
+    /// The load of each of these slots, in the order of their numbers.
     func statistics(of slots: SlotSet) -> [SlotStatistics]
     /// A page of at most `limit` keys. `cursor` is 0 at the start, and `next` is 0 at the end.
     func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (keys: [[UInt8]], next: UInt64)
-    /// Nil if this node's store lacks the key.
+    /// The type and size of a key's value; nil if this node's store lacks the key.
     func describe(_ key: [UInt8], in database: Database?) -> ValueDescription?
     /// Keys of the slots that this node serves.
     var totalKeyCount: Int { get }
 
     /// Runs work on the store, on a thread that may wait for a partition.
     func perform<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value
-    /// The same for a short read, which does not wait behind scans and backups.
+    /// Runs a short read of the store. Unlike ``perform(_:)``, it does not wait behind scans and
+    /// backups.
     func read<Value: Sendable>(_ body: @escaping @Sendable () -> Value) async -> Value
-    /// Like ``perform(_:)``, or like ``read(_:)`` if the work is short, but the result is nil after
-    /// the timeout. The work is still done then, in its turn.
+    /// Like ``perform(_:)``, or like ``read(_:)`` if the work is short, but returns nil after the
+    /// timeout. The work then stays queued, and still runs later.
     func perform<Value: Sendable>(
         within timeout: Duration, isShort: Bool, _ work: @escaping @Sendable () -> Value
     ) async -> Value?

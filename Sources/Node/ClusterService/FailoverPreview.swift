@@ -2,8 +2,9 @@ package import ClusterEngine
 package import EmberCluster
 import GossipProtocol
 
-/// The expected result of a failover, as far as the answering node knows: ``FailoverForecast`` with
-/// what this node has heard of the members. The leader also compares how far their data goes.
+/// The expected result of a failover, as far as the answering node knows. It is a
+/// ``FailoverForecast`` based on what this node has heard of the members. In a real failover, the
+/// leader also compares their replication offsets.
 package struct FailoverPreview: Hashable, Sendable {
     package let shard: Shard
     /// Whether the primary could hand over.
@@ -40,7 +41,8 @@ package struct FailoverPreview: Hashable, Sendable {
     /// - Parameter now: Wall-clock milliseconds since 1970.
     package func skipReason(in view: ClusterView, at now: Int64) -> SkippedFailover.Reason? {
         let restraint = view.state.restraint(on: shard.id, at: now)
-        // A shard is not kept without its primary when that has certainly ended.
+        // The block after too many failovers does not apply if the primary's process is known to
+        // have ended.
         let isLifted = restraint == .blocked && view.members[shard.primary]?.hasEnded == true
         if let restraint, !isLifted { return restraint }
         return successor == nil ? .noCandidate : nil

@@ -20,7 +20,8 @@ package struct HostCondition: Hashable, Sendable {
         /// Whether new Redis clients get a connection: the node is below `maxclients`, and has
         /// file descriptors.
         case connections
-        /// Whether the certificates last, and are those of their files. Only with TLS.
+        /// Whether the certificates are not about to expire, and match their files. Reported only
+        /// with TLS.
         case certificate
         /// Whether a client that verifies certificates can connect. Only with TLS.
         case certificateAccepted = "certificate_accepted"

@@ -2,8 +2,8 @@ package import EmberCluster
 package import KeyImport
 import RDBFormat
 
-/// How far an import or an export is, for operators. Only the node that runs it knows more than
-/// ``keysCopied``.
+/// The progress of an import or an export, for operators. Only the node that runs the job knows
+/// more than ``keysCopied``.
 package struct ImportStatus: Equatable, Sendable {
     /// Keys that the target has taken.
     package var keysCopied: Int
@@ -14,7 +14,7 @@ package struct ImportStatus: Equatable, Sendable {
     package var keysExpired: Int?
     package var keysPerSecond: Int?
     package var bytesCopied: Int?
-    /// From 0 to 100, in tenths.
+    /// The progress from 0 to 100, rounded to one decimal.
     package var percent: Double?
     /// An estimate of the time until all keys are copied, in milliseconds.
     package var millisecondsLeft: Int64?
@@ -27,7 +27,7 @@ package struct ImportStatus: Equatable, Sendable {
 
     package init(keysCopied: Int) { self.keysCopied = keysCopied }
 
-    /// - Parameter progress: Nil for only what the log has.
+    /// - Parameter progress: The live progress of the job; nil to use only what the Raft log has.
     package init(of job: Job, _ progress: ImportProgress?, in state: ClusterState) {
         let committed = state.copyRecord(of: job.id).keyCount
         let isRunning = !job.status.isEnded
@@ -57,7 +57,8 @@ package struct ImportStatus: Equatable, Sendable {
 }
 
 extension ClusterService {
-    /// Asks the node that runs the import or the export. Nil without an answer in time.
+    /// Fetches the status from the node that runs the import or the export; nil if it does not
+    /// answer in time.
     package func status(ofCopy job: Job, in state: ClusterState) async -> ImportStatus? {
         guard let request = job.copyRequest else { return nil }
         let answer = try? await ask(.importStatus(job.id), of: request.node)

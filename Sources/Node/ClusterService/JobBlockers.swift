@@ -3,7 +3,7 @@ package import EmberCluster
 import GossipProtocol
 
 extension ClusterView {
-    /// The reasons why a job does not go on, causes first.
+    /// The reasons why a job makes no progress, with root causes first.
     package func blockers(of job: Job) -> [JobBlocker] {
         job.status.isEnded ? job.blockers : job.kind.served.blockers(of: job, in: self)
     }
@@ -14,7 +14,8 @@ extension ClusterView {
         return blockers(of: job).first.map { "\($0.reason)" }
     }
 
-    /// Nil if the shard has a primary that does its work.
+    /// The blocker for a shard that has no working primary; nil if it has one. `work` names the job
+    /// in the message.
     func blocker(in shard: Shard, to work: String) -> JobBlocker? {
         let address = state.address(of: shard.primary) ?? "its primary"
         let message: String
@@ -45,9 +46,11 @@ extension ClusterView {
 }
 
 extension ClusterView {
-    /// Work on the keys of these slots waits for shards without a working primary.
+    /// The blockers of a job that works on the keys of these slots: shards without a working
+    /// primary, and open slots.
     ///
-    /// - Parameter writes: Whether it also waits for a replica that writes need.
+    /// - Parameter writes: Whether the job writes, so that it also waits if a required replica is
+    ///   missing.
     func blockers(
         in slots: SlotSet, writes: Bool = false, waitsForOpenSlots: Bool = true
     ) -> [JobBlocker] {

@@ -17,12 +17,13 @@ package enum JobSubmission: Sendable {
     case keyJob(KeyJobRequest)
     /// Takes the steps toward the spec, also those that the planner only advises.
     case plan(PlanRequest)
-    /// Asks for leave to stop nodes. Wait for it with ``ClusterService/waitForGrant(of:within:)``.
+    /// Requests a maintenance window for stopping nodes. Wait for it with
+    /// ``ClusterService/waitForGrant(of:within:)``.
     case maintenance(MaintenanceRequest)
-    /// A backup, a verification, or a restore whose moment is resolved.
+    /// A backup, a verification, or a restore whose point in time has already been determined.
     case archive(ArchiveRequest)
     case keyRestore(KeyRestoreRequest)
-    /// It needs no leader, so its terms must have ``ChangeTerms/needsLeader`` turned off.
+    /// Recovers a lost quorum. There is no leader then, so ``ChangeTerms/needsLeader`` must be off.
     case quorumRecovery(QuorumRecoveryRequest)
     case shardRecovery(ShardRecoverySubmission)
 }
@@ -33,14 +34,16 @@ protocol ServedJob {
 
     /// The phase in which a cancelled job waits for ``stop(_:by:)``; by default nil, for none.
     var stoppingPhase: String? { get }
-    /// The role of a client that may cancel it. It has no default, so each kind must decide.
+    /// The role that a client needs to cancel the job. It has no default, so that each kind must
+    /// decide.
     var cancellingRole: AccessRole { get }
 
-    /// Why a running job does not go on. By default what its record says.
+    /// Why a running job makes no progress. By default, the blockers stored in the job.
     func blockers(of job: Job, in view: ClusterView) -> [JobBlocker]
     /// The entry for an operator's change of options; by default nil, because none applies.
     func update(for change: MigrationOptionsChange) -> Job.Update?
-    /// Called for a repeated request. The first one may not have heard that the log has the job.
+    /// Called for a retried request, because the first attempt may never have learned that the job
+    /// was committed.
     func resume(_ job: Job, for request: Request, by service: ClusterService) throws
     /// Called before a cancelled job is ended.
     func stop(_ id: JobID, by service: ClusterService) async throws(ClusterError)
@@ -102,7 +105,8 @@ extension ClusterService {
     /// The change that starts the job, or finds the one that the same request has started before.
     ///
     /// - Parameters:
-    ///   - request: A repeat does not evaluate it, because its names may mean nothing by now.
+    ///   - request: The job to start. It is not evaluated for a retry, because the objects that it
+    ///     names may no longer exist.
     ///   - author: Who asks, for the record.
     ///   - timeout: How long to wait for the job's end. Zero: the job is returned at once.
     /// - Throws: A ``ClusterError``, or what `request` throws.
@@ -115,11 +119,13 @@ extension ClusterService {
             try job.kind.served.resume(job, for: request, by: self)
             return .unchanged(try await unconditional.follow(job, for: timeout))
         }
-        // The job keeps the key too. It needs it if it goes on in another cluster.
+        // The job stores the idempotency key too, because it needs the key if it is restarted in
+        // another cluster.
         let key = context?.key?.text
         let change = try await change(request(), createdBy: author, idempotencyKey: key)
         return change.then { job throws(ClusterError) in
-            // A job that was found under way is the result of this key too. That takes a receipt.
+            // If an existing job was returned, commit a receipt, so that a retry with this key gets
+            // the same job.
             if key != nil, context?.isOpen == true { try await commit(.createJob(job)) }
             return try await unconditional.follow(job, for: timeout)
         }
@@ -131,7 +137,8 @@ extension ClusterService {
         return try await waitForEnd(of: job, within: timeout)
     }
 
-    /// In a dry run the change must have a plan, also if its job exists already.
+    /// Prepares the change for a submission. In a dry run the change must have a plan, even if its
+    /// job already exists.
     private func change(
         _ submission: JobSubmission, createdBy author: String, idempotencyKey key: String?
     ) async throws(ClusterError) -> PlannedChange<Job> {

@@ -3,9 +3,9 @@ package import EmberCluster
 package import Keyspace
 import Synchronization
 
-/// A place in the replication stream of a shard.
+/// A position in the replication stream of a shard.
 package struct ReplicationPosition: Hashable, Sendable {
-    /// ``ReplicationStatus/historyID``.
+    /// The history that the offset belongs to; see ``ReplicationStatus/historyID``.
     package let historyID: String
     package let offset: UInt64
 
@@ -17,7 +17,8 @@ package struct ReplicationPosition: Hashable, Sendable {
 
 /// The store of a node, and the number of streams that read it for backups.
 package final class KeyExports: Sendable {
-    /// Each stream takes up to 8 MiB of memory, and a part of a core.
+    /// The maximum number of concurrent streams. Each takes up to 8 MiB of memory, and a part of a
+    /// core.
     package static let streamLimit = 4
 
     let source: any RDBSource & Sendable
@@ -25,7 +26,7 @@ package final class KeyExports: Sendable {
 
     package init(_ source: any RDBSource & Sendable) { self.source = source }
 
-    /// - Returns: Nil if there are as many streams as there may be.
+    /// - Returns: Nil if ``streamLimit`` streams are already open.
     func open(_ export: RDBExport, on keys: any SlotKeys) -> KeyExport? {
         let isAdmitted = streamCount.withLock { count in
             guard count < Self.streamLimit else { return false }
@@ -58,7 +59,7 @@ package final class KeyExport: Sendable {
     /// - Parameters:
     ///   - readState: Makes a linearizable read; nil if that fails.
     ///   - send: Waits while the client is behind. Returns false when nobody reads any more.
-    /// - Returns: Whether the stream is whole.
+    /// - Returns: Whether the stream was sent completely.
     package func run(
         readState: () async -> ClusterState?, send: ([UInt8]) async -> Bool
     ) async -> Bool {

@@ -22,7 +22,8 @@ package struct RunTiming: Hashable, Sendable {
 /// The outcome of the last `SAVE` or `BGSAVE`.
 package struct SaveStatus: Hashable, Sendable {
     package var isSaving = false
-    /// Unix seconds; the start of the process while nothing was saved.
+    /// The time of the last successful save in Unix seconds, or the start of the process if there
+    /// was none.
     package var lastSuccess: Int64
     /// Whether the last attempt succeeded.
     package var hasSucceeded = true
@@ -38,10 +39,10 @@ package struct SaveStatus: Hashable, Sendable {
 package enum KeyFilesError: Error, Hashable, Sendable {
     /// The node has a part of its primary's keys only, or waits for its role.
     case loading
-    /// The disk has no room but the reserve, which the node needs for its log.
+    /// The disk is full except for the reserve, which the node needs for its log.
     case noRoom
     case isSaving
-    /// So many clients have a copy each.
+    /// Too many clients hold a copy already. The value is their number.
     case tooManyCopies(Int)
     case failed(String)
 }
@@ -56,7 +57,7 @@ package protocol KeyFiles: Sendable {
     /// Replaces `dump.rdb` in the data directory. Returns when the file is durable.
     func save() async throws(KeyFilesError)
 
-    /// Makes a file for one reader. It is removed when the reader lets it go.
+    /// Makes a temporary RDB file for one reader. It is removed when the reader releases it.
     func copy() async throws(KeyFilesError) -> any KeyFile
 }
 

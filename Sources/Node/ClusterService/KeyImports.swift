@@ -4,10 +4,12 @@ package import KeyImport
 
 /// Runs imports and exports, and sends keys to other servers. The runtime implements it.
 package protocol KeyImports: Sendable {
-    /// Runs a job that names this node and this process. Beginning it twice is beginning it once.
+    /// Starts a job that is assigned to this node and this process. A second call for the same job
+    /// does nothing.
     func begin(_ job: Job, _ credentials: ImportCredentials, reportingTo service: ClusterService)
 
-    /// Nil unless this process runs the job, or has run it last.
+    /// The live progress of a job; nil unless this process runs the job, or it is the last one that
+    /// this process ran.
     func progress(of job: JobID) -> ImportProgress?
 
     /// Gives a job of this process the next piece of its upload, and waits some seconds for room.
@@ -17,13 +19,13 @@ package protocol KeyImports: Sendable {
     /// Returns when the primaries that answer execute no more requests of any import.
     func fence(_ routes: ImportRoutes) async
 
-    /// Tries the source and the primaries of this cluster, for some seconds, and changes nothing.
-    /// The caller compares the two.
+    /// Probes the source and the primaries of this cluster for some seconds, without changing
+    /// anything. The caller compares the results.
     func survey(
         _ request: ImportRequest, _ credentials: ImportCredentials, _ routes: ImportRoutes
     ) async -> ImportSurvey
 
-    /// Tries the target of an export, and changes nothing.
+    /// Probes the target of an export, without changing anything.
     ///
     /// - Parameter countsKeys: Whether to visit its keys too, which takes up to 20 seconds.
     func survey(

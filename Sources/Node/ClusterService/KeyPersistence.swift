@@ -2,8 +2,8 @@ package import EmberCluster
 
 /// The keys of this node on its disk (see "What is on disk" in KeyStorage/DESIGN.md).
 package protocol KeyPersistence: Sendable {
-    /// Hands the effects of all executed writes to the kernel, so that they survive the end of the
-    /// process. To be called before their replies leave. Any thread may call this.
+    /// Hands the effects of all executed writes to the kernel, so that they survive a crash of the
+    /// process. Call it before sending their replies. Any thread may call it.
     ///
     /// - Returns: Whether the kernel has them. If not, no reply to a write may leave.
     @discardableResult
@@ -11,13 +11,14 @@ package protocol KeyPersistence: Sendable {
 
     var status: PersistenceStatus { get }
 
-    /// Has the files replaced by copies of all keys. That begins within a second, if there is room.
+    /// Requests a new base: a snapshot of all keys that replaces the older files. It begins within
+    /// a second if the disk has room.
     ///
     /// - Throws: ``ClusterError/notReady(_:)`` while the keys are being read.
     func requestBase() throws(ClusterError)
 
-    /// Whether damage has cut the files, and no other member has replaced what is missing yet. It
-    /// does not wait for the disk.
+    /// Whether the files have lost data through damage, and no other member has supplied the
+    /// missing data yet. It does not wait for the disk.
     var isDamaged: Bool { get }
 
     /// The data that was set aside, by id.
@@ -25,7 +26,7 @@ package protocol KeyPersistence: Sendable {
     /// - Throws: ``ClusterError/internal(_:)`` if the directory cannot be read.
     func listSetAside() async throws(ClusterError) -> [SetAsideData]
 
-    /// The same as of about a second ago. It does not wait for the disk.
+    /// The set-aside data as of about a second ago. It does not wait for the disk.
     var knownSetAside: [SetAsideData] { get }
 
     /// Whether the last attempt to set orphaned keys aside has failed. It does not wait for the
@@ -43,7 +44,7 @@ package struct SetAsideData: Hashable, Sendable {
     package let id: String
     /// `damaged`, `diverged` or `orphaned`.
     package let reason: String
-    /// Relative to the data directory, ascending.
+    /// The paths of the files, relative to the data directory, in ascending order.
     package let files: [String]
     package let byteCount: Int
 
@@ -56,7 +57,7 @@ package struct SetAsideData: Hashable, Sendable {
 }
 
 package struct PersistenceStatus: Hashable, Sendable {
-    /// When the disk must have a write. The names are those of Redis' `appendfsync`.
+    /// When a write must be flushed to the disk. The names are those of Redis' `appendfsync`.
     package enum Flushing: String, CaseIterable, Sendable {
         /// Within about a second.
         case everysec
@@ -67,7 +68,7 @@ package struct PersistenceStatus: Hashable, Sendable {
     package let flushing: Flushing
     /// Size of all files.
     package var byteCount = 0
-    /// Whether copies of all keys are being written, to replace older files.
+    /// Whether a base is being written: a snapshot of all keys that replaces the older files.
     package var isBaseUnderWay = false
     package var baseTiming = RunTiming()
     /// Whether a base is needed, and the disk has no room for it.
@@ -78,7 +79,7 @@ package struct PersistenceStatus: Hashable, Sendable {
     package var unwrittenByteCount: UInt64 = 0
     /// Why writes are refused; nil while the disk takes them.
     package var failure: String?
-    /// Written and not flushed.
+    /// Whether some data has been written to the files but not yet flushed with fsync.
     package var isFlushDue = false
     /// The bytes that were read at the start, and how long that took.
     package var recoveredByteCount = 0

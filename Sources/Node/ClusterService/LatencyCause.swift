@@ -3,15 +3,15 @@ package import EmberCluster
 /// Something that a node has measured while its requests were slow (see
 /// "Health is what clients experience" in RESPAdapter/DESIGN.md).
 package struct LatencyCause: Equatable, Sendable {
-    /// The name of a case is its value in the API, and its number that on the bus.
+    /// The kinds of causes. The API uses the name of a case, and the bus uses its raw value.
     package enum Kind: UInt8, CaseIterable, Sendable {
         // What keeps the I/O threads busy.
         case command, script, key, client
-        /// They are busy, but not with commands; or TLS handshakes queue up.
+        /// The I/O threads are busy with work other than commands, or TLS handshakes queue up.
         case network
-        /// They wait for partitions that no command holds.
+        /// The I/O threads wait for partition locks that background work holds.
         case background
-        /// They are late without being busy.
+        /// The I/O threads are late without being busy, because they get no CPU.
         case cpu
         // What requests or replies wait for.
         case disk, replica, lease, pause
@@ -22,10 +22,11 @@ package struct LatencyCause: Equatable, Sendable {
     }
 
     package let kind: Kind
-    /// Of the command, the script, the key or the client, in printable characters; else empty.
+    /// The name of the command, script, key or client, in printable characters; empty for other
+    /// kinds.
     package let name: String
-    /// The part of the time in which it runs, or in which requests wait for it. It can exceed 1 if
-    /// several threads contribute to it.
+    /// The fraction of the time in which the cause is active, or in which requests wait for it. It
+    /// can exceed 1 if several threads contribute to it.
     package let share: Double
 
     package init(_ kind: Kind, _ name: String = "", share: Double) {
@@ -34,7 +35,8 @@ package struct LatencyCause: Equatable, Sendable {
         self.share = share
     }
 
-    /// Nil if the cause has no name, or if the reader may not see it.
+    /// The name to show to this reader; nil if the cause has no name, or if the reader may not see
+    /// it.
     ///
     /// - Parameter reader: Nil stands for a viewer.
     package func name(for reader: Principal?) -> String? {
@@ -46,7 +48,7 @@ package struct LatencyCause: Equatable, Sendable {
         }
     }
 
-    /// A clause without what the reader may not see.
+    /// Describes the cause in one clause, without names that the reader may not see.
     package func description(for reader: Principal?) -> String {
         let time = "\(min(100, max(1, Int(share * 100)))) % of the time"
         let name = name(for: reader)

@@ -1,5 +1,5 @@
-// Changes of slot owners that move no keys. These stay on the node that served the slots before,
-// and the client is warned of them.
+// Changes of slot ownership that move no keys. The keys stay on the node that served the slots
+// before, and the client gets a warning about them.
 
 import ClusterEngine
 package import EmberCluster
@@ -11,7 +11,8 @@ package struct LeftBehind: Hashable, Sendable {
     /// The node that has the keys.
     package let node: NodeID
     package let slots: SlotSet
-    /// Only the node itself knows the number; nil when another node answers, or a script is slow.
+    /// The number of keys, which only their node knows; nil if another node answers, or if a slow
+    /// script blocks the count.
     package let keyCount: Int?
 
     /// Says which keys stay where.

@@ -32,7 +32,8 @@ extension ClusterService {
         _ request: MigrationRequest, createdBy author: String, idempotencyKey key: String? = nil
     ) async throws(ClusterError) -> PlannedChange<Job> {
         let view = try await viewToPlanOn()
-        // The log refuses only moves, and a rebalance may find none.
+        // Check this here, because the log rejects only actual moves, and a rebalance may plan
+        // none.
         guard !view.state.hasDatabases else { throw .oneShard }
         // A new plan would lack the slots that the earlier request has moved already.
         if let earlier = try view.state.migration(repeating: key, of: request.slots), !isDryRun {
@@ -70,7 +71,8 @@ extension ClusterService {
         return entry(.updateJob(id, update), about: id)
     }
 
-    /// Reviewed moves need the revision of their dry run.
+    /// The precondition for moves that the client has reviewed: the topology must still have the
+    /// revision of their dry run.
     private func condition(of request: MigrationRequest) -> Precondition? {
         guard case .reviewed(_, let revision) = request.goal else { return nil }
         return Precondition(cluster: view.state.id, subject: .topology, revisions: [revision])

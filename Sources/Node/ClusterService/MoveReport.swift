@@ -9,9 +9,9 @@ package struct MoveReport: Hashable, Sendable {
     package let move: SlotMove
     /// Whether the slots leave the shard, or come to it.
     package let isLeaving: Bool
-    /// Of this move, which may have ended before its job.
+    /// The status of this move, which may have ended before its job.
     package let status: Job.Status
-    /// Why it does not go on, or has failed. Empty while all is well.
+    /// Why the move is stalled or has failed; empty if it is neither.
     package let message: String
 }
 

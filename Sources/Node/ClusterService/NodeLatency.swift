@@ -7,12 +7,13 @@ package import EmberCluster
 
 /// The latency of one node during the last ``window``.
 ///
-/// A *share* is a part of the time. It can exceed 1 if several threads contribute to it.
+/// A *share* is a fraction of the elapsed time. It can exceed 1 if several threads contribute to
+/// it.
 package struct NodeLatency: Equatable, Sendable {
     /// A thread that serves clients or replicas.
     package struct Thread: Equatable, Sendable {
         package let name: String
-        /// The share in which it ran on a processor.
+        /// The fraction of the time in which the thread ran on a CPU.
         package let busy: Double
 
         package init(_ name: String, busy: Double) {
@@ -47,12 +48,12 @@ package struct NodeLatency: Equatable, Sendable {
     }
 
     package static let window = Duration.seconds(10)
-    /// A node reports so many of its commands.
+    /// The maximum number of commands that a node reports.
     package static let commandLimit = 10
-    /// A node names fewer causes than this.
+    /// An upper bound on the number of causes that a node reports.
     package static let causeLimit = 32
 
-    /// The percentiles are zero while the node has no requests.
+    /// The median latency. Like the other percentiles, it is zero while the node has no requests.
     package var median = Duration.zero
     package var p99 = Duration.zero
     package var longest = Duration.zero
@@ -60,16 +61,18 @@ package struct NodeLatency: Equatable, Sendable {
     /// ``ClusterSettings/slowLatency``.
     package var isSlow = false
     package var threads: [Thread] = []
-    /// The one with the most execution time comes first.
+    /// The commands that take the most execution time, in descending order.
     package var commands: [Command] = []
-    /// Nil while requests hardly wait. A slow node keeps it from the last time that they did.
+    /// The explanation of a high latency; nil while requests hardly wait. As long as a node counts
+    /// as slow, it keeps the last explanation.
     package var slowness: Slowness?
 
     package init() {}
 }
 
 extension ClusterService {
-    /// Leaves out the members that are down or take more than a second.
+    /// The latency of the members. It omits those that are down or take more than a second to
+    /// answer.
     package func latency(of nodes: [NodeID], in view: ClusterView) async -> [NodeID: NodeLatency] {
         await survey(.latency, of: nodes, in: view).compactMapValues {
             if case .latency(let latency) = $0 { latency } else { nil }

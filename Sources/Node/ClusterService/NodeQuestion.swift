@@ -1,4 +1,4 @@
-// What the service of one node asks that of another, because only that node knows it (see
+// The questions that one node sends to another, for facts that only the other node knows (see
 // "Any node answers" in ClusterService/DESIGN.md).
 
 package import ArchiveReplay
@@ -14,24 +14,24 @@ package enum NodeQuestion: Hashable, Sendable {
     case memory
     /// The process of the node that runs now, and its ``PublishedState/restartRisk()``.
     case boot
-    /// Sample the commands of the clients for so long, in all slots or in one database.
+    /// Samples client commands for the duration of `window`, in all slots or in one database.
     case hotKeys(window: Duration, database: Database? = nil, order: HotKeyOrder = .requests)
     /// These entries of the node's ``CommandLog``.
     case slowCommands(SlowCommandQuery)
-    /// Its Redis connections.
+    /// The node's Redis connections that match the query.
     case clients(ClientQuery)
     case closeClients(ClientFilter)
-    /// Go on with a scan as far as the node can.
+    /// Continues a scan as far as the node can.
     case keys(KeyFilter, from: ScanCursor, KeyScan.Budget)
-    /// Where the stream of the shard ends, to its primary.
+    /// Asks the shard's primary for the end of its replication stream.
     case streamEnd(ShardID)
-    /// How far the import is, to the node that runs it.
+    /// Asks the node that runs an import or an export for its progress.
     case importStatus(JobID)
     case archive(ArchiveQuestion)
     /// A step in the recovery of a lost quorum.
     case recovery(RecoveryStep)
 
-    /// How long another node may take.
+    /// How long to wait for the answer of another node.
     var timeout: Duration {
         switch self {
         case .usage, .usageHistory, .latency, .memory, .boot, .streamEnd, .recovery: .seconds(1)
@@ -74,13 +74,13 @@ package struct NodeUsage: Equatable, Sendable {
     package var commandCount: UInt64 = 0
     /// Error replies since then, without redirects.
     package var errorCount: UInt64 = 0
-    /// Samples of the clients' latency since then: below 1,024 ns, and then below each further
-    /// power of two.
+    /// A histogram of sampled client latency since the start of the process. The first bucket is
+    /// below 1,024 ns, and each further bucket doubles the bound.
     package var latencyCounts: [UInt64] = []
     package var clientCount = 0
-    /// A replica counts its copies.
+    /// The number of keys. On a replica, these are the replicated keys.
     package var keyCount = 0
-    /// Empty on a replica.
+    /// The replicas of this node's shard; empty unless this node is the primary.
     package var replicas: [LinkedReplica] = []
 
     package init() {}
@@ -89,12 +89,12 @@ package struct NodeUsage: Equatable, Sendable {
 /// A replica of a shard, as its primary sees it.
 package struct LinkedReplica: Equatable, Sendable {
     package let node: NodeID
-    /// Nil without a link.
+    /// The replica's progress; nil if it has no link to the primary.
     package var status: ReplicationStatus.Replica?
     /// Why its last link has ended; nil if none has.
     package var lastEnd: String?
 
-    /// - Parameter primary: Nil leaves the other properties nil.
+    /// - Parameter primary: The primary's status. If it is nil, only ``node`` is set.
     package init(_ node: NodeID, seenBy primary: ReplicationStatus? = nil) {
         self.node = node
         status = primary?.replicas.first { $0.node == node }

@@ -6,10 +6,12 @@ package import EmberCluster
 /// ``ClusterService/perform(on:_:)`` shows or commits it under a client's terms. A caller without
 /// terms calls ``commit()``.
 package struct PlannedChange<Value> {
-    /// It may ask other nodes, so it runs only for a dry run and for a review of the risk.
+    /// Computes what the change would do. It may contact other nodes, so it runs only for a dry run
+    /// and for a review of the risks.
     typealias Plan = (ClusterView) async throws(ClusterError) -> ChangePlan
 
-    /// Nil if there is nothing to change. Then ``commit()`` only reads, and a dry run calls it too.
+    /// The plan of the change; nil if there is nothing to change. In that case ``commit()`` only
+    /// reads, so a dry run calls it too.
     let plan: Plan?
     private let steps: () async throws(ClusterError) -> Value
 
@@ -31,7 +33,7 @@ package struct PlannedChange<Value> {
     @discardableResult
     package func commit() async throws(ClusterError) -> Value { try await steps() }
 
-    /// The same change, with one more step that makes its result.
+    /// The same change, followed by a step that turns its result into another.
     package func then<Next>(
         _ next: @escaping (Value) async throws(ClusterError) -> Next
     ) -> PlannedChange<Next> {
@@ -42,7 +44,8 @@ package struct PlannedChange<Value> {
 extension ClusterService {
     /// The change that is one entry of the log.
     ///
-    /// - Parameter summary: What the plan and the audit say, if the command does not say it.
+    /// - Parameter summary: The text for the plan and the audit log; nil to derive it from the
+    ///   command.
     func entry(
         _ command: ClusterCommand, as summary: ChangeSummary? = nil
     ) -> PlannedChange<ApplyOutcome> {
@@ -56,7 +59,8 @@ extension ClusterService {
         }
     }
 
-    /// The plan of an entry that has no step of its own.
+    /// The plan of a command for which `ChangePlan.Step` has no specific case. The command is shown
+    /// as one generic step with its summary.
     static func plan(
         entry command: ClusterCommand, as summary: ChangeSummary? = nil, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
@@ -66,7 +70,7 @@ extension ClusterService {
 }
 
 extension ChangePlan {
-    /// The plan of a change that is no entry of the log.
+    /// The plan of a change that does not go through the Raft log.
     init(of summary: ChangeSummary, in view: ClusterView) {
         self.init(steps: [.change(summary)], revision: view.state.revision)
     }

@@ -54,7 +54,7 @@ package final class PublishedState: Sendable {
     private let openResponder = Mutex<Responder?>(nil)
     /// Counts the views with new content; see ``ClusterView/hasSameContent(as:)``.
     package let content = ChangeSignal()
-    /// Since when this node sees each finding.
+    /// Remembers when this node first saw each finding.
     let findings = FindingHistory()
     /// The latest plans for the spec.
     let plans = PlanCache()
@@ -81,8 +81,8 @@ package final class PublishedState: Sendable {
 
     package var view: ClusterView { state.withLock { $0.view } }
 
-    /// Increases with every published ``view``; never 0. A cache stores the number that it read
-    /// before it read the view.
+    /// A counter that increases with every published ``view``; never 0. A cache must read it before
+    /// it reads the view, so that no change is missed.
     package var viewGeneration: UInt64 { views.load(ordering: .acquiring) }
 
     /// Whether the control thread has stopped.
@@ -109,9 +109,9 @@ package final class PublishedState: Sendable {
         host.withLock { $0[name] }
     }
 
-    /// The first view that satisfies the claim, or the one at hand when the time is over. The claim
-    /// is checked under the lock at every publication, several times a second. It must read nothing
-    /// but the view it is given.
+    /// Waits for the first view that satisfies the predicate, or returns the current view after the
+    /// deadline. The predicate runs under the lock at every publication, several times a second, so
+    /// it must read nothing but the view that it is given.
     package func view(
         by deadline: Instant, satisfying isSatisfied: @escaping @Sendable (ClusterView) -> Bool
     ) async -> ClusterView {
@@ -209,8 +209,8 @@ package final class PublishedState: Sendable {
         restartCheck.withLock { $0 = RestartCheck(run: check) }
     }
 
-    /// Why a restart would make things worse, as a clause; nil if it would not. Such a node gets
-    /// no maintenance window. The check may read files.
+    /// Why a restart of this node would make things worse, as a clause; nil if it would not. A node
+    /// with such a risk gets no maintenance window. The check may read files.
     func restartRisk() -> String? {
         let check = restartCheck.withLock { $0 }
         return check?.run()
@@ -233,7 +233,8 @@ package final class PublishedState: Sendable {
 
     // MARK: State
 
-    /// `cluster_state:ok` (see "Shards, epochs, slots" in EmberCluster/DESIGN.md).
+    /// Whether `CLUSTER INFO` reports `cluster_state:ok` (see "Shards, epochs, slots" in
+    /// EmberCluster/DESIGN.md).
     package func isOK(_ view: ClusterView) -> Bool {
         requiresFullCoverage ? view.isServingEverything : view.isServing
     }
@@ -281,8 +282,8 @@ package final class PublishedState: Sendable {
         set { localClients.withLock { $0 = newValue } }
     }
 
-    /// Why the host name of another node has no address, as a clause; nil if none is known to lack
-    /// one.
+    /// Why the host name of another node cannot be resolved, as a clause; nil if no such failure is
+    /// known.
     package var lookupFailure: String? {
         get { lastLookupFailure.withLock { $0 } }
         set { lastLookupFailure.withLock { $0 = newValue } }

@@ -31,7 +31,7 @@ package struct ReadinessCheck: Sendable {
 
     package let name: String
     package let ok: Bool
-    /// The check does not affect readiness: the node serves its slots even if it fails.
+    /// Whether the check is only a notice. If so, the node counts as ready even if the check fails.
     package let advisory: Bool
     package let message: String
 
@@ -152,8 +152,8 @@ package struct ReadinessCheck: Sendable {
                 : "this node owns \(slots) slots but has no lease from the leader to serve them")
     }
 
-    /// A replica without whole data can take over from nobody. Whoever restarts one node after the
-    /// other must wait for it.
+    /// Fails for a replica that is not in sync, because it could not take over. A rolling restart
+    /// must wait for this check before it stops the next node.
     private static func inSync(
         _ view: ClusterView, _ status: ReplicationStatus?
     ) -> ReadinessCheck {

@@ -5,7 +5,8 @@ package import EmberCluster
 
 /// The first digits of an id, or all of them.
 package struct IdentifierPrefix: Hashable, Sendable {
-    /// Shorter prefixes are too easily those of another node. Git asks for as many.
+    /// The minimum length of a prefix, as in Git. A shorter one would too easily match the wrong
+    /// node.
     package static let digitCountMin = 4
 
     private let digits: String
@@ -18,7 +19,8 @@ package struct IdentifierPrefix: Hashable, Sendable {
         digits = text.lowercased()
     }
 
-    /// The ids that begin so. A whole id stands for itself, since a newer state may have it.
+    /// The ids that begin with this prefix. A complete id is returned even if it is not in the
+    /// list, because a newer state may have it.
     package func matches<Subject>(
         among ids: @autoclosure () -> [HexIdentifier<Subject>]
     ) -> [HexIdentifier<Subject>] {

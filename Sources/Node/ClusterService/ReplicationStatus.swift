@@ -6,7 +6,7 @@ package struct ReplicationStatus: Hashable, Sendable {
     package enum Link: String, Hashable, Sendable, CaseIterable {
         /// The connection is being opened, or the replica has not caught up on it yet.
         case connecting
-        /// The replica takes a copy, and shows no keys.
+        /// The replica is in a full sync, and serves no keys.
         case synchronizing
         case connected
     }
@@ -19,9 +19,9 @@ package struct ReplicationStatus: Hashable, Sendable {
         package let offset: UInt64
         /// Bytes of effects that it lacks.
         package let lagBytes: UInt64
-        /// For how long it has missed something.
+        /// For how long the replica has been behind.
         package let lag: Duration
-        /// Since it was heard last.
+        /// The time since the primary last heard from the replica.
         package let silence: Duration
 
         package init(
@@ -42,9 +42,9 @@ package struct ReplicationStatus: Hashable, Sendable {
         package let node: NodeID
         package let link: Link
         package let lagBytes: UInt64
-        /// Since the replica had everything; nil: it never had.
+        /// The time since the replica was last fully caught up; nil if it never was.
         package let lag: Duration?
-        /// Since it was heard last; nil without a link.
+        /// The time since the replica last heard from the primary; nil without a link.
         package let silence: Duration?
 
         package init(
@@ -72,10 +72,10 @@ package struct ReplicationStatus: Hashable, Sendable {
     }
 
     package var shard: ShardID
-    /// 40 hexadecimal digits that name the primary's part of the stream; nil while the node has no
-    /// whole copy.
+    /// The id of the current history (the part of the stream that the current primary has written),
+    /// as 40 hexadecimal digits. It is nil while the node has no complete copy of the data.
     package var historyID: String?
-    /// The history before it, and where it ended.
+    /// The id of the previous history, and the offset at which it ended.
     package var formerID: String?
     package var formerEnd: UInt64 = 0
     /// ``Shard/primarySince`` of the primary that writes the present history, and
@@ -88,16 +88,16 @@ package struct ReplicationStatus: Hashable, Sendable {
     package var backlogStart: UInt64 = 0
     package var backlogByteLimit = 0
     package var backlogByteCount = 0
-    /// Empty on a replica.
+    /// The replicas as this primary sees them; empty on a replica.
     package var replicas: [Replica] = []
-    /// Nil on a primary.
+    /// The primary as this replica sees it; nil on a primary.
     package var primary: Primary?
-    /// The newest last.
+    /// The links that have ended recently, oldest first.
     package var ended: [Ended] = []
     package var fullSyncs = 0
     package var failedSyncs = 0
     package var partialSyncs = 0
-    /// Of the copies to replicas that came to their end.
+    /// The time spent on full syncs to replicas that have completed.
     package var fullSyncTime = Duration.zero
     /// Effects that this node has dropped, because a new primary lacked them.
     package var givenUpBytes: UInt64 = 0
@@ -125,7 +125,7 @@ package struct ReplicaComparison: Hashable, Sendable {
         }
     }
 
-    /// Of the stream, when the last slot was compared.
+    /// The offset of the replication stream when the last slot was compared.
     package let offset: UInt64
     package let keyCount: Int
     package let replicas: [Replica]
@@ -142,20 +142,22 @@ package protocol ShardReplicas: Sendable {
     /// Nil until the node knows its shard.
     var status: ReplicationStatus? { get }
 
-    /// How far the keys of this node go. Unlike ``status``, it is never out of date.
+    /// The position in the replication stream that this node's data has reached. Unlike ``status``,
+    /// it is never out of date.
     ///
     /// - Returns: Nil while the node has no whole copy.
     func position() async -> ReplicationPosition?
 
-    /// Waits until so many replicas have all writes that were executed before the call.
+    /// Waits until `count` replicas have all writes that were executed before the call.
     ///
-    /// - Returns: The number of replicas that have them, which is less when the time is over.
+    /// - Returns: The number of replicas that have the writes. It may be below `count` after the
+    ///   deadline.
     func wait(for count: Int, until deadline: Instant) async -> Int
 
-    /// Waits until the devices of so many replicas have these writes, and perhaps that of this
-    /// node.
+    /// Waits until `count` replicas have flushed all earlier writes to disk. If `here` is true, it
+    /// also waits for this node's disk.
     ///
-    /// - Returns: The devices that have them.
+    /// - Returns: Whether this node has flushed the writes, and how many replicas have.
     func waitForFlush(
         here: Bool, on count: Int, until deadline: Instant
     ) async -> (here: Bool, replicas: Int)
@@ -167,8 +169,8 @@ package protocol ShardReplicas: Sendable {
     /// shards have the change, or the time is over.
     func transfer(_ transfer: KeyTransfer) async -> KeyTransfer.Outcome
 
-    /// The keys that have changed behind a position of an earlier result. It takes about a
-    /// millisecond of the caller's thread.
+    /// The keys that have changed since `position`, which comes from an earlier result. The call
+    /// takes about a millisecond on the caller's thread.
     ///
     /// - Returns: Nil unless this node is a primary that keeps a backlog.
     func changedKeys(after position: String) -> ChangedKeys?

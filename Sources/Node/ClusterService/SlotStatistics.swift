@@ -10,7 +10,8 @@ extension ClusterService {
         return try await readKeys { keys.statistics(of: listed) }
     }
 
-    /// The statistics of the databases in this node's store, by number. `slots` has none.
+    /// The statistics of the databases in this node's store, by number. Empty in the keyspace
+    /// `slots`.
     package func databaseStatistics(
         in view: ClusterView
     ) async throws(ClusterError) -> [SlotStatistics] {
@@ -21,7 +22,7 @@ extension ClusterService {
 
     /// The statistics of all slots that have an owner, as their primaries report them, unsorted.
     ///
-    /// - Returns: Also the primaries that have not answered.
+    /// - Returns: The statistics, and the primaries that have not answered.
     package func slotStatisticsOfCluster() async throws(ClusterError) -> (
         slots: [SlotStatistics], silent: [NodeID]
     ) {
@@ -33,7 +34,7 @@ extension ClusterService {
             throw .internal(
                 "unexpected response while collecting slot statistics; please report this bug")
         }
-        // Two primaries report a slot that changes hands.
+        // A slot that is being migrated is reported by two primaries, so drop the duplicates.
         var reported = SlotSet()
         let slots = reports.filter { report in
             defer { reported.insert(report.slot) }
@@ -49,7 +50,8 @@ extension ClusterService {
 }
 
 extension [SlotStatistics] {
-    /// Of slots with equal values, the lower number comes first.
+    /// The statistics sorted by a metric. Among slots with equal values, the lower number comes
+    /// first.
     package func ordered(
         by metric: SlotStatistics.Metric, ascending: Bool = false
     ) -> [SlotStatistics] {

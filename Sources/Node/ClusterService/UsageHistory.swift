@@ -15,7 +15,7 @@ package struct UsageSample: Equatable, Sendable {
 
     /// An age instead of a timestamp, because the clocks of nodes and clients can differ.
     package let ageMilliseconds: Int
-    /// Its list of replicas is empty.
+    /// The usage at that time, without the list of replicas.
     package let usage: NodeUsage
 
     package init(ageMilliseconds: Int, usage: NodeUsage) {

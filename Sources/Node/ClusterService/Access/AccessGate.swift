@@ -22,7 +22,8 @@ package final class AccessGate: Sendable {
         var bootstrapTokens: [SecretHash]?
         var hasClusterSecret = false
         var importPasswords: [String] = []
-        /// A node that is removed from a closed cluster must not become open by that.
+        /// Whether the cluster has denied admin rights to clients without credentials. It is
+        /// remembered, so that a node does not become open by being removed from a closed cluster.
         var wasClosed = false
         /// Milliseconds since 1970, of the latest view.
         var time: Int64 = 0
@@ -56,7 +57,7 @@ package final class AccessGate: Sendable {
         }
     }
 
-    /// An earlier process has found ``wasClosed``. To be called before any port is open.
+    /// Restores ``wasClosed`` from an earlier run of this node. Call it before any port is open.
     package func stayClosed() {
         update { state in
             state.wasClosed = true
@@ -87,7 +88,7 @@ package final class AccessGate: Sendable {
         }
     }
 
-    /// With this, an import logs in at members. Nil without a cluster secret.
+    /// The password with which an import logs in at the members; nil without a cluster secret.
     var importPassword: String? { state.withLock { $0.importPasswords.first } }
 
     /// - Parameter passwords: One for each cluster secret. Each is accepted, and the first is sent.
@@ -107,12 +108,14 @@ package final class AccessGate: Sendable {
         }
     }
 
-    /// A node replays its log after a restart or a join. What was revoked must not hold again
-    /// meanwhile, so it keeps what it knew, or what its disk says.
+    /// The users and tokens that apply in this view. A node replays its log after a restart or a
+    /// join, and revoked credentials must not become valid again during the replay. So until it has
+    /// caught up, it keeps what it knew before, or what its disk says.
     private static func decisions(in view: ClusterView, after known: Decisions?) -> Decisions? {
         var state = view.remembered ?? view.state
         if Mutant.replayRevivesUsers.isPlanted { state = view.state }
-        // The Raft id of a member is the index of its admission.
+        // The Raft id of a member is the index of the entry that admitted it, so this tests whether
+        // the replay has reached that entry.
         let isAdmitted =
             view.remembered != nil || view.raft.applied.rawValue >= view.raft.selfID.rawValue
         // A node that the planner has removed reads the log while it waits to rejoin.

@@ -33,7 +33,8 @@ package final class AccessTable: Sendable {
     /// The login of a client without credentials; nil if such a client is refused.
     package let anonymous: Login?
     private let byName: OrderedTable<User>
-    /// The time of a lookup depends only on the hash, which says nothing about a valid token.
+    /// The tokens by their hashes. The time of a lookup depends only on the hash, so it reveals
+    /// nothing about valid tokens.
     private let tokens: [SecretHash: Token]
     private let bootstrapTokens: [SecretHash]
     private let importPasswords: [SecretHash]
@@ -62,20 +63,22 @@ package final class AccessTable: Sendable {
         self.cluster = cluster
     }
 
-    /// In the order of names. `default` is always among them.
+    /// All users, sorted by name. `default` is always among them.
     package var users: [User] { byName.elements }
 
-    /// Also knows the users of the bootstrap token and of imports, so that every login has rules.
+    /// The user with this name. The built-in users of the bootstrap token and of imports are
+    /// included, so that every login has ACL rules.
     package func user(named name: String) -> User? {
         if name == User.importName { return importPasswords.isEmpty ? nil : User.importer }
         guard name == User.bootstrapName else { return byName[name] }
         return bootstrapTokens.isEmpty ? nil : .unrestricted(name, isEnabled: true)
     }
 
-    /// Nil for the bootstrap token, and for one that has expired.
+    /// The token with this hash; nil for the bootstrap token and for an expired token.
     package func token(withHash hash: SecretHash) -> Token? { tokens[hash] }
 
-    /// Whether only a member of this cluster can know the password.
+    /// Whether this is the password with which imports log in. Only members of this cluster can
+    /// know it.
     package func isOfImport(password: [UInt8]) -> Bool {
         importPasswords.contains(SecretHash(hashing: password))
     }
@@ -89,20 +92,22 @@ package final class AccessTable: Sendable {
     package func renewed(_ login: Login) -> Login? {
         if case .token(let hash) = login.credential { return self.login(token: hash) }
         var credential = login.credential
-        // A node that joins a cluster must not bring clients that have never had its password.
+        // After this node has joined another cluster, old sessions count as anonymous, because
+        // their clients have never proved that they know its password.
         if case .session(let origin) = credential, origin != cluster { credential = .none }
         return byName[login.principal.name].flatMap { Self.login($0, by: credential) }
     }
 
-    /// False for a token with a lower role than its user. RESP refuses such a login, because it
-    /// would get all the keys and commands of the user.
+    /// Whether the login has the full role of its user. That is false for a token with a lower
+    /// role. RESP refuses such a token, because the connection would get all keys and commands of
+    /// the user.
     package func hasRoleOfUser(_ login: Login) -> Bool {
         login.principal.role == user(named: login.principal.name)?.role
     }
 
-    /// The login for a RESP connection. As in Redis, those of `default` outlive a change of
-    /// `requirepass`. Otherwise a tool that sets it on every node would lose all its connections
-    /// with the first.
+    /// The login that a RESP connection keeps. As in Redis, connections of `default` survive a
+    /// change of `requirepass`. Otherwise a tool that sets the password on every node would lose
+    /// all its connections after the first node.
     package func session(of login: Login) -> Login {
         switch login.credential {
         case .none, .password:

@@ -7,7 +7,7 @@ import Synchronization
 /// The verdict on a client's credentials.
 package enum Authentication: Hashable, Sendable {
     case accepted(Login)
-    /// It does not say whether the user exists.
+    /// The credentials are wrong. This does not reveal whether the user exists.
     case refused
     /// The host has failed too often.
     case throttled(retryAfter: Duration)
@@ -45,7 +45,8 @@ extension ClusterService {
         }
     }
 
-    /// The one check of roles. A login that was revoked while its request waited fails here.
+    /// Checks that the caller has at least this role. All role checks go through here. A login that
+    /// was revoked while its request waited fails too.
     ///
     /// - Throws: ``ClusterError/unauthenticated``, ``ClusterError/forbidden(needs:)``.
     package func authorize(_ role: AccessRole) throws(ClusterError) {
@@ -69,7 +70,8 @@ extension ClusterService {
     /// to name its caller reveals nothing.
     package var mayReadKeys: Bool { !caller.isNode && caller.principal.mayReadKeys }
 
-    /// The table drops an expired token only with the next view.
+    /// The login for a token. The expiry is checked here too, because the table drops an expired
+    /// token only with the next view.
     private func login(token hash: SecretHash) -> Login? {
         let table = published.access.table
         if let expiry = table.token(withHash: hash)?.expiresAt, expiry <= wallMilliseconds() {
@@ -78,7 +80,8 @@ extension ClusterService {
         return table.login(token: hash)
     }
 
-    /// One lock covers check and count, so that parallel connections get no further guesses.
+    /// Runs a rate-limited check of credentials. One lock covers the check and the count of
+    /// failures, so that parallel connections get no extra guesses.
     private func attempt(by source: FailureLimiter.Source, _ check: () -> Login?) -> Authentication
     {
         let now = now()
@@ -94,7 +97,7 @@ extension ClusterService {
 }
 
 extension ClusterCommand {
-    /// The role of a client that may ask for this entry.
+    /// The role that a client needs to commit this command.
     var requiredRole: AccessRole {
         switch action {
         case .changeAccess, .changeFunctions, .changeClosure, .changeArchive: return .admin

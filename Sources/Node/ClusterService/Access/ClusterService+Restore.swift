@@ -2,9 +2,9 @@ import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// Takes over the users and tokens of a backup in a cluster that is formed. They replace those
-    /// of the same name. The caller stays an admin, and the cluster is closed afterwards if it is
-    /// now, or if the backup's was.
+    /// Restores the users and tokens of a backup into a cluster that is already formed. They
+    /// replace those of the same name. The caller stays an admin. Afterwards the cluster is closed
+    /// to clients without credentials if it was before, or if the backup's cluster was.
     ///
     /// - Parameters:
     ///   - wasClosed: The cluster of the backup refused clients without credentials. Its state

@@ -21,7 +21,7 @@ package struct TokenRequest: Sendable {
         self.hash = hash
     }
 
-    /// A name stands in a URL as it is.
+    /// Whether the name is valid. It must be usable in a URL without escaping.
     fileprivate var hasValidName: Bool {
         let isPlain = { (character: Character) in
             character.isASCII && (character.isLetter || character.isNumber)
@@ -32,7 +32,8 @@ package struct TokenRequest: Sendable {
 }
 
 extension ClusterService {
-    /// Makes the token. If the same request has made it before, it keeps its first hash.
+    /// Creates the token. If the same request has created it before, the token keeps its first
+    /// hash.
     ///
     /// - Throws: ``ClusterError/unknownUser(_:)``, ``ClusterError/tokenExists(_:)``, and
     ///   ``ClusterError/blocked(_:)`` for a role above the user's.
@@ -79,7 +80,7 @@ extension ClusterService {
         }
     }
 
-    /// The result is nil if there is no such token.
+    /// Deletes a token. The result is nil if there is no such token.
     package func deleteToken(
         named name: String
     ) async throws(ClusterError) -> PlannedChange<AccessOutcome?> {

@@ -1,4 +1,5 @@
-// Changes of users and tokens. Each returns when all members have applied it, or names the others.
+// Changes of users and tokens. Each waits until all members have applied it, and reports those that
+// have not done so in time.
 
 import AccessControl
 import ClusterEngine
@@ -6,7 +7,7 @@ package import EmberCluster
 
 /// The result of a change of users, tokens or function libraries.
 package struct AccessOutcome: Hashable, Sendable {
-    /// How many of them were made or deleted.
+    /// The number of users, tokens or libraries that were created or deleted.
     package let count: Int
     /// The members that have not confirmed the change. They apply it when they hear of it.
     package let pending: [NodeID]
@@ -14,15 +15,15 @@ package struct AccessOutcome: Hashable, Sendable {
 
 /// The fields of a user that a request names. The others are nil.
 package struct UserFields: Sendable {
-    /// The inner nil takes the role away.
+    /// The new role. `.some(nil)` removes the role.
     package var role: AccessRole??
     package var isEnabled: Bool?
     package var needsNoPassword: Bool?
     package var passwordHashes: [SecretHash]?
-    /// The user keeps its passwords, which must be so many. No reply shows them, so this stands for
-    /// them in a document that a client has read and sends back.
+    /// If set, the user keeps its passwords, and their number must equal this. Replies show only
+    /// the count, so this lets a client read a user and send the same document back.
     package var keptPasswordCount: Int?
-    /// In their normal form.
+    /// The ACL rules, in their normal form.
     package var rules: [String]?
 
     package init() {}
@@ -43,7 +44,8 @@ package struct UserFields: Sendable {
 }
 
 extension ClusterService {
-    /// Each conflict means that another change of the user has succeeded.
+    /// How often a change of a user is attempted. Each conflict means that a concurrent change of
+    /// that user has succeeded.
     private static let attemptLimit = 32
 
     /// Reads the user, lets `change` modify it, and commits the result. A user that does not exist
@@ -81,7 +83,7 @@ extension ClusterService {
             return plan
         } commit: { () throws(ClusterError) in
             do throws(ClusterError) { try await commit(command) } catch {
-                // The condition may be the client's own.
+                // Do not retry if the failed condition may be the client's own.
                 guard case .preconditionFailed = error, context?.condition == nil else {
                     throw error
                 }
@@ -92,8 +94,8 @@ extension ClusterService {
         }
     }
 
-    /// - Parameter isReplacing: The user need not exist. It is enabled, and has nothing but the
-    ///   fields.
+    /// - Parameter isReplacing: Whether to create or replace the whole user. It is then enabled by
+    ///   default, and keeps nothing that `fields` omits.
     /// - Throws: ``ClusterError/unknownUser(_:)``;
     ///   ``ClusterError/invalidArgument(pointer:message:)`` for a wrong count of passwords.
     package func setUser(
@@ -121,7 +123,8 @@ extension ClusterService {
                 user.passwordHashes = hashes
             }
             fields.apply(to: &user)
-            // No rules mean the same as their normal form, so neither replaces the other.
+            // An empty list of rules is equivalent to its normal form, so a switch between the two
+            // is not a change.
             let none = [[], RuleSet(stored: []).rules]
             if user.revision > 0, none.contains(rules), none.contains(user.rules) {
                 user.rules = rules
@@ -161,7 +164,8 @@ extension ClusterService {
             + [user(named: User.defaultName, in: state)].compactMap(\.self)
     }
 
-    /// The user in the log. `default` exists before it is there, as this node has it.
+    /// The user with this name in the log. If the log has no user `default` yet, this node's
+    /// implicit one is returned.
     package func user(named name: String, in state: ClusterState) -> User? {
         guard state.access.users[name] == nil, name == User.defaultName else {
             return state.access.users[name]
@@ -171,8 +175,9 @@ extension ClusterService {
 
     // MARK: Steps
 
-    /// If only this node's token file keeps `default` off, the log takes that over with its first
-    /// user. So the cluster stays closed without the file.
+    /// Adds a disabled `default` to the users if only this node's token file disables it so far.
+    /// The log then records that with its first user, so that the cluster stays closed without the
+    /// file.
     func withDefault(_ users: [User], in state: ClusterState) -> [User] {
         guard let fallback = user(named: User.defaultName, in: state), fallback.revision == 0,
             !fallback.isEnabled, !users.contains(where: { $0.name == fallback.name })
@@ -180,7 +185,8 @@ extension ClusterService {
         return users + [fallback]
     }
 
-    /// A bus peer can read all keys and write to the log, so users would protect nothing.
+    /// Throws unless the bus is protected by a cluster secret. Without one, anybody could read all
+    /// keys and write to the log as a peer, so users would protect nothing.
     func requireClusterSecret() throws(ClusterError) {
         guard !published.access.hasClusterSecret else { return }
         let message = """
@@ -191,12 +197,13 @@ extension ClusterService {
         throw .blocked(by: .noClusterSecret, of: "node:\(view.selfID)", message: message)
     }
 
-    /// A request that changes nothing waits for the other members too, and shows who still lags.
+    /// The outcome of a request that changes nothing. It still waits for the other members, and
+    /// reports those that lag.
     func unchangedAccess() async -> PlannedChange<AccessOutcome> {
         .unchanged(await outcome(count: 0))
     }
 
-    /// Waits for the other members.
+    /// Waits until the other members have applied the latest change of users or tokens.
     func outcome(count: Int) async -> AccessOutcome {
         AccessOutcome(count: count, pending: await pendingNodes(of: view.state.access.revision))
     }
@@ -218,7 +225,8 @@ extension User {
         return other?.role.map { role > $0 } ?? true
     }
 
-    /// An admin may do everything anyway.
+    /// Warnings about the user's ACL rules. An admin gets none about flushes, because it may do
+    /// everything anyway.
     fileprivate var warnings: [ChangePlan.Warning] {
         let rules = RuleSet(stored: rules)
         return (rules.lacksDiscovery ? [.userCannotFindNodes] : [])

@@ -1,7 +1,7 @@
 import EmberCluster
 
-/// Limits how fast one host can guess the password of one user: ten failures, then one a second.
-/// It is the generic cell rate algorithm, so a record is one instant.
+/// Limits how fast one host can guess the password of one user: ten failures, then one per second.
+/// It uses the generic cell rate algorithm (GCRA), which stores only one instant per source.
 struct FailureLimiter {
     struct Source: Hashable {
         let host: String
@@ -11,10 +11,10 @@ struct FailureLimiter {
 
     private static let burst = 10
     private static let interval = Duration.seconds(1)
-    /// About 2 MiB of records.
+    /// The maximum number of sources that are tracked. They take about 2 MiB.
     private static let sourceLimit = 8_192
 
-    /// When all failures of the source are forgotten.
+    /// For each source, the time at which all its failures are forgotten.
     private var debts: [Source: Instant] = [:]
 
     /// How long the source must wait before its next attempt; nil if it need not.

@@ -1,5 +1,5 @@
-// The questions about the Redis connections of a node. The node filters, groups, sorts and cuts
-// by itself, because it can have far more connections than an answer on the bus has room for.
+// Queries about the Redis connections of a node. The node itself filters, groups, sorts and
+// truncates the list, because it can have far more connections than fit into an answer on the bus.
 
 import EmberCluster
 
@@ -17,19 +17,21 @@ package struct ClientFilter: Hashable, Sendable {
     /// An empty name selects the connections without one.
     package var name: String?
     package var user: String?
-    /// Subscribers, monitors and blocked clients are meant to be silent, so they never match.
+    /// The minimum idle time. Subscribers, monitors and blocked clients never match it, because
+    /// they are expected to be silent.
     package var idleMin: Duration?
 
     package init() {}
 
-    /// Whether it is safe to close what it selects. An empty name does not count: most connections
-    /// have no name, and an unset variable in a script looks the same.
+    /// Whether the filter is narrow enough for closing connections. An empty name does not count,
+    /// because most connections have no name, and an unset variable in a script would also send an
+    /// empty name.
     var isSpecific: Bool {
         id != nil || address != nil || host != nil || user != nil || idleMin != nil
             || name?.isEmpty == false
     }
 
-    /// For the audit, which cuts long texts. So the name comes last.
+    /// The filter as text for the audit log. That log truncates long texts, so the name comes last.
     var summary: String {
         let fields: [(String, String?)] = [
             ("id", id.map { "\($0)" }), ("address", address), ("host", host), ("user", user),
@@ -47,7 +49,7 @@ package struct ClientQuery: Hashable, Sendable {
         case host, name, user
     }
 
-    /// The highest value comes first.
+    /// The metric to sort by, in descending order.
     package enum Order: String, CaseIterable, Sendable {
         case commands, bytes, time, connections, idle, age
 
@@ -63,11 +65,12 @@ package struct ClientQuery: Hashable, Sendable {
         }
     }
 
-    /// The most items of an answer. So many keys with the longest names fit into a question.
+    /// The maximum number of items in an answer. That many group keys with the longest names fit
+    /// into a question.
     package static let countLimit = 200
 
     package var filter: ClientFilter
-    /// Empty for single connections.
+    /// The fields to group by; empty to list single connections.
     package var grouping: Set<Field>
     package var order: Order
     package var count: Int
@@ -86,7 +89,8 @@ package struct ClientQuery: Hashable, Sendable {
 
     /// The first ``count`` of these groups. Among equal ones, the larger group comes first.
     package func first(of groups: [ClientGroup.Key: ClientUsage]) -> [ClientGroup] {
-        // There may be a group for each connection, and most take only one comparison this way.
+        // Keep only the top groups instead of sorting all. There may be a group for each
+        // connection, and most of them need only one comparison this way.
         var first: [ClientGroup] = []
         for (key, usage) in groups {
             let group = ClientGroup(key: key, usage: usage)

@@ -2,7 +2,7 @@
 package struct ClientUsage: Hashable, Sendable {
     /// Open connections.
     package var connectionCount = 0
-    /// Those that match a ``ClientFilter/idleMin`` of ten seconds.
+    /// The number of connections that match a ``ClientFilter/idleMin`` of ten seconds.
     package var idleCount = 0
     package var commandsPerSecond = 0.0
     package var receivedBytesPerSecond = 0.0
@@ -12,14 +12,14 @@ package struct ClientUsage: Hashable, Sendable {
     package var disconnectsPerSecond = 0.0
     /// Bytes of replies that wait because the client does not read.
     package var unreadByteCount = 0
-    /// Since the last command. A group has the longest time of its connections.
+    /// The time since the last command. A group has the longest time of its connections.
     package var idleMilliseconds = 0
     /// A group has the age of its oldest connection.
     package var ageMilliseconds = 0
 
     package init() {}
 
-    /// In both directions.
+    /// The traffic in both directions.
     package var bytesPerSecond: Double { receivedBytesPerSecond + sentBytesPerSecond }
 
     package mutating func add(_ other: ClientUsage) {
@@ -86,7 +86,8 @@ package struct ClientConnection: Hashable, Sendable {
 
 /// One node's answer to a ``ClientQuery``. It has connections or groups, in the query's order.
 package struct ClientReport: Hashable, Sendable {
-    /// All open connections that match the filter, also those that were cut off.
+    /// The number of open connections that match the filter, including those beyond the query's
+    /// count.
     package var connectionCount = 0
     package var connections: [ClientConnection] = []
     package var groups: [ClientGroup] = []

@@ -43,7 +43,7 @@ package struct ClusterClients: Hashable, Sendable {
 }
 
 extension ClusterService {
-    /// The groups that a dry run shows.
+    /// The number of groups that a dry run shows.
     private static let previewCount = 20
 
     /// - Parameter node: Nil for all members.
@@ -54,7 +54,8 @@ extension ClusterService {
         guard !query.grouping.isEmpty, nodes.count > 1 else {
             return ClusterClients(await reports(query, of: nodes, in: view), of: nodes, for: query)
         }
-        // A group can be small on each node and large in the sum, so each node sends all it may.
+        // A group can be small on each node but large in total, so each node sends as many groups
+        // as it can.
         var wide = query
         wide.count = ClientQuery.countLimit
         var reports = await reports(wide, of: nodes, in: view)
@@ -149,7 +150,8 @@ extension ClusterService {
         }
     }
 
-    /// Leaves the caller's thread, because all reads of the API share it.
+    /// Answers the query for this node. It runs on the global executor, because all reads of the
+    /// API share the caller's thread.
     func ownClients(for query: ClientQuery) async -> ClientReport {
         guard let clients = published.clients else { return ClientReport() }
         return await withTaskExecutorPreference(globalConcurrentExecutor) {

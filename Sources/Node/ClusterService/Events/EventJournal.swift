@@ -3,8 +3,8 @@ import EmberCluster
 package import RaftConsensus
 import Synchronization
 
-/// The latest events of the log and the observations of this node, in one order, for readers that
-/// follow them. They are numbered from 1 in each process.
+/// The latest events from the Raft log and from this node's own observations, in one sequence that
+/// readers can follow. The events are numbered from 1 in each process.
 ///
 /// Writer: the control thread, with every view that it publishes. Readers: any task. A reader keeps
 /// the number of the last event that it has seen, so a slow reader costs no memory: it finds out
@@ -12,7 +12,7 @@ import Synchronization
 package final class EventJournal: Sendable {
     /// A position in the journal.
     package struct Cursor: Hashable, Sendable {
-        /// Of the last event before it. It means nothing to another process.
+        /// The number of the last event before the cursor. It is valid only in this process.
         package let number: UInt64
         /// The same position in the log. Nil while this node does not know the state of its
         /// cluster.
@@ -23,7 +23,8 @@ package final class EventJournal: Sendable {
         /// The view that the next one is compared with; nil until somebody keeps events.
         var view: ClusterView?
         var clock: @Sendable () -> Int64 = { 0 }
-        /// The history whose events are taken. Nil while the node applies the log of the past.
+        /// The history from which events are copied. Nil while the node replays old entries of the
+        /// log.
         var history: EventHistory?
         /// The events of the log after this position are in `events`, or were dropped.
         var start: EventPosition?
@@ -53,7 +54,7 @@ package final class EventJournal: Sendable {
                 let known = next.events.lastIndex { $0.position <= history.end } ?? -1
                 return append(next.events[(known + 1)...])
             }
-            // Events are missing. The unused number makes that a gap for every reader.
+            // Some events were missed. Skip one number, so that every reader notices the gap.
             events = []
             lastDropped = nil
             start = next.start
@@ -64,7 +65,7 @@ package final class EventJournal: Sendable {
         private mutating func append(_ more: some Collection<ClusterEvent>) {
             events += more
             last += UInt64(more.count)
-            // Not one by one: each removal moves all others.
+            // Drop old events in batches, because each removal shifts all remaining events.
             guard events.count > 2 * EventHistory.limit else { return }
             lastDropped = events[events.count - EventHistory.limit - 1]
             events.removeFirst(events.count - EventHistory.limit)
@@ -102,11 +103,12 @@ package final class EventJournal: Sendable {
         return cursor.number - min(count, cursor.number - first)
     }
 
-    /// The events behind `number`, oldest first; nil if some of them are not kept.
+    /// The events after `number`, oldest first; nil if some of them are no longer kept.
     package func events(after number: UInt64) -> [ClusterEvent]? {
         state.withLock { state in
             guard (state.first...state.last).contains(number) else { return nil }
-            // A slice would make the control thread copy all events.
+            // Return a copy. A slice would share the storage, so that the control thread would have
+            // to copy all events at its next append.
             return Array(state.events[Int(number - state.first)...])
         }
     }
@@ -142,15 +144,16 @@ extension ClusterService {
         control.published.keepEvents { control.wallMilliseconds() }
     }
 
-    /// The number in ``events`` from which a reader goes on that has seen the log up to the
-    /// position, at any node. Nil if that cannot be done without a gap.
+    /// The number in ``events`` at which a reader resumes after it has seen the log up to
+    /// `position`, possibly on another node. Nil if it cannot resume without a gap.
     package func eventNumber(resumingAt position: EventPosition) async -> UInt64? {
         if let number = events.number(at: position) { return number }
         let end = events.end.position
         guard position.cluster == view.state.id, end.map({ $0 < position }) ?? true else {
             return nil
         }
-        // The other node was ahead of this one. What it had applied is committed.
+        // The reader comes from a node that was ahead of this one. What that node had applied is
+        // committed, so a linearizable read catches up with it.
         _ = try? await linearizableView()
         return events.number(at: position)
     }

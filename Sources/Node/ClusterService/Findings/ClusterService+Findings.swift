@@ -45,7 +45,8 @@ extension ClusterService {
         return (try? await control.call(.setReport(report))) == nil ? nil : report
     }
 
-    /// One answer for each address, or none at all if the engine cannot ask now.
+    /// Asks the nodes at these addresses for their reports. The result has one element per address,
+    /// or is empty if the engine cannot ask now.
     func reports(of addresses: [NodeAddress]) async -> [ReportAnswer?] {
         guard !addresses.isEmpty,
             case .reports(let answers)? = try? await control.call(.collectReports(addresses))
@@ -70,7 +71,8 @@ extension ClusterService {
             view, ClusterSummary(view), wallTime: wallMilliseconds(), instant: now())
         rules.windowMissingSince = published.findings.windowMissingSince(
             in: view.state, at: rules.wallTime)
-        // Without a leader no step is taken, and that is a finding already.
+        // Skip the plan without a leader: no step is taken then, and the missing leader is already
+        // a finding.
         if view.raft.leader != nil { rules.plan = published.plans.localPlan(in: view, at: now()) }
         return rules
     }

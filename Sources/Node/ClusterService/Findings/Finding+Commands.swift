@@ -1,6 +1,7 @@
 extension Finding {
-    /// The commands of a finding. A rule that offers several must say how they belong together,
-    /// because a script that takes alternatives for steps would restore keys and also give them up.
+    /// The commands that a finding suggests. A rule that offers several must say whether they are
+    /// steps or alternatives. Otherwise a script could run all alternatives, and for example both
+    /// restore lost keys and accept their loss.
     package struct Commands: Hashable, Sendable {
         /// The docstrings are the text of `deploy/docs/reference/findings.md`.
         package enum Kind: String, CaseIterable, Sendable {

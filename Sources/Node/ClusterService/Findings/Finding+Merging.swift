@@ -1,16 +1,19 @@
-// One cause makes one finding. A node that is down also makes a replica fall behind, leaves a shard
-// without a successor, and costs a voter. Each rule finds its part, and names what explains it.
+// Merges findings, so that one cause is reported once. For example, a node that is down also makes
+// a replica fall behind, leaves a shard without a successor, and costs a voter. Each rule reports
+// its own symptom (a *part*), and names the findings that would explain it (its *wholes*).
 
 extension Finding {
-    /// Names a finding that another one is a part of.
+    /// Identifies a finding that explains another one, and into which that one is merged.
     typealias Whole = (code: Code, subject: String)
 
-    /// The parts with one code add at most so many clauses to the evidence of their whole.
+    /// The maximum number of clauses that parts with the same code add to the evidence of their
+    /// whole.
     fileprivate static let clauseLimit = 3
 
-    /// The same finding, as a part of the first of these that is found too.
+    /// The same finding, marked to be merged into the first of `wholes` that is also reported.
     ///
-    /// - Parameter clause: What this adds to the evidence of that one; nil if nothing.
+    /// - Parameter clause: The text that is added to the evidence of that whole; nil to add
+    ///   nothing.
     func part(of wholes: [Whole], adding clause: String? = nil) -> Finding {
         var finding = self
         finding.wholeIDs = wholes.map { Self.id(of: $0.code, $0.subject) }
@@ -20,7 +23,7 @@ extension Finding {
 }
 
 extension [Finding] {
-    /// Those that are no part of another one, with the evidence of their parts.
+    /// The findings that are not part of another one, each with the evidence of its parts added.
     package var merged: [Finding] {
         let positions = Dictionary(zip(map(\.id), indices)) { first, _ in first }
         func root(of position: Int) -> Int {

@@ -2,7 +2,7 @@ package import EmberCluster
 
 /// Something in the cluster that an operator should know or fix.
 package struct Finding: Hashable, Sendable {
-    /// From the worst to the least.
+    /// How serious a finding is. The cases are ordered from most to least severe.
     package enum Severity: String, CaseIterable, Sendable {
         /// Clients are affected now, or will be without further warning.
         case critical
@@ -176,8 +176,8 @@ package struct Finding: Hashable, Sendable {
             ].contains(self)
         }
 
-        /// Whether it is about a past loss of keys, which an admin may accept. Each such loss needs
-        /// a subject of its own, because the log remembers the dismissed subjects.
+        /// Whether the finding is about a past loss of keys, which an admin may accept. Each such
+        /// loss needs a subject of its own, because the log remembers the dismissed subjects.
         var isDismissible: Bool {
             [.keysFlushed, .slotsEmptied, .shardRestartedEmpty, .restoreUnfinished].contains(self)
         }
@@ -206,7 +206,8 @@ package struct Finding: Hashable, Sendable {
         }
     }
 
-    /// A part of a remedy. Words in capitals stand for what only the operator knows.
+    /// A command that carries out a part of a remedy. Words in capitals are placeholders that the
+    /// operator must fill in.
     package enum Command: Hashable, Sendable {
         /// A request to the REST API of any node, or of the node `to`. The body is JSON.
         case request(method: String, path: String, body: String? = nil, to: NodeID? = nil)
@@ -219,21 +220,21 @@ package struct Finding: Hashable, Sendable {
 
     package let code: Code
     package var severity: Severity
-    /// Its kind and its id, as in `shard:ID`. The other kinds are `cluster`, `node`, `slot`,
-    /// `schedule`, `operation`, `flush`, `loss` and `restart`.
+    /// The affected object, as its kind and its id: `shard:ID`. The other kinds are `cluster`,
+    /// `node`, `slot`, `schedule`, `operation`, `flush`, `loss` and `restart`.
     package let subject: String
-    /// The same for as long as the finding lasts, and on every node.
+    /// An id that is the same on every node, for as long as the finding lasts.
     package var id: String
-    /// Wall-clock milliseconds since 1970. Nil if nothing has recorded the beginning, until
-    /// ``FindingHistory`` has filled it in.
+    /// When the finding began, in wall-clock milliseconds since 1970. If nothing has recorded that,
+    /// it is nil until ``FindingHistory`` fills it in.
     package var since: Int64?
     /// What was observed, as a clause.
     package internal(set) var evidence: String
     /// What to do, as a clause.
     package let remedy: String
-    /// They carry out the remedy. Where no command can, they show more of the cause.
+    /// Commands that carry out the remedy. If no command can, they show more about the cause.
     package internal(set) var commands: Commands
-    /// See ``part(of:adding:)``.
+    /// The ids of the findings that this one may be merged into; see ``part(of:adding:)``.
     var wholeIDs: [String] = []
     var clause: String?
 

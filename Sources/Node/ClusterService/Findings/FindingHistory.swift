@@ -43,7 +43,8 @@ final class FindingHistory: Sendable {
 
     /// Fills in the missing dates, and forgets the findings that have ended.
     ///
-    /// - Parameter hasReports: If false, findings that need reports are not among them, and stay.
+    /// - Parameter hasReports: Whether `findings` includes those that need the members' reports. If
+    ///   not, the dates of such findings are kept.
     @discardableResult
     func date(_ findings: [Finding], hasReports: Bool, at now: Int64) -> [Finding] {
         state.withLock { state in
@@ -52,7 +53,8 @@ final class FindingHistory: Sendable {
             var dated = findings
             for (index, finding) in findings.enumerated() {
                 let id = finding.id
-                // The first date stays. But reports come seldom, so their own dates are better.
+                // A finding keeps its first date. Findings from reports are checked only rarely, so
+                // their own date is preferred to the time when this node first saw them.
                 let since = state.ofView[id] ?? finding.since ?? state.ofReports[id] ?? now
                 dated[index].since = since
                 if finding.code.needsReports { ofReports[id] = since } else { ofView[id] = since }
@@ -63,7 +65,8 @@ final class FindingHistory: Sendable {
         }
     }
 
-    /// Since when the continuous archive has had no window; nil if it has one, or is off.
+    /// Since when the continuous archive has had no restorable window; nil if it has one, or is
+    /// off.
     func windowMissingSince(in cluster: ClusterState, at now: Int64) -> Int64? {
         let isMissing = cluster.archivesStreams && cluster.archive.summary.window == nil
         return state.withLock { state in

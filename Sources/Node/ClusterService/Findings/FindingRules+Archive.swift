@@ -7,13 +7,15 @@ import GossipProtocol
 import KeyArchive
 
 extension FindingRules {
-    /// A scheduled backup may wait for so many milliseconds, as for another backup or a failover.
+    /// How long a scheduled backup may be delayed, for example by another backup or a failover,
+    /// before it counts as overdue. In milliseconds.
     private static let scheduleGrace: Int64 = 900_000
-    /// The first backup of a window may take so many milliseconds.
+    /// How long the first backup of a restorable window may take, in milliseconds.
     fileprivate static let firstWindowGrace: Int64 = 600_000
 
     private static let showArchive = Finding.Command.request(method: "GET", path: "/v1/archive")
-    /// Never a step, because a repair of the cause may make it unnecessary.
+    /// The reset is offered only as an alternative and never as a step, because fixing the cause
+    /// may make it unnecessary.
     private static let resetArchive = Finding.Command.request(
         method: "POST", path: "/v1/archive/reset")
 
@@ -26,7 +28,7 @@ extension FindingRules {
         return all.filter { $0.code == code } + overdue
     }
 
-    /// The findings that explain why the archive does not go on.
+    /// The findings that would explain why archiving has stopped.
     private var archiveCauses: [Finding.Whole] {
         [(.noLeader, cluster), (.archiveDiverged, cluster), (.archiveUnavailable, cluster)]
     }
@@ -55,7 +57,8 @@ extension FindingRules {
         }
     }
 
-    /// A location may have room for segments and manifests, but not for a backup.
+    /// The finding for a backup that keeps failing although archiving works. The location may have
+    /// room for segments and manifests, but not for a backup.
     private var stalledBackup: Finding? {
         guard let clause = state.stalledBackup(at: wallTime) else { return nil }
         return Finding(
@@ -146,8 +149,9 @@ extension FindingRules {
         }
     }
 
-    /// A failure counts until a later backup has succeeded, or the same verification. The base that
-    /// the cluster makes after damage does not count, because somebody must learn of that.
+    /// The finding for a failed backup or verification. A failure is reported until a later backup,
+    /// or the same verification, has succeeded. The backup that the cluster takes by itself after
+    /// damage does not end the finding, because an operator must learn of the damage.
     private var backupFailed: Finding? {
         var verified: [JobID] = []
         var replayed: [ArchiveReading?] = []
@@ -205,7 +209,8 @@ extension FindingRules {
 }
 
 extension ClusterState {
-    /// The window's end may be so many milliseconds old. It is seconds old in an idle cluster.
+    /// How old the end of the restorable window may be before it is reported, in milliseconds. In
+    /// an idle cluster it is a few seconds old.
     var windowGrace: Int64 {
         60_000 + (settings.longArchiveInterval?.wholeMilliseconds ?? 0)
     }

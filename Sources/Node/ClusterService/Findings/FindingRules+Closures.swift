@@ -1,7 +1,8 @@
 import EmberCluster
 
 extension FindingRules {
-    /// The log may have forgotten the job.
+    /// The finding for slots that an operation has closed. The log may no longer have that
+    /// operation's job.
     func slotsClosed(_ closure: SlotClosure) -> Finding {
         guard closure.mode == .all else { return writesClosed(closure) }
         let job = state.jobs[closure.id]
@@ -30,8 +31,8 @@ extension FindingRules {
             job == nil ? .empty : .only(show))
     }
 
-    /// An import or an export has closed the slots. The clients write to another server meanwhile,
-    /// so this is never critical.
+    /// The finding for slots that an import or an export has closed to writes. Clients write to
+    /// another server meanwhile, so it is never critical.
     private func writesClosed(_ closure: SlotClosure) -> Finding {
         let id = closure.id
         let job = state.jobs[id]

@@ -1,7 +1,7 @@
-// An operator who gives the slots of a lost shard to another one makes the cluster healthy again,
-// but without those keys. The audit remembers that, so that the restore is not forgotten. A shard
-// whose primary has come back without its data is healthy and empty in the same way, and so is one
-// whose restore has not finished.
+// Findings about lost keys in a cluster that otherwise appears healthy. This happens when an
+// operator gives the slots of a lost shard to another shard, when a primary comes back without its
+// data, and when a restore has not finished. Reassigned slots are recorded in the audit log, so
+// that their restore is not forgotten.
 
 import EmberCluster
 
@@ -60,7 +60,8 @@ extension FindingRules {
         }
     }
 
-    /// Only the latest loss of each shard, so that a node which keeps restarting makes one finding.
+    /// Findings for shards that have restarted without their keys. Only the latest loss of each
+    /// shard counts, so that a node which keeps restarting makes one finding.
     var shardsRestartedEmpty: [Finding] {
         let latest = Dictionary(state.emptyRestarts.map { ($0.shard, $0.id) }) { max($0, $1) }
         return state.emptyRestarts.filter { restart in

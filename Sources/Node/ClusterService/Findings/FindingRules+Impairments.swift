@@ -56,7 +56,7 @@ extension FindingRules {
         .request(method: "GET", path: "/readyz?verbose", to: node)
     }
 
-    /// Nil unless the node is a replica of a shard with slots.
+    /// The advice to replace the node; nil unless it is a replica of a shard with slots.
     func replacementOffer(for node: NodeID) -> Offer? {
         guard let shard = servingShards.first(where: { $0.replicas.contains(node) }) else {
             return nil
@@ -76,14 +76,16 @@ extension FindingRules {
         return ("mark the node as leaving, so that a spare replaces it", .only(leave))
     }
 
-    /// Nil unless the node serves slots that another shard could take.
+    /// The advice to drain the node; nil unless it serves slots that another shard could take.
     func drainOffer(for node: NodeID) -> Offer? {
         let serving = servingShards
         guard serving.count > 1, serving.contains(where: { $0.primary == node }) else { return nil }
         return ("drain the node", .only(Self.drain(node)))
     }
 
-    /// Names the replica, because a failover would prefer one that is in sync and lacks the keys.
+    /// The advice to promote a replica that has keys which its primary has lost. The request names
+    /// the replica, because a failover would otherwise prefer one that is in sync and lacks the
+    /// keys.
     private func promotionOffer(for node: NodeID) -> Offer? {
         guard let shard = state.nodes[node]?.shard else { return nil }
         let failover = Finding.Command.request(
@@ -96,7 +98,8 @@ extension FindingRules {
         return (remedy, .only(failover))
     }
 
-    /// Nil unless the node serves slots, and a healthy replica could take over.
+    /// The advice to run a planned failover; nil unless the node serves slots and a healthy replica
+    /// could take over.
     private func handoverOffer(for node: NodeID) -> Offer? {
         guard let shard = servingShards.first(where: { $0.primary == node }),
             let successor = FailoverPreview(shard, in: view).successor,
@@ -110,7 +113,7 @@ extension FindingRules {
 }
 
 extension Impairment.Cause {
-    /// What ends the cause, as a clause.
+    /// How to fix the cause, as a clause.
     fileprivate var repair: String {
         switch self {
         case .primaryLostKeys:

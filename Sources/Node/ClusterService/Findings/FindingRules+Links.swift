@@ -5,7 +5,7 @@ import ClusterEngine
 import EmberCluster
 
 extension FindingRules {
-    /// The evidence names so many links, and counts the others.
+    /// The maximum number of links that the evidence names. The others are only counted.
     private static let namedLinkLimit = 5
 
     /// The roles of its two ends decide the risk of a cut. The most harmful case comes first.

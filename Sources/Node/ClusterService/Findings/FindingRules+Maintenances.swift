@@ -1,5 +1,6 @@
-// The rules about nodes under maintenance (see "Maintenances" in ClusterEngine/DESIGN.md). While it
-// is granted, their absence is intended. When it has expired, that is a failure.
+// The rules about nodes under maintenance (see "Maintenances" in ClusterEngine/DESIGN.md). While a
+// maintenance is granted, its nodes are expected to be down. After it has expired, a node that is
+// still down has failed.
 
 package import ClusterEngine
 package import EmberCluster
@@ -40,7 +41,8 @@ extension FindingRules {
         }
     }
 
-    /// The finding about a node, as a part of that about its maintenance if it has one.
+    /// Marks a finding about a node to be merged into the finding about the node's maintenance, if
+    /// there is one.
     func attributed(_ finding: Finding, toMaintenanceOf node: NodeID) -> Finding {
         if let id = grants[node] {
             return finding.lowered(to: .info, if: true)
@@ -56,7 +58,8 @@ extension ClusterView {
     /// A maintenance with those of its nodes that are not alive.
     package typealias Downtime = (maintenance: Maintenance, nodes: [ClusterNode])
 
-    /// So many milliseconds after an expiry, a node that is down is an ordinary failure.
+    /// For how many milliseconds after its expiry a maintenance is blamed for a node that is still
+    /// down. Later, that is an ordinary failure.
     private static let expiryMemory: Int64 = 86_400_000
 
     /// The granted maintenances that have nodes down, and the expired ones whose nodes have not
