@@ -1,7 +1,8 @@
 import EmberCluster
 
 extension FindingRules {
-    /// A move of one slot by hand takes less time, in milliseconds.
+    /// For how many milliseconds an open slot is reported only as `info`. A manual move of one slot
+    /// normally takes less.
     private static let openSlotGrace: Int64 = 600_000
 
     func openSlot(_ open: OpenSlot) -> Finding {

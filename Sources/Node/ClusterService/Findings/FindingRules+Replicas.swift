@@ -109,7 +109,7 @@ extension FindingRules {
         return attributed(finding, toMaintenanceOf: id)
     }
 
-    /// A spare node for each shard that needs a replica, as far as there are some.
+    /// Suggests a spare node for each shard that needs a replica, while spares are available.
     var spareOffers: [ShardID: NodeID] {
         let serving = servingShards
         var spares = spareNodes(besides: serving)
@@ -128,7 +128,7 @@ extension FindingRules {
         return offers
     }
 
-    /// How the shard gets another replica.
+    /// The advice on how to give the shard another replica.
     func replicaOffer(
         to shard: Shard, among offers: [ShardID: NodeID]
     ) -> (remedy: String, commands: Finding.Commands) {
@@ -178,7 +178,7 @@ extension FindingRules {
     }
 
     func replicasInPrimaryZone(_ shard: Shard) -> [Finding] {
-        // The spec names the failure domain, and its plan separates the members.
+        // With a spec, the planner separates the members by the spec's failure domain.
         guard state.shapingSpec == nil else { return [] }
         guard let zone = state.nodes[shard.primary]?.zone, !zone.isEmpty else { return [] }
         let near = shard.replicas.filter { state.nodes[$0]?.zone == zone }
@@ -204,10 +204,11 @@ extension FindingRules {
         }
     }
 
-    /// A replica of a shard that has no member in the zone, so that both shards gain or lose
-    /// nothing by an exchange.
+    /// A replica to swap with one in this zone. Its shard must have no member in the zone, so that
+    /// the swap does not put two of that shard's members there.
     private func exchangePartner(outside zone: String) -> (replica: NodeID, shard: Shard)? {
-        // Both shards would refuse writes until their new replicas are in sync.
+        // Offer no swap if writes need a replica, because both shards would refuse writes until
+        // their new replicas are in sync.
         guard !state.settings.requiresReplicas else { return nil }
         for shard in state.shards {
             guard let replica = shard.replicas.first(where: { view.health(of: $0) == .alive }),
@@ -218,9 +219,11 @@ extension FindingRules {
         return nil
     }
 
-    /// Primaries without slots or replicas, and replicas whose shard keeps enough that are in sync.
+    /// The nodes that could become a replica of another shard: primaries without slots or replicas,
+    /// and replicas whose shard has enough others in sync.
     private func spareNodes(besides serving: [Shard]) -> [ClusterNode] {
-        // A former owner has the only keys of slots that are unassigned now.
+        // A former owner is not spare, because it has the only copy of the keys in slots that are
+        // now unassigned.
         let formerOwners = state.generations.formerOwners(besides: state.slots).map(\.shard)
         let owners = Set(serving.map(\.id) + formerOwners)
         return state.shards.flatMap { shard -> [NodeID] in

@@ -6,11 +6,12 @@ import EmberCluster
 import GossipProtocol
 
 extension FindingRules {
-    /// In milliseconds. Checks fail for a moment at each start and each change of roles.
+    /// How long a check must fail before it is reported, in milliseconds. Checks fail briefly at
+    /// each start and each change of roles.
     private static let checkGrace: Int64 = 5_000
 
-    /// Fails in the report of a node that serves anybody. It is no check of `/readyz`, where it
-    /// would raise an alert for each node.
+    /// The name of the failure that a node reports if it serves clients without credentials. It is
+    /// not a check of `/readyz`, where it would raise a separate alert for each node.
     static let credentialsCheck = "credentials"
 
     /// A primary that fails one of these does not serve its slots.
@@ -30,7 +31,7 @@ extension FindingRules {
         let node = answer.node
         let subject = "node:\(answer.node)"
         let age = max(0, answer.report.wallTime - failure.since)
-        // On this node's clock, if the other one is wrong.
+        // If the other node's clock is skewed, convert its time to this node's clock.
         let offset = answer.clockOffset.lowerBound
         let begin = min(failure.since, answer.report.wallTime)
         let since = max(
@@ -97,7 +98,8 @@ extension FindingRules {
         }
     }
 
-    /// No step of the remedy needs a Redis connection, because the node would refuse it.
+    /// The finding for a node that refuses new clients. Its remedy needs no Redis connection,
+    /// because the node would refuse that too.
     private func clientsRejected(by node: NodeID, since: Int64, _ evidence: String) -> Finding {
         let query = "node_id=\(node)&group_by=host,name&order_by=connections"
         return Finding(
@@ -110,7 +112,7 @@ extension FindingRules {
             .only(.request(method: "GET", path: "/v1/clients?\(query)")))
     }
 
-    /// Whether a rule about the whole cluster reports the same.
+    /// Whether another rule already reports this failed check.
     private func isFoundElsewhere(_ check: String) -> Bool {
         switch ReadinessCheck.Name(rawValue: check) {
         case .inSync, .takesWrites: true

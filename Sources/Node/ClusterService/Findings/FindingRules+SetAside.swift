@@ -1,15 +1,17 @@
-// Data that a node has set aside waits for an operator's decision. Each entry travels in the node's
-// report, like a check that fails. It is no check of `/readyz`, because the node itself is well.
+// Findings about set-aside data, which waits for an operator's decision. Each entry is sent in the
+// node's report like a failed check. It is not a check of `/readyz`, because the node itself is
+// healthy.
 
 import EmberCluster
 
 extension FindingRules {
-    /// The entry's id follows.
+    /// The prefix of the check name for a set-aside entry. The entry's id follows it.
     static let setAsideCheckPrefix = "set_aside:"
-    /// The keys of a large shard can be hundreds of entries, and a report has a limit.
+    /// The maximum number of entries in a node's report. A large shard can produce hundreds of
+    /// entries, and the size of a report is limited.
     private static let setAsideLimit = 4
 
-    /// A node reports this failure while its disk does not take an entry.
+    /// The failure that a node reports while it cannot write a set-aside entry to its disk.
     static let unsavedOrphans = (
         name: "unsaved_orphans",
         message: """
@@ -31,7 +33,8 @@ extension FindingRules {
         }
     }
 
-    /// Nil for another check.
+    /// The finding for a reported failure about set-aside data; nil if the check is about something
+    /// else.
     func dataSetAside(_ check: String, at node: NodeID, since: Int64, _ evidence: String)
         -> Finding?
     {
@@ -40,7 +43,7 @@ extension FindingRules {
         }
         guard check.hasPrefix(Self.setAsideCheckPrefix) else { return nil }
         let id = check.dropFirst(Self.setAsideCheckPrefix.count)
-        // It comes from another node, and goes into a command line.
+        // Validate the id, because it comes from another node and is put into a command line.
         guard id.allSatisfy({ $0.isLetter || $0.isNumber || $0 == "-" }) else { return nil }
         var finding = Finding(
             .dataSetAside, of: "node:\(node)", since: since, evidence,

@@ -1,9 +1,9 @@
 // The rules for a cluster with a spec (see "Planner and impact" in ClusterEngine/DESIGN.md). A
-// difference that the autopilot is removing is no finding. One that needs an operator is: a
-// blocker, or steps that are only advised.
+// deviation from the spec is not a finding while the autopilot is correcting it. It becomes one
+// when it needs an operator: the plan has a blocker, or steps that are only advised.
 //
-// Each node plans on its own view. What follows from memory and load is known only to the leader,
-// which reports it as failures.
+// Each node plans on its own view. Only the leader knows memory use and load, so it sends the
+// blockers and steps that depend on them as failures in its report.
 
 import ClusterEngine
 import EmberCluster
@@ -74,7 +74,8 @@ extension FindingRules {
         ]
     }
 
-    /// Nil for what passes by itself, and for what the findings about slots report.
+    /// The remedy for a kind of blocker; nil if the blocker clears by itself, or if the findings
+    /// about slots report it.
     private func remedy(for code: PlanBlocker.Code) -> (String, Finding.Commands)? {
         switch code {
         case .waiting, .noPrimary, .slotsUnassigned: return nil
@@ -152,7 +153,7 @@ extension FindingRules {
 
     // MARK: For other rules
 
-    /// Whether the spec keeps each shard at its primary alone.
+    /// Whether the spec asks for no replicas, and the settings require none.
     var wantsNoReplicas: Bool {
         state.shapingSpec?.replicasPerShard == 0 && !state.settings.requiresReplicas
     }
@@ -178,14 +179,16 @@ extension FindingRules {
         return (own.map(\.code) + [.noRoom]).map(blocker) + advice
     }
 
-    /// The same for a node that is down. Empty while it may still come back.
+    /// The findings that may say why the autopilot does not replace a node that is down. Empty
+    /// while the autopilot still waits for the node to come back.
     func repairBlockers(ofAbsent node: ClusterNode) -> [Finding.Whole] {
         let subject = "node:\(node.id)"
         let isAwaited = plan?.blockers.contains { $0.code == .waiting && $0.subject == subject }
         return isAwaited == false ? repairBlockers(of: node.shard) : []
     }
 
-    /// How a shard gets another replica where a spec decides on the members.
+    /// The advice on how to give a shard another replica in a cluster whose spec decides on the
+    /// members.
     func replicaOffer(
         by spec: ClusterSpec, hasSpare: Bool
     ) -> (remedy: String, commands: Finding.Commands) {
@@ -211,7 +214,8 @@ extension FindingRules {
 
     // MARK: The leader's report
 
-    /// What the other nodes cannot find without the readings, as failures of a ``NodeReport``.
+    /// The blockers and advised steps that depend on memory use or load, as failures for the
+    /// leader's ``NodeReport``. The other nodes lack the measurements to find them.
     static func failures(
         of plan: ClusterPlan, in state: ClusterState
     ) -> [(name: String, message: String)] {

@@ -6,7 +6,7 @@ package import EmberCluster
 import GossipProtocol
 import RaftConsensus
 
-/// The knowledge that the rules judge.
+/// The rules that produce findings, together with the inputs that they examine.
 package struct FindingRules: Sendable {
     let view: ClusterView
     let summary: ClusterSummary
@@ -25,10 +25,11 @@ package struct FindingRules: Sendable {
     package var reader: Principal?
     /// The plan for the spec, from the view alone. Nil without a spec, or if it was not made.
     package var plan: ClusterPlan?
-    /// Since when this node has seen an archive without a window; nil if it has one.
+    /// Since when this node has seen the archive without a restorable window; nil if it has one.
     package var windowMissingSince: Int64?
 
-    /// An operator may have given up lost keys, so their finding ends after so many milliseconds.
+    /// For how many milliseconds a loss of keys is reported. The finding then ends by itself,
+    /// because the operator may have accepted the loss.
     static let lossMemory: Int64 = 86_400_000
 
     package init(
@@ -51,7 +52,8 @@ package struct FindingRules: Sendable {
 
     private var acceptsChanges: Bool { view.raft.leader != nil && state.seal == nil }
 
-    /// The same finding without the commands that need the log.
+    /// The same finding without the commands that change the cluster, for when no change can be
+    /// committed.
     private func withoutChanges(_ finding: Finding) -> Finding {
         var finding = finding
         finding.commands.removeAll { command in
@@ -139,9 +141,9 @@ package struct FindingRules: Sendable {
     static let addNode = Finding.Command.request(
         method: "POST", path: "/v1/nodes?wait=60s", body: #"{"address": "HOST:PORT"}"#)
 
-    /// The last remedy for a shard that is short of memory.
+    /// The remedy of last resort for a shard that is short of memory.
     ///
-    /// - Parameter keys: How the clause names them.
+    /// - Parameter keys: The words for the keys in the remedy, such as "the keys" or "them".
     func relief(of keys: String) -> (remedy: String, commands: Finding.Commands) {
         let usage = Finding.Command.request(method: "GET", path: "/v1/nodes/stats")
         guard !state.hasDatabases else {
@@ -184,7 +186,7 @@ package struct FindingRules: Sendable {
         let missing = -view.raft.voterStatus.failureTolerance
         var evidence = "no leader is known"
         let down = state.nodes.filter { !view.health(of: $0.id).isPresent && $0.id != view.selfID }
-        // A dry run names the silent nodes.
+        // If the list of nodes is unreliable or too long, suggest a dry run, which names them.
         let lost = view.isStale || down.count > 8 ? ["--dry-run"] : down.map(\.id.short)
         let recovery = """
             if they are permanently lost, run 'emberctl recover quorum \

@@ -1,16 +1,18 @@
 // The subcommands of `FUNCTION` that change libraries. They need an admin, because a function runs
 // with the rights of whoever calls it.
 //
-// Each primary of Redis has libraries of its own, so clients send a change to all of them. Here the
-// first node makes the change for the cluster. Each other node answers it with success once. A
-// second `FUNCTION LOAD` or `FUNCTION DELETE` at the same node fails, as it does in Redis.
+// In Redis, each primary has its own libraries, so clients send a change to all primaries. Here,
+// the first node makes the change for the whole cluster, and each other node replies with success
+// the first time that it gets the same change. A second `FUNCTION LOAD` or `FUNCTION DELETE` at the
+// same node fails, as it does in Redis.
 
 import ClusterEngine
 package import EmberCluster
 import Synchronization
 
-/// The changes of libraries for which this node has answered `FUNCTION` with success. A restart
-/// forgets them, which lets one more repeat succeed. Owner: the mutex.
+/// The changes of libraries for which this node has already replied with success to `FUNCTION`.
+/// They are forgotten at a restart, which only lets one more repeated command succeed. Any thread
+/// may use it.
 final class AnsweredChanges: Sendable {
     /// For each library, the revision of its load or its deletion.
     private let revisions = Mutex<[String: Revision]>([:])
@@ -68,8 +70,9 @@ extension ClusterService {
         if latest.libraries[name] == nil { published.answeredChanges.add([name], in: latest) }
     }
 
-    /// `FUNCTION FLUSH`. Tools send it to reset a server. So a lone node without libraries needs no
-    /// leader for it. A member asks the leader, because it may have missed a library.
+    /// `FUNCTION FLUSH`. Tools send it to reset a server, so on a standalone node without libraries
+    /// it works without a leader. A member of a larger cluster asks the leader first, because it
+    /// may have missed a library.
     package func flushFunctions() async throws(ClusterError) {
         try authorize(.admin)
         let view = view

@@ -1,6 +1,6 @@
-// Changes of function libraries (see "Scripts" in DataPath/DESIGN.md). Each returns when all
-// members have applied it, or names the others. So a client can call a function at any node as soon
-// as it has loaded it.
+// Changes of function libraries (see "Scripts" in DataPath/DESIGN.md). Each waits until all members
+// have applied it, and reports those that have not done so in time. So a client can call a function
+// at any node right after loading it.
 
 import ClusterEngine
 package import EmberCluster
@@ -39,7 +39,7 @@ extension ClusterService {
         return make(.delete(name), of: table, count: 1)
     }
 
-    /// Takes over the libraries of a backup. They replace those of the same name.
+    /// Restores the libraries of a backup. They replace those of the same name.
     package func restoreFunctions(
         of backup: ClusterState
     ) async throws(ClusterError) -> PlannedChange<AccessOutcome> {
@@ -62,7 +62,8 @@ extension ClusterService {
             warnings: table.warnings(replacingBy: sources))
     }
 
-    /// A source that the table has already is not compiled again.
+    /// Compiles the sources into libraries. A source that the table already has is not compiled
+    /// again.
     func compile(
         _ sources: [[UInt8]], _ policy: FunctionChange.Policy, for table: FunctionTable
     ) async throws(ClusterError) -> [FunctionLibrary] {
@@ -82,7 +83,7 @@ extension ClusterService {
 
     /// Commits the change, unless the table refuses it or has it already.
     ///
-    /// - Parameter count: For the outcome.
+    /// - Parameter count: The number to report as ``AccessOutcome/count``.
     func make(
         _ change: FunctionChange, of table: FunctionTable, count: Int = 0,
         warnings: [ChangePlan.Warning] = []

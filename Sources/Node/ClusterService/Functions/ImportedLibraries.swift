@@ -2,10 +2,11 @@ import EmberCluster
 package import KeyImport
 package import RDBFormat
 
-/// The function libraries of the sources of one import, on their way into the log.
+/// The function libraries that an import has read from its sources, and still has to commit to the
+/// log.
 ///
-/// Each primary of the source has libraries of its own. The cluster gets the version that has
-/// arrived last. It loses a library when all primaries that had it have deleted it.
+/// Each primary of the source has its own libraries. The cluster gets the version that has arrived
+/// last. A library is deleted when all primaries that had it have deleted it.
 package struct ImportedLibraries: Sendable {
     /// The sources that have each library.
     private var holders: [String: Set<Int>] = [:]
@@ -32,7 +33,7 @@ package struct ImportedLibraries: Sendable {
         }
     }
 
-    /// Commits the changes. Those that fail for a passing reason stay for the next call.
+    /// Commits the changes. Those that fail with a temporary error are kept for the next call.
     ///
     /// - Returns: The libraries that the cluster does not take.
     package mutating func write(with service: ClusterService) async -> [LeftOut] {
@@ -46,7 +47,8 @@ package struct ImportedLibraries: Sendable {
             try await service.make(.delete(name), of: service.stableState().functions).commit()
             deletions.remove(name)
         }
-        // Together they can exchange functions. One by one, a bad library spoils no other.
+        // Load all libraries together first, because a function may have moved from one to another.
+        // If that fails, load them one by one, so that a bad library does not block the others.
         let sorted = loads.sorted { $0.key < $1.key }
         if (try? await service.replaceLibraries(sorted.map(\.value)).commit()) != nil {
             loads = [:]
@@ -111,7 +113,8 @@ extension FunctionTable {
 }
 
 extension ClusterError {
-    /// An error of Lua may be long, and the log keeps this text if the import fails.
+    /// The error as an item that the import leaves out. The text is truncated, because a Lua error
+    /// may be long, and the Raft log stores it if the import fails.
     fileprivate var leftOut: LeftOut {
         var reason = description
         if case .invalidArgument(_, let message) = self { reason = message }

@@ -20,11 +20,12 @@ actor LibraryCompiler {
             control.now() < deadline ? .proceed : .fail("ERR FUNCTION LOAD timeout")
         }
 
-        /// The I/O threads log the same messages when they load the library.
+        /// Drops the message, because the I/O threads log it when they load the library.
         func log(_ level: ScriptLogLevel, _ message: UnsafeRawBufferPointer) {}
     }
 
-    /// Each I/O thread that calls a library holds what its load has allocated.
+    /// The memory limit for loading a library, in bytes. Each I/O thread that calls the library
+    /// holds its own copy of that memory.
     private static let memoryLimit = 64 << 20
 
     /// Reads the name from the first line.
@@ -35,7 +36,7 @@ actor LibraryCompiler {
         }
     }
 
-    /// - Parameter control: Has the clock, and knows whether this node may run Lua.
+    /// - Parameter control: Provides the clock, and knows whether this node may run Lua.
     func compile(
         _ source: [UInt8], by control: any ControlPlane
     ) throws(ClusterError) -> FunctionLibrary {

@@ -33,7 +33,8 @@ extension ClusterService {
             let step = makeJob(.membership(change), createdBy: Job.creator(forRecovery: job.id))
             guard await attempt(.createJob(step)) else { return }
         case .assign:
-            // The lost shards' own keys stay valid until the archive is known to have them too.
+            // Check the archive first, because assigning the slots invalidates the lost shards' own
+            // keys.
             if let request = job.recoveryRequest, request.source == .archive {
                 for part in request.parts { _ = try await acceptedReadings(of: part, in: state) }
             }
@@ -62,7 +63,8 @@ extension ClusterService {
         return false
     }
 
-    /// The job waits for an archive that cannot be read, however long that takes.
+    /// Records the error of a step. A permanent error fails the job. After a temporary one, such as
+    /// an unreadable archive, the job keeps waiting without a time limit.
     private func report(_ error: ClusterError, of job: Job) async {
         // If the log does not take the entry, the next round meets the same error.
         if !error.isRetryable {
@@ -73,8 +75,9 @@ extension ClusterService {
         }
     }
 
-    /// A request that has accepted a loss has a fixed time. So any loss here is one that the
-    /// operator has not seen.
+    /// The points in time to which a lost shard's slots are restored. It throws if damage to the
+    /// archive would lose writes. A request that has accepted such a loss has a fixed time, so any
+    /// loss found here is one that the operator has not seen.
     private func acceptedReadings(
         of lost: ShardRecoveryRequest.Part, in state: ClusterState
     ) async throws(ClusterError) -> [SlotReading] {
@@ -87,7 +90,8 @@ extension ClusterService {
         throw .blocked(by: .losesKeys, of: "shard:\(lost.shard)", message: message)
     }
 
-    /// The moments to which the slots of a lost shard are restored, and what damage has cost.
+    /// The points in time to which a lost shard's slots are restored, and the writes that are lost
+    /// through damage to the archive.
     ///
     /// - Throws: ``ClusterError/notReady(_:)`` while the archive cannot be read.
     func readings(

@@ -12,9 +12,9 @@ package struct ShardRecoverySubmission: Sendable {
     package var source = ShardRecoveryRequest.Source.archive
     /// In Unix milliseconds; nil for the last time that can be restored.
     package var time: Int64?
-    /// Empty if the cluster chooses.
+    /// The shards that should get the slots; empty to let the cluster choose.
     package var targets: [ShardID] = []
-    /// Writes a time in Unix milliseconds as the client does.
+    /// Formats a time in Unix milliseconds for messages, in the client's notation.
     let timeText: @Sendable (Int64) -> String
 
     package init(of shards: [ShardID], timeText: @escaping @Sendable (Int64) -> String) {
@@ -22,7 +22,7 @@ package struct ShardRecoverySubmission: Sendable {
         self.timeText = timeText
     }
 
-    /// Whether the request asks for nothing that this recovery does not do.
+    /// Whether the given recovery already does everything that this submission asks for.
     fileprivate func isRepeat(of request: ShardRecoveryRequest) -> Bool {
         let parts = shards.compactMap(request.part)
         return parts.count == shards.count && source == request.source
@@ -37,7 +37,7 @@ extension ChangePlan {
         package var request: ShardRecoveryRequest
         /// The earliest time to which a slot of each shard is restored, in Unix milliseconds.
         package var times: [ShardID: Int64] = [:]
-        /// Only for the shards whose keys were all counted.
+        /// The number of keys that would be restored, for the shards whose keys were all counted.
         package var keyCounts: [ShardID: Int] = [:]
     }
 }
@@ -108,8 +108,8 @@ extension ClusterService {
         return plan
     }
 
-    /// Finds the times that are restored. An archive that cannot be read now refuses nothing,
-    /// because the job waits for it.
+    /// Determines the times to restore to. An archive that is unreadable at the moment does not
+    /// block the request, because the job waits for it.
     ///
     /// - Returns: The memory that the keys of an average slot need, for each counted shard.
     private func survey(
@@ -214,7 +214,8 @@ extension ClusterState {
         }
     }
 
-    /// A part without receivers. It continues the shard's last recovery if that has left slots.
+    /// The part of a recovery that concerns one lost shard, without its receivers. It continues the
+    /// shard's last recovery if that has left slots unrecovered.
     fileprivate func part(
         of shard: ShardID, for submission: ShardRecoverySubmission, at time: Int64
     ) throws(ClusterError) -> ShardRecoveryRequest.Part {
@@ -250,9 +251,10 @@ extension ClusterView {
         !state.members(of: shard).contains { health(of: $0).isPresent }
     }
 
-    /// Nil if the shard is lost. It is also nil once the shard's slots have gone to their
-    /// receivers, because a node that returns after that cannot help any more. A shard without keys
-    /// is refused for that reason instead, because stopping its node would not help.
+    /// The refusal to recover a shard that still has a running member; nil if the shard is lost. It
+    /// is also nil once the shard's slots have gone to their receivers, because a node that returns
+    /// after that cannot help any more. And it is nil for a shard without keys, which gets a
+    /// different error, because stopping its node would not help.
     fileprivate func refusal(ofRecovering shard: ShardID) -> ClusterError? {
         let hasKeys = state.lastRecovery(of: shard) == nil && !state.lostSlots(of: shard).isEmpty
         guard let node = state.members(of: shard).first(where: { health(of: $0).isPresent }),

@@ -49,7 +49,8 @@ struct ReceiverChoice {
         idlePrimaries = free.filter { !state.isSpare($0.id) }
     }
 
-    /// Sets the receivers of the parts, and adds what speaks against them to the plan.
+    /// Chooses the receivers for each lost shard, and adds the resulting blockers and risks to the
+    /// plan.
     mutating func choose(for parts: inout [Part], into plan: inout ChangePlan) throws(ClusterError)
     {
         try checkTargets()
@@ -102,8 +103,8 @@ struct ReceiverChoice {
         }
     }
 
-    /// Slots that an earlier attempt has given away stay where they are, unless that shard is lost
-    /// too or the operator names other targets.
+    /// The slots of a lost shard that need a receiver. Slots that an earlier attempt has assigned
+    /// stay where they are, unless their new shard is lost too or the operator names other targets.
     private func movingSlots(of part: Part, among parts: [Part]) -> SlotSet {
         let others = parts.filter { $0.shard != part.shard }
             .reduce(SlotSet()) { $0.union(state.unrecoveredSlots(of: $1.shard)) }
@@ -174,7 +175,8 @@ struct ReceiverChoice {
             Risk(code: isCertain ? .noMemory : nil, subject: "shard:\(shard)", message: message))
     }
 
-    /// Only a spare gets replicas. They come from other zones and hosts if possible.
+    /// Gives a receiver up to `count` replicas, but only if the receiver is a spare. They come from
+    /// other zones and hosts if possible.
     private mutating func addReplicas(to receiver: inout Receiver, upTo count: Int) {
         guard let primary = state.shards[receiver.shard]?.primary, state.isSpare(primary) else {
             return

@@ -1,5 +1,5 @@
-// A plan names the risk of its change. One that stops writes or loses keys blocks the dry run and
-// the real request alike, unless the client overrides it by name (see "Planner and impact" in
+// A plan lists the risks of its change. A risk that would stop writes or lose keys blocks both the
+// dry run and the real request, unless the client overrides it by name (see "Planner and impact" in
 // ClusterEngine/DESIGN.md).
 
 import ClusterEngine
@@ -7,13 +7,14 @@ import EmberCluster
 import GossipProtocol
 
 extension ClusterService {
-    /// Whether this is the first run of a client's request. The node's own changes have their own
-    /// rules.
+    /// Whether risks are checked, which they are for the first attempt of a client's request.
+    /// Retries are not checked again, and the node's own changes have their own rules.
     private var checksRisk: Bool { receipt == nil && (context != nil || !caller.isNode) }
 
-    /// A change that is refused for the risk that its plan names.
+    /// A change whose commit first checks the plan, and is refused if that has a risk which the
+    /// client has not overridden.
     ///
-    /// - Parameter view: The one that the use case has read already; nil for the latest.
+    /// - Parameter view: The view that the use case has already read; nil for the latest.
     func reviewed<Value>(
         in view: ClusterView? = nil, plan: @escaping PlannedChange<Value>.Plan,
         commit: @escaping () async throws(ClusterError) -> Value
@@ -24,9 +25,9 @@ extension ClusterService {
         }
     }
 
-    /// Checks what the plan would harm in the view, or in the latest one.
+    /// Checks the risks of the plan in the given view, or else in the latest one.
     ///
-    /// - Parameter implied: The overrides of a command of Redis, which has no way to name any.
+    /// - Parameter implied: The overrides to assume for a Redis command, which cannot specify any.
     /// - Throws: ``ClusterError/blocked(_:)`` with the risk that the client has not overridden, or
     ///   for a change that contradicts the spec.
     func review(
@@ -42,8 +43,8 @@ extension ClusterService {
         throw errors.first { $0.overridable.isEmpty && !$0.isRetryable } ?? .blocked(risks)
     }
 
-    /// For a step that commands of Redis take without a plan, because most risks must not stop
-    /// them.
+    /// Checks a step that a Redis command takes without a plan. Most risks must not stop such
+    /// commands, so only two are checked.
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` if it contradicts the spec, or takes slots from a
     ///   replica with keys that its primary has lost.
@@ -60,17 +61,18 @@ extension ClusterService {
         if guardsLostKeys, !losses.isEmpty { throw .blocked(losses) }
     }
 
-    /// Commits an entry that takes a member from its shard, unless that does harm.
+    /// Commits an entry that removes a member from its shard, unless the plan shows a risk.
     ///
-    /// Two requests could each leave the replica that the other one takes. So the entry holds only
-    /// for the members that the plan has seen.
+    /// Two concurrent requests could each remove one replica and count on the other to stay. So the
+    /// entry has a precondition that the shard still has the members that the plan has seen.
     func commit(
         _ command: ClusterCommand, taking node: NodeID,
         plannedBy plan: (ClusterView) throws(ClusterError) -> ChangePlan
     ) async throws(ClusterError) {
         try await commit(command) { () throws(ClusterError) in
             let view = view
-            // `redis-cli --cluster` forgets failed nodes, and resets those that it has emptied.
+            // `redis-cli --cluster` forgets failed nodes, and resets those that it has emptied, and
+            // it cannot send an override. So `loses_keys` is implied unless the node is protected.
             let isLiveCopy =
                 view.state.role(of: node) == .replica && view.health(of: node).isPresent
             let isProtected =
@@ -80,7 +82,8 @@ extension ClusterService {
         }
     }
 
-    /// Commits an entry unless its plan names a risk, also to a maintenance granted meanwhile.
+    /// Commits an entry unless its plan shows a risk. If a maintenance is granted between the check
+    /// and the commit, the check is repeated.
     func commit(
         _ command: ClusterCommand, plannedBy plan: PlannedChange<Void>.Plan
     ) async throws(ClusterError) {
@@ -121,7 +124,8 @@ extension ChangePlan {
         }
         let risks = after.risks(since: before)
         for risk in risks { add(risk) }
-        // A grant has relied on the members and the settings that this step may change.
+        // A maintenance was granted on the basis of members and settings that this step may change.
+        // So check the step again with the nodes under maintenance stopped.
         let granted = Set(view.state.nodesUnderMaintenance.keys)
         guard !granted.isEmpty, !risks.contains(where: { $0.code == .stopsWrites }) else { return }
         for risk in Impact.risks(of: step, stopping: granted, in: view, memory: memory)
@@ -131,16 +135,18 @@ extension ChangePlan {
         }
     }
 
-    /// Adds warnings only, because the node may never be stopped.
+    /// Adds the risks of stopping the node after this step. They are only warnings, because the
+    /// node may never be stopped.
     mutating func addRisk(ofStopping node: NodeID, after step: Impact.Step, in view: ClusterView) {
         let risks = Impact(of: step, stopping: [node], in: view)
             .risks(since: Impact(of: step, in: view))
         warnings += risks.map { .risk("while this node is stopped, \($0.message)") }
     }
 
-    /// Voters leave the Raft group one at a time, a removed one first. If one of three is down and
-    /// another is removed, the two that stay have no quorum. So the group keeps the removed node,
-    /// and depends on it until the other voter is back.
+    /// Adds a risk if the quorum would still depend on the removed voter. Voters leave the Raft
+    /// group one at a time, and a removed one leaves first. If one of three is down and another is
+    /// removed, the remaining two have no quorum. So the group keeps the removed node, and depends
+    /// on it until the other voter is back.
     mutating func addRisk(ofRemovingVoter node: NodeID, in view: ClusterView) {
         let voters = view.voters
         let granted = view.state.nodesUnderMaintenance
@@ -159,8 +165,9 @@ extension ChangePlan {
         add(Risk(code: .stopsWrites, subject: "node:\(node)", message: message))
     }
 
-    /// Keys of slots without an owner are served again if their shard gets the slots back. That
-    /// ends when the node gives the shard up.
+    /// Adds a risk if the node's shard still holds the keys of unassigned slots. Those keys are
+    /// served again if the shard gets the slots back, which is impossible once the node has left
+    /// the shard.
     mutating func addRisk(ofDissolvingShardOf node: NodeID, in state: ClusterState) {
         guard blockers.isEmpty, state.role(of: node) == .primary else { return }
         let held = state.generations.formerOwners(besides: state.slots)
@@ -174,8 +181,9 @@ extension ChangePlan {
         add(Risk(code: .losesKeys, subject: "node:\(node)", message: message))
     }
 
-    /// An `Impact` covers only shards with slots. A replica can still have the only copy of the
-    /// keys after its empty primary has given all slots away.
+    /// Adds a risk if a replica in a shard without slots holds keys that its primary has lost. This
+    /// happens when the empty primary has given all slots away. `Impact` misses it, because it
+    /// covers only shards with slots.
     mutating func addRisk(ofErasingLostKeysOn node: NodeID, in state: ClusterState) {
         guard state.holdsLostKeys(node), let shard = state.nodes[node]?.shard,
             state.slots.slots(of: shard).isEmpty
@@ -188,7 +196,8 @@ extension ChangePlan {
         add(Risk(code: .losesKeys, subject: "node:\(node)", message: message))
     }
 
-    /// A node that is down cannot report that it has keys which its primary has lost.
+    /// Adds a risk if the node may hold keys that its primary has lost, but has not reported them,
+    /// for example because it is down.
     mutating func addRisk(ofErasingUnreportedKeysOn node: NodeID, in view: ClusterView) {
         guard view.mayHoldUnreportedKeys(node), !view.state.holdsLostKeys(node) else { return }
         let message = """
@@ -281,13 +290,15 @@ extension FailoverRecord {
 }
 
 extension ClusterState {
-    /// A condition that any later grant breaks; nil if no maintenance waits.
+    /// A precondition that fails if a maintenance is granted after this state; nil if none is
+    /// waiting.
     fileprivate var conditionOnGrants: Precondition? {
         guard openMaintenances.contains(where: { $0.state == .waiting }) else { return nil }
         return Precondition(cluster: id, subject: .topology, revisions: [revision])
     }
 
-    /// That the shard keeps its members; nil if the node is no replica.
+    /// A precondition that the members of the node's shard are unchanged; nil if the node is not a
+    /// replica.
     fileprivate func condition(onShardOfReplica node: NodeID) -> Precondition? {
         guard let shard = nodes[node].flatMap({ shards[$0.shard] }), shard.primary != node else {
             return nil

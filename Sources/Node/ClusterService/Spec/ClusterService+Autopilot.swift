@@ -1,25 +1,28 @@
-// The leader's loop over the planner (see "Planner and impact" in ClusterEngine/DESIGN.md). It runs
-// as a task, so a large plan delays no heartbeat. It keeps nothing that the next leader needs, and
-// takes one step of each plan.
+// The autopilot: the leader's loop that runs the planner (see "Planner and impact" in
+// ClusterEngine/DESIGN.md). It runs as a task, so that a large plan delays no heartbeat. It keeps
+// no state that the next leader needs. It takes one step of a plan, and then plans again.
 
 package import ClusterEngine
 @_spi(Mutants) package import EmberCluster
 import RaftConsensus
 
 extension ClusterService {
-    /// Waits run out without a change of the view, so the leader plans at least this often.
+    /// The leader plans at least this often, because the planner's waiting times can expire without
+    /// a change of the view.
     private static let planInterval = Duration.seconds(1)
     /// The pause between two plans of a cluster that keeps changing.
     private static let planPause = Duration.milliseconds(50)
     /// The nodes are asked for their memory at most this often, however many steps there are.
     private static let surveyInterval = Duration.seconds(1)
-    /// The same for a plan that has only blockers, which may last for days.
+    /// The interval between memory queries while the plan has only blockers, which may last for
+    /// days.
     private static let blockedSurveyInterval = Duration.seconds(5)
-    /// They are asked at least this often, because a shard can outgrow the memory of a replica.
+    /// The nodes are asked for their memory at least this often, because a shard can outgrow the
+    /// memory of a replica.
     private static let surveyAgeLimit = Duration.seconds(30)
 
-    /// The answers of the nodes, when they came, the last entry before the questions, and whether
-    /// the memory of the slots was asked for.
+    /// The result of the last memory query: the answers, when they arrived, the applied log index
+    /// before the query, and whether the memory of each slot was requested too.
     private typealias Survey = (
         readings: PlannerReadings, time: Instant, index: Revision, isWeighed: Bool
     )
@@ -39,7 +42,7 @@ extension ClusterService {
             do {
                 if try await acting(for: caller).pilot(view, &survey) { continue }
             } catch {
-                // A refused step is an entry too. Only a race is worth another one at once.
+                // A refused step also adds a log entry, so retry quickly only after a lost race.
                 if case .preconditionFailed = error {} else { pause = Self.planInterval }
             }
             await control.sleep(for: pause)
@@ -70,8 +73,8 @@ extension ClusterService {
         return readings
     }
 
-    /// - Returns: Whether it has changed something, or has asked the nodes. They may take a while,
-    ///   so the step follows from the next view.
+    /// - Returns: Whether this round has changed something, or has queried the nodes. A query may
+    ///   take a while, so the next step is planned on a fresh view.
     private func pilot(
         _ view: ClusterView, _ survey: inout Survey?
     ) async throws(ClusterError) -> Bool {
@@ -92,7 +95,8 @@ extension ClusterService {
                 || published.plans.needsRefresh(in: view, at: now())
         else { return false }
         var readings = sampledReadings(for: spec, in: view)
-        // A client may have stopped a node since its answer, and ended its maintenance.
+        // Discard the answers if a maintenance has ended since, because its client may have stopped
+        // a node after that node answered.
         if view.state.hasEndedMaintenance(after: survey?.index ?? .max) { survey = nil }
         let age = survey?.time.duration(to: now()) ?? Self.surveyAgeLimit
         let recent = age < Self.blockedSurveyInterval ? survey?.readings : nil
@@ -126,7 +130,8 @@ extension ClusterService {
         return plan.needsMemory(in: state) ? blockedSurveyInterval : surveyAgeLimit
     }
 
-    /// An operator's job ends when the cluster is converged, or when only blockers are left.
+    /// Ends an operator's job of applying the plan, once the cluster has converged or only blockers
+    /// are left. Returns whether it has ended a job.
     private func endPlanJob(
         after plan: ClusterPlan, in view: ClusterView
     ) async throws(ClusterError) -> Bool {
@@ -145,7 +150,8 @@ extension ClusterService {
         return true
     }
 
-    /// The audit has the operator's request, and each step.
+    /// Ends the job without an audit record, because the audit log already has the operator's
+    /// request and each step.
     private func end(_ job: Job, _ status: Job.Status) async throws(ClusterError) {
         try await acting(for: .node).commit(.endJob(job.id, status, at: wallMilliseconds()))
     }
@@ -171,7 +177,8 @@ extension ClusterPlan {
         lacksRoom || steps.contains { if case .migration = $0.job { true } else { false } }
     }
 
-    /// Whether steps may become ready by themselves. Nobody waits for the window of the load.
+    /// Whether steps may become ready by themselves. Waiting for a full window of load measurements
+    /// does not count.
     fileprivate var isWaiting: Bool {
         blockers.contains { $0.code == .waiting && $0.goal != .load }
     }

@@ -1,6 +1,6 @@
-// The leader's loop over the open maintenances (see "Maintenances" in ClusterEngine/DESIGN.md): it
-// ends those that are over, hands over for those that wait, and grants them. `MaintenancePlan` has
-// the rules.
+// The leader's loop over the open maintenances (see "Maintenances" in ClusterEngine/DESIGN.md). It
+// ends those that are over. For those that wait, it moves primaries and the Raft leadership off
+// their nodes, and then grants them. `MaintenancePlan` has the rules.
 
 import ClusterEngine
 @_spi(Mutants) import EmberCluster
@@ -11,9 +11,10 @@ extension ClusterService {
     private static let grantInterval = Duration.milliseconds(200)
     /// The pause between two rounds in a cluster that keeps changing.
     private static let grantPause = Duration.milliseconds(10)
-    /// Handovers at a time. Each pauses the clients of one shard for some milliseconds.
+    /// The maximum number of concurrent handovers. Each pauses the clients of one shard for some
+    /// milliseconds.
     private static let handoverLimit = 4
-    /// A handover that has failed is tried again after so many milliseconds.
+    /// The delay before a failed handover is retried, in milliseconds.
     private static let handoverBackoff: UInt64 = 2_000
 
     /// Serves the maintenances while this node leads, until the task is cancelled or the node
@@ -29,7 +30,7 @@ extension ClusterService {
             do {
                 if view.isLeading, try await serveMaintenances(in: view, expired) { continue }
             } catch {
-                // A refused step is an entry too. Only a race is worth another one at once.
+                // A refused step also adds a log entry, so retry quickly only after a lost race.
                 if case .preconditionFailed = error {} else { pause = Self.grantInterval }
             }
             await control.sleep(for: pause)
@@ -38,7 +39,8 @@ extension ClusterService {
         }
     }
 
-    /// The audit shows the leader's steps under this name.
+    /// The service acting as the autopilot, so that the audit log shows the leader's steps under
+    /// that name.
     private var asAutopilot: ClusterService {
         acting(
             for: Caller(
@@ -46,7 +48,7 @@ extension ClusterService {
                 address: view.selfAddress.resp, action: "maintenance"))
     }
 
-    /// Makes at most one change.
+    /// Runs one round over the open maintenances, and makes at most one change.
     ///
     /// - Returns: Whether it has made one.
     private func serveMaintenances(
@@ -66,14 +68,16 @@ extension ClusterService {
                 in: view)
             return true
         }
-        // A granted one has steps if a failover or an election has chosen one of its nodes.
+        // A granted maintenance has steps again if one of its nodes has become a primary or the
+        // leader.
         let drafts = open.map { (maintenance: $0, plan: MaintenancePlan(for: $0, in: view)) }
             .filter { $0.maintenance.state == .waiting || !$0.plan.steps.isEmpty }
         var readings = await readings(for: drafts.map(\.plan).filter(\.blockers.isEmpty), in: view)
         if Mutant.nodesNotProbed.isPlanted { readings.boots = nil }
         // The answers took a while, so the steps follow from the latest view.
         let latest = self.view
-        // A client may have stopped its node after that node's answer, and ended its maintenance.
+        // Start over if a maintenance has changed its state, because its client may have stopped a
+        // node after that node answered.
         guard latest.isLeading,
             open.allSatisfy({ latest.state.maintenance($0.id)?.state == $0.state })
         else { return false }
@@ -124,7 +128,8 @@ extension ClusterService {
                     .failover(request), createdBy: "maintenance:\(maintenance.id)",
                     idempotencyKey: nil, expecting: condition)
             case .transferLeadership(let node):
-                // A new leader would have to begin the handovers again.
+                // Transfer the leadership last, because a new leader would have to begin the
+                // handovers again.
                 guard plan.steps.count == 1, view.state.runningHandoverCount == 0 else { continue }
                 try await asAutopilot.transferLeadership(to: node).commit()
             }
@@ -133,7 +138,8 @@ extension ClusterService {
         return false
     }
 
-    /// A renewal that comes first in the log wins.
+    /// Ends the maintenance, unless it has changed meanwhile. So a renewal that reaches the log
+    /// first wins.
     private func end(
         _ maintenance: Maintenance, _ status: Job.Status, in view: ClusterView
     ) async throws(ClusterError) {
@@ -163,7 +169,7 @@ extension ClusterView {
         }
     }
 
-    /// The last handover of the shard, if it has failed so few milliseconds ago.
+    /// The last handover of the shard, if it has failed within the last `limit` milliseconds.
     fileprivate func failedHandover(of shard: ShardID, within limit: UInt64) -> Job? {
         let last = state.jobs.reversed().first { job in
             if case .failover(let request) = job.kind { request.shard == shard } else { false }
@@ -173,7 +179,7 @@ extension ClusterView {
         return age < limit ? last : nil
     }
 
-    /// The reasons of a waiting maintenance, for its record.
+    /// The reasons why a maintenance is waiting, to be stored in its job.
     ///
     /// - Parameter failure: The error of its last step.
     fileprivate func blockers(of plan: MaintenancePlan, after failure: ClusterError?)

@@ -7,19 +7,21 @@ import EmberCluster
 import RaftConsensus
 import Synchronization
 
-/// A leader's measurements in its term. Writer: `watchLoad`. Readers: any task.
+/// The load measurements that the leader has made in its current term. `watchLoad` writes them, and
+/// any task may read them.
 final class LoadMonitor: Sendable {
     struct Samples {
         let term: Term
         var window: LoadWindow
-        /// Memory and slot bytes.
+        /// The memory use of the nodes and of the slots.
         var readings = PlannerReadings()
         var memoryReadAt: Instant?
     }
 
     private let state = Mutex<Samples?>(nil)
 
-    /// Nil unless they are of this leadership, and of the spec's measure and window.
+    /// The stored samples; nil unless they were taken in this term, and with the spec's measure and
+    /// window.
     func samples(for spec: ClusterSpec, in view: ClusterView) -> Samples? {
         guard let samples = state.withLock({ $0 }), spec.loadMode != .off,
             samples.term == view.raft.term, samples.window.measure == spec.measure,
@@ -32,9 +34,11 @@ final class LoadMonitor: Sendable {
 }
 
 extension ClusterService {
-    /// With a long window, a shard could fill up between two reports.
+    /// Memory is read at least this often. Otherwise, with a long load window, a shard could fill
+    /// up between two readings.
     private static let memoryIntervalLimit = Duration.seconds(30)
-    /// Enough for the keys of a slot that has more than a shard's share of the commands.
+    /// How long hot keys are sampled. That is enough to find the keys of a slot that gets more than
+    /// a shard's share of the commands.
     private static let hotKeyWindow = Duration.milliseconds(200)
     private static let namedKeyLimit = 3
 

@@ -6,10 +6,11 @@ package import EmberCluster
 import GossipProtocol
 
 extension ClusterService {
-    /// The job of a maintenance. The caller's overrides add to the request's tolerance.
+    /// Prepares the job of a maintenance. The caller's overrides extend the risks that the request
+    /// tolerates.
     ///
     /// A dry run says whether the nodes could stop now. The real request is refused only for a risk
-    /// that no waiting avoids.
+    /// that waiting cannot remove.
     func requestMaintenance(
         _ request: MaintenanceRequest, createdBy author: String, idempotencyKey key: String?
     ) throws(ClusterError) -> PlannedChange<Job> {
@@ -64,8 +65,9 @@ extension ClusterService {
         return change
     }
 
-    /// Asks the participants of the plans for their processes, and before a handover for their
-    /// memory. If writes wait for replicas, the primaries are asked for their links.
+    /// Asks the nodes involved in the plans for their current boots, and before a handover also for
+    /// their memory use. With synchronous durability, the primaries are also asked which replicas
+    /// are connected.
     func readings(for plans: [MaintenancePlan], in view: ClusterView) async -> MaintenanceReadings {
         let nodes = Set(plans.flatMap(\.participants)).sorted()
         var readings = MaintenanceReadings()
@@ -103,7 +105,8 @@ extension ClusterService {
         return found
     }
 
-    /// The maintenance when it no longer waits, or as it stands when the time is over.
+    /// Waits until the maintenance is granted or has ended, and returns it. After the timeout, it
+    /// returns the maintenance as it is then.
     ///
     /// - Throws: ``ClusterError/unknownJob(_:)``.
     package func waitForGrant(
@@ -118,7 +121,7 @@ extension ClusterService {
         return try await maintenance(id.description)
     }
 
-    /// Lets the time to live begin again.
+    /// Renews a maintenance, which restarts its time to live.
     ///
     /// - Throws: ``ClusterError/jobEnded(_:)``; the client must not stop its nodes then.
     package func renewMaintenance(
@@ -147,8 +150,8 @@ extension ClusterService {
 }
 
 extension ClusterView {
-    /// Adds the processes that run now. A repeated request gets those of the first one instead,
-    /// because the log only recognizes a request that is equal in every field.
+    /// Adds the current boots of the nodes to the request. A retried request gets those of its
+    /// first attempt instead, because the log only recognizes a retry that is equal in every field.
     fileprivate func addingProcesses(
         to request: MaintenanceRequest, idempotencyKey key: String?
     ) -> MaintenanceRequest {

@@ -21,7 +21,8 @@ extension ClusterService {
         }
     }
 
-    /// Only another number of shards can be blocked, so no other change waits for a plan.
+    /// The entry that stores the spec, after a review of its risks. Only a change of the shard
+    /// count can be blocked, so other changes skip the review.
     private func reviewedEntry(
         specifying spec: ClusterSpec, in view: ClusterView
     ) async throws(ClusterError) -> ClusterCommand {
@@ -33,7 +34,8 @@ extension ClusterService {
         return .automate(.specify(withAcceptedRisk(spec, in: view.state)))
     }
 
-    /// The override holds for one spec. Sending the same spec again does not take it back.
+    /// The spec with `acceptsKeyLoss` set from the client's overrides. An override applies to one
+    /// spec, and sending the same spec again without the override does not revoke it.
     private func withAcceptedRisk(_ spec: ClusterSpec, in state: ClusterState) -> ClusterSpec {
         var spec = spec
         spec.acceptsKeyLoss = true
@@ -56,7 +58,8 @@ extension ClusterService {
         return change
     }
 
-    /// Leaves the shape of the cluster to operators. The result is false if there is no spec.
+    /// Deletes the spec, so that operators manage the shape of the cluster by hand. The result is
+    /// false if there is no spec.
     package func deleteSpec() async throws(ClusterError) -> PlannedChange<Bool> {
         guard try await viewToPlanOn().state.automation.spec != nil else {
             return .unchanged(false)
@@ -88,7 +91,7 @@ extension ClusterService {
         if let spec = view.state.automation.spec {
             reading = SpecReading(plan: await plan(for: spec, in: view), view: view)
         }
-        // A cancelled task has not waited for the answers of the nodes.
+        // Do not share the plan of a cancelled task, because it may lack answers of the nodes.
         published.plans.finish(Task.isCancelled ? nil : reading, of: generation, at: now())
         return reading
     }
@@ -115,7 +118,8 @@ extension ClusterService {
         }
     }
 
-    /// The job that lets the planner take the steps which it only advises. If one runs, it is that.
+    /// Starts the job that lets the autopilot take the steps which it otherwise only advises. If
+    /// such a job is running, that job is returned.
     func applyPlan(
         _ request: PlanRequest, createdBy author: String, idempotencyKey key: String?
     ) -> PlannedChange<Job> {

@@ -35,7 +35,7 @@ extension ClusterService {
             return plan
         } commit: { () throws(ClusterError) in
             do throws(ClusterError) { try await change.commit() } catch {
-                // The condition may be the client's own.
+                // Do not retry if the failed condition may be the client's own.
                 guard case .preconditionFailed = error, context?.condition == nil else {
                     throw error
                 }
@@ -55,7 +55,8 @@ extension ClusterService {
 }
 
 extension ClusterSpec {
-    /// By their names in the API. The zones come last, because the audit cuts a long text.
+    /// The fields of the spec, with their names in the API. The zones come last, because the audit
+    /// log truncates long texts.
     var fields: [(name: String, value: String)] {
         [
             ("shards", shardCount?.description ?? "null"),

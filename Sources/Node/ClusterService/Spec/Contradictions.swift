@@ -1,14 +1,15 @@
-// A request does not fight the spec (see "Planner and impact" in ClusterEngine/DESIGN.md). The
-// autopilot would undo a change that moves a count away from the spec, so a client is refused and
-// learns which field to change. Its own steps never come here.
+// Refuses requests that contradict the spec (see "Planner and impact" in ClusterEngine/DESIGN.md).
+// The autopilot would undo a change that moves the number of shards or replicas away from the spec.
+// So the client is refused, and learns which field of the spec to change instead. The autopilot's
+// own steps are never checked here.
 
 import ClusterEngine
 import EmberCluster
 import GossipProtocol
 
 extension Impact {
-    /// The refusal of a step that moves a count in the mode `auto` further from the spec than it
-    /// was. No override lifts it.
+    /// The refusal of a step that moves the number of shards or replicas further from a spec in the
+    /// mode `auto`; nil for other steps. It cannot be overridden.
     func contradiction(
         of step: Step, since before: Impact, in view: ClusterView
     ) -> ClusterError? {
@@ -59,7 +60,8 @@ extension ClusterView {
             .map { .blocked([$0]) }
     }
 
-    /// A member that is dead, impaired or leaving does not count, so an operator can replace it.
+    /// Whether the member counts toward the spec. One that is dead, impaired or leaving does not,
+    /// so that an operator can replace it.
     fileprivate func isStaying(_ node: NodeID) -> Bool {
         health(of: node).isPresent && state.nodes[node]?.isLeaving != true
             && state.impairments[node] == nil
@@ -67,7 +69,8 @@ extension ClusterView {
 }
 
 extension ClusterState {
-    /// Nil unless the new number of members is further from the spec than the old one.
+    /// The blocker for a change in a shard's number of members; nil unless the new number is
+    /// further from the spec than the old one.
     fileprivate func blocker(
         ofResizing shard: ShardID, from old: Int, to new: Int, by spec: ClusterSpec
     ) -> Blocker? {

@@ -44,18 +44,22 @@ final class PlanCache: Sendable {
         var local = Entry()
         var ofLeader = Entry()
         var ofClients = Entry()
-        /// Of ``PublishedState/content``, before the view of `ofClients` was taken.
+        /// The generation of ``PublishedState/content`` just before the view of `ofClients` was
+        /// taken.
         var generation: UInt64 = 0
         var isPlanning = false
     }
 
-    /// Waits run out and the load changes even while the view stays the same.
+    /// How long a plan is reused. Waiting times expire and the load changes even while the view
+    /// stays the same.
     private static let ageLimit = Duration.seconds(1)
     /// The pause between two plans for clients, in a cluster that keeps changing.
     private static let pause = Duration.milliseconds(200)
-    /// A leader that takes no steps plans only for the findings. Each plan may ask all nodes.
+    /// How often a leader that takes no steps plans anyway, for the findings. It is long, because
+    /// each plan may query all nodes.
     private static let refreshInterval = Duration.seconds(10)
-    /// Beyond the interval and the time that silent nodes can add to it.
+    /// How long the leader's plan stays valid. This exceeds the refresh interval plus the delay
+    /// that unresponsive nodes can add.
     private static let leaderAgeLimit = Duration.seconds(60)
 
     private let state = Mutex(State())
@@ -126,7 +130,7 @@ final class PlanCache: Sendable {
         }
     }
 
-    /// - Parameter reading: Nil if there is nothing to share.
+    /// - Parameter reading: The new plan; nil if there is none to share with other requests.
     func finish(_ reading: SpecReading?, of generation: UInt64, at now: Instant) {
         state.withLock { state in
             state.ofClients = Entry(reading: reading, time: now)

@@ -1,5 +1,5 @@
-// An answer is the byte of its question's kind (`NodeQuestion+Wire.swift`), and then its value. A
-// node that cannot answer sends a refusal of the bus instead.
+// An answer is one byte for the kind of its question (`NodeQuestion+Wire.swift`), and then its
+// value. A node that cannot answer sends the bus's refusal message instead.
 
 import ArchiveReplay
 import ClusterEngine

@@ -1,17 +1,19 @@
-// The fields that questions and answers share. A writer cuts a measurement or a text to the limit
-// of its reader, because an answer that cannot be read would make its node look silent.
+// The field types that questions and answers share. A writer clamps numbers and truncates texts to
+// the reader's limits, because an answer that cannot be decoded counts as no answer at all.
 
 import EmberCluster
 import WireCodec
 
 enum AnswerLimit {
-    /// Keys or bytes. A sum over ``ClusterState/nodeLimit`` nodes cannot overflow.
+    /// The largest count of keys or bytes. A sum over ``ClusterState/nodeLimit`` nodes cannot
+    /// overflow.
     static let amount = 1 << 48
-    /// Bytes of a name, or of a sentence for the operator.
+    /// The maximum size in bytes of a name, or of a sentence for the operator.
     static let textByteCount = 4 << 10
-    /// Things that an import leaves out. So many texts fill half of an answer.
+    /// The maximum number of descriptions of what an import leaves out. That many texts fill half
+    /// of an answer.
     static let leftOutCount = 256
-    /// One bucket for each power of two.
+    /// The maximum number of buckets in a latency histogram: one for each power of two.
     static let bucketCount = 64
 }
 
@@ -29,7 +31,8 @@ extension WireWriter {
 
     mutating func shortText(_ value: String, limit: Int = AnswerLimit.textByteCount) {
         guard value.utf8.count > limit else { return text(value) }
-        // A character that is cut in two is replaced by one of three bytes.
+        // Leave three bytes of room, because a split character becomes U+FFFD, which takes three
+        // bytes.
         text(String(decoding: value.utf8.prefix(limit - 3), as: UTF8.self))
     }
 

@@ -22,9 +22,11 @@ extension SlowCommandQuery: WireCodable {
 }
 
 extension SlowCommand: WireCodable {
-    /// Bytes of a name. A client chooses some names, and so could make the answer too large.
+    /// The maximum size of a name in bytes. Clients choose some names, and could otherwise make the
+    /// answer too large.
     private static let nameByteLimit = 256
-    /// A word that is cut ends with a note.
+    /// The maximum size of an argument in bytes, with room for the note at the end of a truncated
+    /// one.
     private static let wordByteLimit = LoggedCommand.wordByteLimit + 32
 
     package func encode(into writer: inout WireWriter) {
