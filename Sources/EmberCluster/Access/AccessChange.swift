@@ -14,24 +14,25 @@ public enum AccessChange: Hashable, Sendable {
 }
 
 extension ClusterError {
-    /// In the words of Redis.
+    /// The refusal to delete the `default` user. The message is the same as in Redis.
     package static let defaultUserStays = ClusterError.invalidArgument(
         pointer: "name", message: "The 'default' user cannot be removed")
 }
 
 /// The users and tokens that the log has decided. Each token belongs to one of the users.
 public struct AccessState: Hashable, Sendable {
-    /// By name. `default` is missing until the log says something about it.
+    /// The users, by name. `default` is missing until an entry of the log sets it.
     public package(set) var users = OrderedTable<User>()
-    /// By name, expired ones included.
+    /// The tokens, by name, including expired ones.
     public package(set) var tokens = OrderedTable<Token>()
     /// Index of the last entry that changed ``users`` or ``tokens``; 0 before the first.
     public package(set) var revision: Revision = 0
 
-    /// Without users and tokens.
+    /// Creates a state without users and tokens.
     package init() {}
 
-    /// Whether the log has anything that somebody could log in with. A join would discard it.
+    /// Whether there is a token, a user other than `default`, or a password for `default`. Joining
+    /// another cluster would discard these credentials.
     package var hasCredentials: Bool {
         !tokens.isEmpty
             || users.contains { $0.name != User.defaultName || !$0.passwordHashes.isEmpty }
@@ -62,7 +63,8 @@ public struct AccessState: Hashable, Sendable {
         let known = users[user.name]
         var new = user
         new.revision = known?.revision ?? 0
-        // Tools send the same change to every node at once.
+        // Tools send the same change to every node at once, so a repeat must succeed even though
+        // its revision is outdated.
         if new == known { return }
         guard user.revision == new.revision else {
             throw .preconditionFailed(expected: user.revision, actual: new.revision)

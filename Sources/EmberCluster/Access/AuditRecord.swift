@@ -10,13 +10,13 @@ public struct AuditRecord: Identifiable, Hashable, Sendable {
         case refusal = 1
     }
 
-    /// Counts the records of a cluster from 1; 0 until the log has the record.
+    /// The record's sequence number in the cluster, from 1; 0 until the log has the record.
     public package(set) var id: UInt64 = 0
     /// Index of the entry that brought the record; 0 until then.
     public package(set) var revision: Revision = 0
-    /// Changes and refusals are kept apart; see ``AuditLog``.
+    /// Whether this is a change or a refusal. ``AuditLog`` keeps the two in separate tables.
     public let kind: Kind
-    /// Wall-clock milliseconds since 1970, as ``node`` read them.
+    /// When it happened, in milliseconds since 1970 on the wall clock of ``node``.
     public let time: Int64
     /// The node that took the request.
     public let node: NodeID
@@ -32,12 +32,13 @@ public struct AuditRecord: Identifiable, Hashable, Sendable {
     public let subject: String
     /// What was done to the subject, or why access was refused.
     public let detail: String
-    /// The number of like refusals that the record stands for; 1 for a change.
+    /// The number of similar refusals that the record stands for; 1 for a change.
     public package(set) var count: UInt64 = 1
     /// Set if the change is a `FLUSHALL` or `FLUSHDB`.
     package var flush: KeyFlush?
 
-    /// In bytes of UTF-8. It bounds the audit to some megabytes.
+    /// The maximum length of each text field, in bytes of UTF-8. It bounds the audit to some
+    /// megabytes.
     public static let textByteLimit = 256
     /// The most records in one ``ClusterCommand/audit(_:)``.
     public static let batchLimit = 256
@@ -58,10 +59,10 @@ public struct AuditRecord: Identifiable, Hashable, Sendable {
         self.detail = Self.truncated(detail)
     }
 
-    /// The address without its port, which is another one for each connection.
+    /// The client's address without the port, because the port differs for each connection.
     package var host: Substring { address[..<(address.lastIndex(of: ":") ?? address.endIndex)] }
 
-    /// The whole scalars of the text that fit into ``textByteLimit``.
+    /// Cuts the text to at most ``textByteLimit`` bytes, without splitting a Unicode scalar.
     static func truncated(_ text: String) -> String {
         guard text.utf8.count > textByteLimit else { return text }
         var room = textByteLimit
@@ -80,19 +81,20 @@ public struct AuditLog: Hashable, Sendable {
     /// The latest refusals of access; see ``refusalLimit``.
     public package(set) var refusals = OrderedTable<AuditRecord>()
 
-    /// Changes kept in the audit. Every snapshot carries them.
+    /// The maximum number of changes in the audit. Every snapshot carries them.
     public static let changeLimit = 2_000
-    /// Refusals kept in the audit. They have a limit of their own, because anybody can cause them.
+    /// The maximum number of refusals in the audit. They have a limit of their own, because anybody
+    /// can cause them.
     public static let refusalLimit = 500
 
-    /// Without records.
+    /// Creates an empty audit log.
     package init() {}
 
     /// Whether there is no record of either kind.
     package var isEmpty: Bool { changes.isEmpty && refusals.isEmpty }
 
-    /// Adds records that a node has collected. A node may send a batch again when it has not heard
-    /// what became of it.
+    /// Adds a batch of records that a node has collected. A batch that the audit already has is
+    /// ignored, because a node sends a batch again when it has not learned the outcome.
     mutating func apply(_ batch: [AuditRecord], _ index: Revision) -> ApplyOutcome {
         guard var last = batch.last else { return .unchanged }
         for known in last.kind == .change ? changes : refusals {

@@ -4,8 +4,9 @@
 extension [AuditRecord] {
     /// The positions of the records that must go so that `limit` are left.
     ///
-    /// The user with the most records loses one: from its host with the most, and there the oldest
-    /// of the most frequent action. The records must be in their order, and the last one stays.
+    /// Each dropped record is chosen in three steps: the user with the most records, then that
+    /// user's most frequent host, then that host's most frequent action. The oldest such record
+    /// goes. The array must be ordered oldest first, and its last record is never dropped.
     package func surplus(over limit: Int) -> [Int] {
         guard count > limit else { return [] }
         return shares(of: count - limit, among: [Int](indices.dropLast())) { $0.user[...] }

@@ -26,7 +26,7 @@ public enum AccessRole: UInt8, CaseIterable, Comparable, Sendable {
 public struct Principal: Hashable, Sendable {
     /// The user's name.
     public let name: String
-    /// Nil for a user who may only work with keys.
+    /// The user's role; nil for a user who may only work with keys.
     public let role: AccessRole?
 
     /// Names a principal. This checks no credentials.
@@ -35,6 +35,6 @@ public struct Principal: Hashable, Sendable {
         self.role = role
     }
 
-    /// Every client of a cluster that asks for no credentials.
+    /// The principal of every client when the cluster requires no credentials.
     public static let anonymous = Principal(name: "default", role: .admin)
 }

@@ -19,13 +19,13 @@ public struct SecretHash: Hashable, Sendable {
     /// 64 lower-case hexadecimal digits.
     public var hex: String { words.indices.map { words[$0].hexadecimal }.joined() }
 
-    /// Takes the same time wherever the two differ.
+    /// Compares in constant time, so that the timing does not reveal where two hashes differ.
     public static func == (left: SecretHash, right: SecretHash) -> Bool {
         let difference = left.words ^ right.words
         return difference[0] | difference[1] | difference[2] | difference[3] == 0
     }
 
-    /// Eight bytes of a hash are enough to spread it over a table.
+    /// Hashes only the first eight bytes, which are enough to spread values over a table.
     public func hash(into hasher: inout Hasher) { hasher.combine(words[0]) }
 }
 

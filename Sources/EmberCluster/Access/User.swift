@@ -1,15 +1,16 @@
 /// Somebody who may use the cluster, on both ports and on every node (see "Access" in
 /// ClusterService/DESIGN.md).
 public struct User: Identifiable, Hashable, Sendable {
-    /// See ``problem(ofName:)``.
+    /// The user's unique name. ``problem(ofName:)`` has the rules for it.
     public let name: String
     /// What the user may do with the cluster itself; nil for nothing.
     public var role: AccessRole?
-    /// Neither the passwords nor the tokens of a disabled user are accepted.
+    /// Whether the user can log in. Neither the passwords nor the tokens of a disabled user are
+    /// accepted.
     public var isEnabled = false
-    /// Any password is accepted: Redis' `nopass`.
+    /// Whether any password is accepted, as with Redis' `nopass`.
     public var needsNoPassword = false
-    /// Each of them is accepted; at most ``passwordLimit``.
+    /// The hashes of the user's valid passwords; at most ``passwordLimit``.
     public var passwordHashes: [SecretHash] = []
     /// The normalised Redis ACL rules for keys, channels, commands and selectors. The log does not
     /// interpret them.
@@ -31,7 +32,8 @@ public struct User: Identifiable, Hashable, Sendable {
             && left.revision == right.revision
     }
 
-    /// Patterns match bytes, so rules differ also where Unicode calls them equivalent.
+    /// Compares the ACL rules byte by byte. Patterns match bytes, so two rules differ even if
+    /// Unicode treats them as equivalent.
     package func hasSameRules(as other: User) -> Bool {
         rules.elementsEqual(other.rules) { $0.hasSameBytes(as: $1) }
     }
@@ -45,13 +47,14 @@ public struct User: Identifiable, Hashable, Sendable {
     /// The rules that allow everything.
     public static let allRules = ["~*", "&*", "+@all"]
 
-    /// Users in a cluster. With the largest rules they still fit into one restore request.
+    /// The maximum number of users in a cluster. With the largest rules they still fit into one
+    /// restore request.
     public static let countLimit = 1_000
-    /// Passwords of one user. A rotation needs two.
+    /// The maximum number of passwords of one user. A rotation needs two.
     public static let passwordLimit = 16
-    /// Bytes of all rules of one user, with a space after each.
+    /// The maximum size in bytes of all rules of one user, counting a space after each rule.
     public static let ruleByteLimit = 4_096
-    /// Bytes in the name of a user or a token.
+    /// The maximum length in bytes of the name of a user or a token.
     public static let nameByteLimit = 128
 
     /// An admin with all rules and no password.
@@ -66,15 +69,17 @@ public struct User: Identifiable, Hashable, Sendable {
     /// Whether anybody can log in as this user.
     package var isOpen: Bool { isEnabled && needsNoPassword }
 
-    /// For a change that names no role. Rules do not hold on HTTP, so a `default` that is open
-    /// with restricted rules stops being an admin.
+    /// Removes the admin role from a `default` user that needs no password and has just been given
+    /// restricted rules. Call it for a change that names no role. ACL rules do not apply to HTTP,
+    /// so anybody could otherwise bypass the restriction there.
     package mutating func dropImpliedRole(changedFrom former: User) {
         guard name == Self.defaultName, isOpen else { return }
         if role == .admin, rules != Self.allRules, self != former { role = nil }
     }
 
-    /// Imports and exports need no credentials of a client, so they go on when users change. An
-    /// import may send any write, since it forwards those of its source.
+    /// The built-in user of imports and exports. They use no client's credentials, so they continue
+    /// when users change. It may send any write, because an import forwards the writes of its
+    /// source.
     package static var importer: User {
         var user = User(name: importName)
         user.isEnabled = true
@@ -91,12 +96,13 @@ public struct User: Identifiable, Hashable, Sendable {
         guard isWellFormed(name: name) else {
             return "a name must be 1 to \(nameByteLimit) printable ASCII characters, without spaces"
         }
-        // The audit calls the node itself "node".
+        // "node" is reserved because the audit uses that name for the node itself.
         return [bootstrapName, importName, "node"].contains(name)
             ? "the name '\(name)' is reserved" : nil
     }
 
-    /// Only ASCII sorts in the same way in every version of Unicode.
+    /// Whether the name has a valid length and only printable ASCII without spaces. Names are
+    /// limited to ASCII because other text may sort differently in another version of Unicode.
     package static func isWellFormed(name: String) -> Bool {
         (1...nameByteLimit).contains(name.utf8.count)
             && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
@@ -122,19 +128,20 @@ public struct User: Identifiable, Hashable, Sendable {
 
 /// A bearer token of a user. Only the hash of its secret is kept.
 public struct Token: Identifiable, Hashable, Sendable {
-    /// Unique in the cluster; it has the form of a user's name.
+    /// The token's name. It is unique in the cluster, and has the same form as a user's name.
     public let name: String
     /// The name of its user. The token is deleted with that user.
     public let user: String
-    /// It grants the lower one of this role and its user's.
+    /// The token's role. The token grants the lower of this role and its user's role.
     public let role: AccessRole
-    /// Of the whole text that a client sends.
+    /// The hash of the whole token text that a client sends.
     public let hash: SecretHash
-    /// Milliseconds since 1970.
+    /// When the token was created, in milliseconds since 1970.
     public let createdAt: Int64
     /// The name of the user who asked for it.
     public let createdBy: String
-    /// Milliseconds since 1970, by the clock of the node that checks it; nil for never.
+    /// When the token expires, in milliseconds since 1970 on the clock of the node that checks it;
+    /// nil if it never expires.
     public let expiresAt: Int64?
     /// Index of the entry that added it.
     public var revision: Revision = 0
@@ -142,7 +149,7 @@ public struct Token: Identifiable, Hashable, Sendable {
     /// The name.
     public var id: String { name }
 
-    /// Tokens in a cluster, expired ones included.
+    /// The maximum number of tokens in a cluster, including expired ones.
     public static let countLimit = 4_096
 
     /// Creates a token for ``AccessChange/createToken(_:)``.
@@ -159,6 +166,6 @@ public struct Token: Identifiable, Hashable, Sendable {
         self.expiresAt = expiresAt
     }
 
-    /// - Parameter time: Milliseconds since 1970.
+    /// Whether the token has expired at `time`, in milliseconds since 1970.
     public func isExpired(at time: Int64) -> Bool { expiresAt.map { $0 <= time } ?? false }
 }

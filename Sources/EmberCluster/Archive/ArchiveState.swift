@@ -1,45 +1,51 @@
 // The log's part of the archive (see "The archive" in KeyArchive/DESIGN.md). The manifests in the
-// location say what can be restored. The log says who writes the next one, and keeps what that one
-// must add.
+// archive's storage location list what can be restored. The log decides which leader writes the
+// next manifest, and keeps the requests that this manifest must include.
 
 /// The archive, as the log knows it.
 package struct ArchiveState: Hashable, Sendable {
-    /// Random numbers of leaders. The last one writes manifests. One of the others may have written
-    /// the manifest after ``ArchiveSummary/manifest``. Empty while the archive is off.
+    /// The random ids of the leaders that have claimed the archive, oldest first. Only the last one
+    /// writes manifests. An earlier one may have written the manifest after
+    /// ``ArchiveSummary/manifest`` without recording it in the log. Empty while the archive is off.
     package var writers: [UInt64] = []
     /// Whether an operator wants the next writer to go on with whatever the location has.
     package var adoptsLocation = false
     package var summary = ArchiveSummary()
-    /// Nil while nothing is in the way.
+    /// Why archiving has stopped; nil while it works.
     package var trouble: ArchiveTrouble?
-    /// No recorded manifest has these yet. Oldest first.
+    /// The requests that no recorded manifest includes yet, oldest first.
     package var pending: [PendingRequest] = []
     package var schedules: OrderedTable<BackupSchedule> = OrderedTable()
-    /// In the order of their arrival; at most ``FlushRound/countLimit``.
+    /// The latest rounds of `FLUSHALL` or `FLUSHDB`, in order of arrival; at most
+    /// ``FlushRound/countLimit``.
     package var flushes: [FlushRound] = []
-    /// Nil if every unresolved round is in ``flushes``.
+    /// A summary of the unresolved rounds that did not fit into ``flushes``; nil if there are none.
     package var furtherFlushes: FurtherFlushes?
     /// The subjects of the findings about lost keys that an admin has dismissed. Oldest first.
     package var dismissed: [String] = []
 
-    /// So many leaders in a row may fail to record a manifest.
+    /// The maximum length of ``writers``: this many leaders in a row may fail to record a manifest.
     package static let writerLimit = 16
-    /// Each snapshot carries them while the location is dead. One more, and the archive has a gap.
+    /// The maximum length of ``pending``, which grows in every snapshot while the location is
+    /// unavailable. Beyond this limit, requests are dropped and the archive has a gap.
     package static let pendingLimit = 4_096
-    /// More than the findings that can be dismissed at one time.
+    /// The maximum length of ``dismissed``. It exceeds the number of findings that can be dismissed
+    /// at one time.
     package static let dismissedLimit = EmptyRestart.countLimit + 64
-    /// Of a restore point or a schedule.
+    /// The maximum length in bytes of the name of a restore point or a schedule.
     package static let nameByteLimit = 64
 
     package init() {}
 
-    /// Whether a leader has had a location.
+    /// Whether the archive is on, that is, whether a leader with an archive location has claimed
+    /// it.
     package var isOn: Bool { !writers.isEmpty }
 
     /// Whether a node has been unable to use the location for some seconds, as when it is full.
     package var isUnavailable: Bool { trouble?.kind == .unavailable }
 
-    /// Makes room in ``pending``. Removals stay, because their objects may be gone already.
+    /// Makes room in ``pending`` by dropping requests. Requests that remove backups stay, because
+    /// the objects of those backups may already be deleted.
     mutating func dropRequests() {
         pending = Array(pending.filter(\.request.freesObjects).prefix(Self.pendingLimit / 2))
     }
@@ -69,19 +75,19 @@ package struct ArchiveSummary: Hashable, Sendable {
         package var id: ShardID { history.shard }
     }
 
-    /// Its number; 0 before the first one.
+    /// The number of the manifest; 0 before the first one.
     package var manifest: UInt64 = 0
-    /// The one of ``ArchiveState/writers`` that wrote it.
+    /// The entry of ``ArchiveState/writers`` that wrote the manifest.
     package var writer: UInt64 = 0
     /// The manifest that has closed all streams. Runs that began before it are not listed.
     package var closingManifest: UInt64 = 0
     package var positions: OrderedTable<Position> = OrderedTable()
-    /// The latest times without a gap that can be restored, in Unix milliseconds.
+    /// The latest gapless range of times that can be restored, in Unix milliseconds.
     package var window: ClosedRange<Int64>?
     /// When the last backup began that is neither partial nor damaged, in Unix milliseconds.
     package var lastBackupAt: Int64?
     package var backupCount = 0
-    /// Of all listed objects, as the location stores them.
+    /// The total stored size in bytes of all objects that the manifest lists.
     package var byteCount = 0
     /// A clause about the object that was last found to be missing or unreadable. Nil if there is
     /// none, or if a backup on request or by a schedule has followed.
@@ -89,12 +95,13 @@ package struct ArchiveSummary: Hashable, Sendable {
     /// A clause that says why the leader keeps failing to check, merge or delete objects.
     package var maintenanceError: String?
 
-    /// Of each clause. The name of an object alone can have 230 bytes.
+    /// The maximum length in bytes of ``damage`` and ``maintenanceError``. The name of an object
+    /// alone can have 230 bytes.
     package static let textByteLimit = 2_048
 
     package init() {}
 
-    /// Takes over what the other summary says can be restored.
+    /// Copies the fields that describe what can be restored from the other summary.
     package mutating func revise(to other: ArchiveSummary) {
         window = other.window
         lastBackupAt = other.lastBackupAt
@@ -109,13 +116,14 @@ package struct ArchiveSummary: Hashable, Sendable {
     }
 }
 
-/// Why the archive does not go on.
+/// The reason why archiving has stopped.
 package struct ArchiveTrouble: Hashable, Sendable {
-    /// The raw values are in the log.
+    /// The kind of problem. The raw values are in the log.
     package enum Kind: UInt8, Hashable, Sendable, CaseIterable {
         /// A node cannot use the location now, or has none.
         case unavailable
-        /// The location has other manifests than the log knows. Only an operator ends that.
+        /// The manifests in the location differ from those that the log has recorded. Only an
+        /// operator can resolve this.
         case diverged
     }
 
@@ -129,7 +137,7 @@ package struct ArchiveTrouble: Hashable, Sendable {
     }
 }
 
-/// Something that the next manifest must take over from the log.
+/// A change to the archive's catalog that the log keeps until a manifest includes it.
 package enum CatalogRequest: Hashable, Sendable {
     /// Slots have changed hands, or were opened or closed.
     case tenures([Tenure])
@@ -138,11 +146,12 @@ package enum CatalogRequest: Hashable, Sendable {
     case createPoint(RestorePoint)
     case deletePoint(String)
     case deleteBackup(JobID)
-    /// Retention has given up the times that begin with this backup, and perhaps the backup itself.
-    /// Usually only the next manifest says that, but a full location takes no manifest.
+    /// Retention has expired the restorable times that begin with this backup, and also the backup
+    /// itself unless `keepsBackup` is set. Usually only the next manifest records that. This
+    /// request exists because no manifest can be written to a full location.
     case expire(JobID, keepsBackup: Bool)
 
-    /// Whether objects may be deleted for it before a manifest has it.
+    /// Whether objects may be deleted because of this request before a manifest includes it.
     var freesObjects: Bool {
         switch self {
         case .deleteBackup, .expire: true
@@ -167,10 +176,11 @@ public struct ArchiveChange: Hashable, Sendable {
     package enum Step: Hashable, Sendable {
         /// A leader with a location becomes the writer. The first one turns the archive on.
         case claim(writer: UInt64)
-        /// The location has this manifest, with the requests up to that index.
+        /// Records that the writer has stored this manifest, which includes the pending requests up
+        /// to the index `through`.
         case record(ArchiveSummary, through: Revision, by: UInt64)
-        /// The location takes no new manifest, and the last one is no longer true, because objects
-        /// were found damaged or backups were deleted.
+        /// Corrects the summary when the location accepts no new manifest and the last manifest is
+        /// outdated, because objects were found damaged or backups were deleted.
         case revise(ArchiveSummary, by: UInt64)
         case report(ArchiveTrouble?)
         case request(CatalogRequest)
@@ -212,7 +222,7 @@ extension ClusterCommand {
         .changeArchive(ArchiveChange(step))
     }
 
-    /// Whether a healthy cluster has such an entry every second.
+    /// Whether this is a routine entry, which even a healthy cluster appends every second.
     package var isPeriodic: Bool {
         guard case .changeArchive(let change) = action, case .record = change.step else {
             return false

@@ -2,19 +2,20 @@
 package struct BackupSchedule: Identifiable, Hashable, Sendable {
     /// Its name; see ``ArchiveState/isName(_:)``.
     package let id: String
-    /// A ``CronLine``.
+    /// The times at which backups start, as the text of a ``CronLine``.
     package var cron: String
-    /// So many of its newest backups stay, however old they are. At least 1.
+    /// The number of newest backups that are kept, however old they are. At least 1.
     package var keepCount = 7
-    /// Older backups than those stay for so long.
+    /// How long a backup is kept if it is not among the newest ``keepCount``.
     package var keepTime = Duration.zero
-    /// Unix milliseconds of its creation or its last start. The next backup is due after that.
+    /// When the schedule was created or last started a backup, in Unix milliseconds. The next
+    /// backup is due at the first cron time after that.
     package var coveredUntil: Int64
 
     package static let countLimit = 16
-    /// Each manifest lists all backups.
+    /// The highest ``keepCount``. It is limited because each manifest lists all backups.
     package static let keepCountLimit = 1_000
-    /// Ten years.
+    /// The longest ``keepTime``: ten years.
     package static let keepTimeLimit = Duration.seconds(3_650 * 86_400)
 
     package init(_ name: String, cron: String, createdAt: Int64) {
@@ -65,9 +66,10 @@ package struct CronLine: Hashable, Sendable {
         ("day of the week", 0...7),
     ]
 
-    /// One bit for each number of each field.
+    /// One mask for each of the five fields, with a bit set for each number that matches.
     private var masks: [UInt64] = []
-    /// If both fields of days are restricted, either of them is enough.
+    /// Whether a day matches if either its day of the month or its day of the week does. As in
+    /// cron, this holds when both fields are restricted.
     private let takesEitherDay: Bool
 
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)``, which names the field.
@@ -114,10 +116,11 @@ package struct CronLine: Hashable, Sendable {
         return mask
     }
 
-    /// The first time after this one, both in Unix milliseconds; nil for a date that never comes.
+    /// The first matching time after `time`, both in Unix milliseconds; nil if no date ever
+    /// matches.
     package func next(after time: Int64) -> Int64? {
         let first = Int(min(max(time, 0), 1 << 50) / 60_000) + 1
-        // 29 February comes within eight years.
+        // Searching eight years is enough, because even 29 February comes within that time.
         for day in first / 1_440..<first / 1_440 + 8 * 366 where includes(day: day) {
             let minute = (max(first - day * 1_440, 0)..<1_440).first {
                 has($0 % 60, in: 0) && has($0 / 60, in: 1)
@@ -129,7 +132,7 @@ package struct CronLine: Hashable, Sendable {
 
     private func has(_ number: Int, in field: Int) -> Bool { masks[field] >> number & 1 == 1 }
 
-    /// - Parameter day: Since 1970, which began on a Thursday.
+    /// Whether the day matches. Days count from 1 January 1970, which was a Thursday.
     private func includes(day: Int) -> Bool {
         let date = Self.date(ofDay: day)
         let isDay = has(date.day, in: 2)

@@ -40,7 +40,7 @@ extension ClusterState {
             archive.dropRequests()
             archive.summary.positions = OrderedTable()
         }
-        // `If-Match` names this revision for a schedule.
+        // A client's `If-Match` for a schedule is compared with this revision, so it must change.
         if archive.schedules != before.schedules { revision = index }
         return archive == before ? .unchanged : .changed
     }
@@ -84,14 +84,15 @@ extension ClusterState {
     private mutating func claim(by writer: UInt64, _ index: Revision) {
         guard archive.writers.last != writer else { return }
         if !archive.isOn { restartTenures(index) }
-        // The oldest writer is the one whose manifest is most likely to be in the location.
+        // Drop the second oldest writer, because the oldest is the most likely to have its manifest
+        // in the location.
         if archive.writers.count >= ArchiveState.writerLimit { archive.writers.remove(at: 1) }
         archive.writers.append(writer)
     }
 
     // MARK: Tenures
 
-    /// Keeps the changes of owners that an entry has made, until a manifest has them.
+    /// Adds the changes of slot owners that an entry has made to the archive's pending requests.
     mutating func noteTenures(
         after former: (generations: SlotGenerations, open: OrderedTable<OpenSlot>),
         _ index: Revision
@@ -127,7 +128,8 @@ extension ClusterState {
         archive.pending.append(PendingRequest(.restart(tenures(of: .all)), at: index))
     }
 
-    /// A slot without an owner stays with its last one, which still has the keys.
+    /// The current tenures of these slots. An unassigned slot counts for its last owner, because
+    /// that shard still has the keys.
     package func tenures(of slots: SlotSet) -> [Tenure] {
         var tenures: [Tenure] = []
         for slot in slots.slots {

@@ -4,13 +4,14 @@
 /// The removal of all keys from one shard, or from one of its databases.
 package struct KeyFlush: Hashable, Sendable {
     package let shard: ShardID
-    /// In Unix milliseconds. If the stream has marks, this is the mark before the flush.
+    /// When the flush happened, in Unix milliseconds. If the stream has time marks, this is the
+    /// time of the mark just before the flush.
     package let time: Int64
     package let keyCount: Int
-    /// Nil for all keys of the shard.
+    /// The flushed database; nil if all keys of the shard were removed.
     package let database: Database?
-    /// Whether it is an event. A node announces only a few flushes a minute, because a client that
-    /// flushes in a loop would push all other events out of the history.
+    /// Whether the flush is published as an event. A node announces only a few flushes a minute,
+    /// because a client that flushes in a loop would push all other events out of the history.
     package var isAnnounced = true
 
     package init(of shard: ShardID, at time: Int64, keyCount: Int, in database: Database? = nil) {
@@ -27,15 +28,17 @@ package struct FlushRound: Identifiable, Hashable, Sendable {
     package let id: UInt64
     /// Whether writes were archived at that time. Otherwise only a backup has the keys.
     package let isArchived: Bool
-    /// At most one for each shard, and all of the same database.
+    /// The flushes of the round: at most one for each shard, and all of the same database.
     package var flushes: [KeyFlush]
     package var isUndone = false
 
-    /// A client flushes the shards one after the other, within so many milliseconds.
+    /// The longest time between two flushes of one round, in milliseconds. A client flushes the
+    /// shards one after the other, so their times differ.
     package static let spread: Int64 = 5_000
-    /// A round is reported for so many milliseconds. The alert `KeysFlushed` has the same time.
+    /// How long a round is reported, in milliseconds. The alert `KeysFlushed` has the same time.
     package static let lifetime: Int64 = 86_400_000
-    /// Each round is a finding, so more of them would bury the other findings.
+    /// The maximum number of rounds kept. Each round is a finding, so more would bury the other
+    /// findings.
     package static let countLimit = 8
 
     package init(_ id: UInt64, isArchived: Bool, _ flushes: [KeyFlush]) {
@@ -44,14 +47,14 @@ package struct FlushRound: Identifiable, Hashable, Sendable {
         self.flushes = flushes
     }
 
-    /// Of its earliest flush. A restore to this time undoes the round.
+    /// The time of the round's earliest flush. A restore to this time undoes the round.
     package var time: Int64 { flushes.lazy.map(\.time).min() ?? 0 }
     package var keyCount: Int { flushes.reduce(0) { min($0 + $1.keyCount, ArchiveCounts.limit) } }
     package var database: Database? { flushes.first?.database }
     /// The subject of its finding.
     package var subject: String { "flush:\(id)" }
 
-    /// - Parameter now: In Unix milliseconds.
+    /// Whether the round is too old to report at `now`, in Unix milliseconds.
     package func isExpired(at now: Int64) -> Bool { now &- time >= Self.lifetime }
 
     fileprivate func admits(_ flush: KeyFlush) -> Bool {
@@ -80,7 +83,7 @@ package struct FurtherFlushes: Hashable, Sendable {
     /// The subject of their finding.
     package var subject: String { "flushes:\(id)" }
 
-    /// - Parameter now: In Unix milliseconds.
+    /// Whether even the latest round is too old to report at `now`, in Unix milliseconds.
     package func isExpired(at now: Int64) -> Bool { now &- times.upperBound >= FlushRound.lifetime }
 
     fileprivate mutating func add(_ round: FlushRound) {
@@ -100,14 +103,15 @@ extension ArchiveState {
             .max()
     }
 
-    /// Whether a restore has undone the flush that follows this mark. Only the latest are known.
+    /// Whether a restore has undone the flush that follows this mark. Only the latest flushes are
+    /// remembered.
     package func hasUndoneFlush(of shard: ShardID, at time: Int64) -> Bool {
         flushes.contains {
             $0.isUndone && $0.flushes.contains { $0.shard == shard && $0.time == time }
         }
     }
 
-    /// - Parameter restore: Has succeeded.
+    /// Marks the rounds that this successful restore has undone.
     mutating func noteUndoneFlushes(by restore: RestoreRequest) {
         for index in flushes.indices where flushes[index].flushes.allSatisfy(restore.undoes) {
             flushes[index].isUndone = true
@@ -118,10 +122,12 @@ extension ArchiveState {
         !round.isUndone && !dismissed.contains(round.subject)
     }
 
-    /// The records of different shards arrive in any order. A flush joins the last round that began
-    /// before it, or else the first one that began after it.
+    /// Adds a flush to a matching round, or begins a new round. The records of different shards
+    /// arrive in any order, so a flush joins the last round that began before it, or else the first
+    /// round that began after it.
     fileprivate mutating func add(_ flush: KeyFlush, as id: UInt64, isArchived: Bool) {
-        // A restore cuts each shard at its first flush since the round began, not at a later one.
+        // A restore stops each shard at its first flush since the round began. So this flush can
+        // only join a round that began after the shard's previous flush.
         let previous =
             flushes.flatMap(\.flushes)
             .filter { $0.shard == flush.shard && $0.time < flush.time }.map(\.time).max() ?? .min
@@ -154,7 +160,8 @@ extension ArchiveState {
 }
 
 extension RestoreRequest {
-    /// Whether it takes all the keys that the flush has removed, as they were just before.
+    /// Whether the restore brings back all keys that the flush has removed, as they were just
+    /// before the flush.
     fileprivate func undoes(_ flush: KeyFlush) -> Bool {
         let takesAllKeys =
             pattern == nil && slots == .all && (database == nil || database == flush.database)
@@ -178,7 +185,8 @@ extension ClusterState {
         let outcome = audit.apply(batch, index)
         guard archive.isOn, outcome == .changed else { return outcome }
         let isArchived = archivesStreams
-        // A full audit may have dropped some of these records at once.
+        // Read the batch instead of the audit, because a full audit may already have dropped some
+        // of these records.
         for (id, record) in zip(firstID..., batch) {
             if let flush = record.flush { archive.add(flush, as: id, isArchived: isArchived) }
         }

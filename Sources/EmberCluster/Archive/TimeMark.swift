@@ -1,4 +1,4 @@
-/// A unit of a shard's stream that says when the stream was there (see "The archive" in
+/// A timestamp that a primary writes into its shard's stream (see "The archive" in
 /// KeyArchive/DESIGN.md).
 package struct TimeMark: Hashable, Sendable {
     /// Why the primary has written the mark. The raw values are in streams and objects.
@@ -15,11 +15,11 @@ package struct TimeMark: Hashable, Sendable {
     /// Unix milliseconds. Each mark of a stream is later than the one before it, unless the clock
     /// was set back; see ``isSetback(from:to:)``.
     package let time: Int64
-    /// The revision of the topology that the store has followed before the mark.
+    /// The topology revision that the store had applied when the mark was written.
     package let revision: Revision
     package let kind: Kind
 
-    /// The size of its unit, with the head.
+    /// The size in bytes of a mark in the stream, including the header of its unit.
     package static let byteCount: UInt64 = 25
 
     package init(_ kind: Kind, at time: Int64, revision: Revision) {
@@ -28,8 +28,9 @@ package struct TimeMark: Hashable, Sendable {
         self.kind = kind
     }
 
-    /// Whether a clock is more than a minute behind a time that was recorded earlier. The archive
-    /// waits for a clock that is less behind. It follows any other, and has a gap there.
+    /// Whether a clock was set back, that is, whether `time` is more than a minute before a time
+    /// that was recorded earlier. If the clock is less than that behind, the archive waits for it
+    /// to catch up. Otherwise the archive follows the clock, and has a gap there.
     package static func isSetback(from recorded: Int64, to time: Int64) -> Bool {
         time < max(recorded, 0) - 60_000
     }
@@ -37,9 +38,9 @@ package struct TimeMark: Hashable, Sendable {
 
 /// A mark, and where it is in its stream. A restore *cuts* each stream at one of them.
 package struct StreamCut: Hashable, Sendable {
-    /// Of the primary that has archived the mark.
+    /// The history of the primary that has archived the mark.
     package let history: History
-    /// The stream's offset behind the mark.
+    /// The stream's offset just after the mark.
     package let offset: UInt64
     package let mark: TimeMark
 
@@ -58,9 +59,9 @@ package struct StreamCut: Hashable, Sendable {
 package struct RestorePoint: Identifiable, Hashable, Sendable {
     /// Its name; see ``ArchiveState/isName(_:)``.
     package let id: String
-    /// As in ``Job/createdBy``.
+    /// The client that created the restore point, in the form of ``Job/createdBy``.
     package let createdBy: String
-    /// One for each shard that had keys. All were taken under one pause of writes.
+    /// One cut for each shard that had keys. All were taken under one pause of writes.
     package let cuts: [StreamCut]
 
     package init(_ name: String, createdBy: String, cuts: [StreamCut]) {
@@ -73,12 +74,12 @@ package struct RestorePoint: Identifiable, Hashable, Sendable {
     package var time: Int64 { cuts.map(\.mark.time).min() ?? 0 }
 }
 
-/// From an entry of the log on, one shard has the keys of some slots.
+/// Records that one shard holds the keys of some slots from a given log entry on.
 package struct Tenure: Hashable, Sendable {
-    /// The other half of an open slot.
+    /// The shard that imports an open slot, and so holds some of its keys.
     package struct Import: Hashable, Sendable {
         package let shard: ShardID
-        /// ``OpenSlot/opening``, which is the generation of that half.
+        /// ``OpenSlot/opening``, which is the generation of the keys at the importing shard.
         package let opening: Revision
 
         package init(by shard: ShardID, opening: Revision) {
@@ -87,12 +88,13 @@ package struct Tenure: Hashable, Sendable {
         }
     }
 
-    /// A mark with this revision or a later one knows of the tenure.
+    /// The revision from which the tenure holds. It applies to time marks with this revision or a
+    /// later one.
     package let revision: Revision
     package var slots: SlotSet
     package let shard: ShardID
     package let generation: Revision
-    /// Nil unless the slot is open.
+    /// The shard that imports the slot; nil unless the slot is open.
     package let importer: Import?
 
     package init(

@@ -1,11 +1,12 @@
 /// The request behind an entry of the log. It is committed with the change, so the log has both or
 /// neither (see "The HTTP contract" in HTTPAdapter/DESIGN.md).
 public struct ChangeOrigin: Hashable, Sendable {
-    /// Enters the audit if the entry changes something.
+    /// The record that is added to the audit if the entry changes something.
     public let record: AuditRecord
-    /// The entry is refused if the log has a ``Receipt`` for the key. Otherwise it leaves one.
+    /// The request's idempotency key. The entry is refused if the log has a ``Receipt`` for the
+    /// key; otherwise the entry leaves a receipt.
     public let key: IdempotencyKey?
-    /// The entry is refused unless the condition holds.
+    /// The request's precondition. The entry is refused unless it holds.
     public let condition: Precondition?
 
     /// Creates the origin for ``ClusterCommand/requested(_:_:)``.
@@ -18,28 +19,30 @@ public struct ChangeOrigin: Hashable, Sendable {
 
 /// A client's name for one request, so that it can repeat the request safely.
 public struct IdempotencyKey: Hashable, Sendable {
-    /// At most ``byteLimit`` bytes.
+    /// The key itself, of at most ``byteLimit`` bytes.
     public let text: String
     /// A digest of the request and its user. It distinguishes a repeat from another request.
     public let fingerprint: UInt64
 
-    /// Twice what a client may send. The rest is for keys that a node derives from a client's.
+    /// The maximum length of a key in bytes. It is twice what a client may send, to leave room for
+    /// keys that a node derives from a client's key.
     public static let byteLimit = 128
 
-    /// Checks nothing.
+    /// Creates a key without checking its length.
     public init(_ text: String, fingerprint: UInt64) {
         self.text = text
         self.fingerprint = fingerprint
     }
 }
 
-/// What the request with an idempotency key has made.
+/// The recorded result of a request that had an idempotency key.
 public struct Receipt: Identifiable, Hashable, Sendable {
     /// Index of the request's entry.
     public let id: Revision
-    /// No other receipt has its text.
+    /// The request's key. No other receipt has a key with the same text.
     public let key: IdempotencyKey
-    /// Never a refusal: a refused request does not use its key up.
+    /// The outcome of the request. It is never a refusal, because a refused request does not use up
+    /// its key.
     public let outcome: ApplyOutcome
     /// ``AuditRecord/subject`` of the request.
     public let subject: String
@@ -54,10 +57,12 @@ public struct Receipt: Identifiable, Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// Receipts kept, oldest forgotten first. They do not expire, so no clock can end one early.
+    /// The maximum number of receipts; the oldest is forgotten first. Receipts do not expire by
+    /// time, so a wrong clock cannot remove one early.
     public static let receiptLimit = 2_000
 
-    /// Nil if no request had this key, or ``receiptLimit`` others have come since.
+    /// The receipt for the key; nil if no request had it, or if ``receiptLimit`` newer receipts
+    /// have replaced it.
     public func receipt(for key: String) -> Receipt? { receipts.last { $0.key.text == key } }
 
     /// Why the request must not be carried out; nil when it may.
@@ -74,7 +79,7 @@ extension ClusterState {
         case .refused: return
         case .unchanged: break
         case .changed: audit.append([origin.record], index)
-        // An entry that finds an older job changes nothing.
+        // An entry that only returns an existing job changes nothing, so it is not audited.
         case .job(let id):
             if jobs[id]?.revision == index {
                 audit.append([origin.record], index)

@@ -6,7 +6,7 @@ extension ClusterCommand {
         case .configure(let change): change.level
         case .createJob(let job): job.kind.request.level
         case .updateJob(_, let update): update.content.level
-        // These two set the level, so every log must take them before that.
+        // These two entries set the level, so a log must accept them before it has that level.
         case .found, .raiseLevel: .oldest
         case .form, .addNode, .updateNode, .removeNode, .assignSlots, .unassignSlots, .releaseSlots,
             .bumpEpoch, .seal, .unseal, .advanceJob, .endJob, .labelNode, .preferVoting,

@@ -3,9 +3,9 @@
 /// Each is applied by ``ClusterState/apply(_:at:)``: it does its work, or is a no-op *with a
 /// reason*.
 public enum ClusterCommand: Hashable, Sendable {
-    /// Begins a state that is built by hand: its founder, with an empty shard that is named after
-    /// it. A node writes ``found(founder:address:at:lease:)``, and refuses a log that begins with
-    /// this entry.
+    /// The first entry of a hand-built state: adds the founder, with an empty shard that is named
+    /// after it. A real node writes ``found(founder:address:at:lease:)`` instead, and refuses a log
+    /// that begins with this entry.
     case form(founder: NodeID, address: NodeAddress)
     /// Adds a member to a state that is built by hand, with a shard that is named after it. A node
     /// writes ``admitNode(_:)``.
@@ -15,17 +15,19 @@ public enum ClusterCommand: Hashable, Sendable {
     /// Removes a member and leaves a ``Tombstone``. Refused while
     /// ``ClusterState/removalBlockers(of:)`` has any.
     case removeNode(NodeID)
-    /// All or nothing: gives unowned slots to shards.
+    /// Gives unassigned slots to shards. Either all assignments are made, or none.
     case assignSlots([SlotAssignment])
     /// Takes slots away from `shard`, or from whoever has them when nil.
     case unassignSlots(SlotSet, from: ShardID?)
-    /// The shard no longer serves the slots that revision `upTo` and earlier took from it.
+    /// Ends the quarantine of the slots that were taken from the shard at revision `upTo` or
+    /// earlier, because the shard no longer serves them.
     case releaseSlots(ShardID, upTo: Revision)
     /// Sets the shard's config epoch to this entry's index, the highest there is.
     case bumpEpoch(ShardID)
-    /// This cluster of one is about to join another.
+    /// Stops this single-node cluster from serving, because it is about to join another cluster.
     case seal(ClusterSeal)
-    /// The other cluster refused: serve on.
+    /// Removes the seal after the other cluster has refused the join, so that this node serves
+    /// again.
     case unseal(nonce: UInt64)
     /// Starts a job. The outcome is ``ApplyOutcome/job(_:)``, or a refusal if it conflicts with
     /// another one.
@@ -34,7 +36,8 @@ public enum ClusterCommand: Hashable, Sendable {
     case advanceJob(JobID, phase: String)
     /// Ends a running job, at wall-clock milliseconds since 1970.
     case endJob(JobID, Job.Status, at: Int64)
-    /// A change that may be handed in more than once and is made once; never one in another.
+    /// Wraps a change that may be proposed more than once, so that it is applied only once. It is
+    /// never nested in another `once`.
     indirect case once(ProposalStamp, ClusterCommand)
     /// A node reports its ``ClusterNode/zone``.
     case labelNode(NodeID, zone: String)
@@ -44,14 +47,14 @@ public enum ClusterCommand: Hashable, Sendable {
     case formation(FormationStep)
     /// An operator says whether a node should vote.
     case preferVoting(NodeID, VotingPreference)
-    /// A member that has lost what it had promised as a voter begins anew: it stays the node it is
-    /// and becomes another member of the Raft group. A repeat is recognised by the nonce.
+    /// Gives a new Raft identity to a member that has lost its Raft state, and with it the promises
+    /// it made as a voter. The node keeps its node id. A repeat is recognised by the nonce.
     case readmitNode(NodeID, nonce: UInt64)
     /// A node that the planner has removed becomes a spare at this address, and a new member of the
     /// Raft group. Refused without ``Tombstone/mayReturn``. A repeat is recognised by the nonce.
     case rejoinNode(NodeID, NodeAddress, nonce: UInt64)
-    /// From now on the node is this process. Refused unless the log names `after`, or no process at
-    /// all.
+    /// Makes this the process that acts for the node. Refused unless the boot that the log has for
+    /// the node is `after`, which is ``Boot/none`` if it has none.
     case admitProcess(NodeProcess, after: Boot)
     /// A change that is made only if the precondition still holds. Guarded commands are not nested.
     indirect case guarded(Precondition, ClusterCommand)
@@ -71,16 +74,17 @@ public enum ClusterCommand: Hashable, Sendable {
     ///
     /// `lease` is the first ``ClusterSettings/leaseLength``; nil for the default.
     case found(founder: NodeID, address: NodeAddress, at: FeatureLevel, lease: Duration? = nil)
-    /// Every member's binary knows the level. Refused if a node was admitted after `seen`, because
-    /// nobody has asked it.
+    /// Raises the feature level, after checking that every member's binary supports it. Refused if
+    /// a node was admitted after revision `seen`, because that node was not checked.
     case raiseLevel(FeatureLevel, seen: Revision)
     /// The node becomes a replica of the shard. Refused if the shard has another epoch by then.
     case replicate(NodeID, ShardID, expecting: ShardEpoch?)
-    /// The primary that was set at `primarySince` says whose data is complete; ascending.
+    /// Replaces the shard's in-sync set, as reported by the primary that was set at `primarySince`.
+    /// The members are in ascending order.
     case setInSync(ShardID, primarySince: Revision, [InSyncMember])
-    /// The shard gets another primary. The old one certainly serves nothing any more.
+    /// Gives the shard another primary. The old primary must already be fenced.
     case failOver(Failover)
-    /// Operators change what holds for the whole cluster.
+    /// Changes the settings of the whole cluster.
     case configure(SettingsChange)
     /// The longer leases from before the entry at this index have ended. It does nothing if the
     /// length has changed again since.
@@ -89,20 +93,21 @@ public enum ClusterCommand: Hashable, Sendable {
     case describeNode(NodeID, NodeDescription)
     /// Pauses or resumes automatic failovers, or records what the leader has noticed.
     case automate(AutomationChange)
-    /// The keys of these slots are at their target. The source no longer executes commands in them.
+    /// Pauses slots whose keys have been copied to their target. The source stops executing
+    /// commands for these slots.
     case pauseSlots(SlotPause)
-    /// The target has everything of the pause with this id: the slots are its own.
+    /// Gives the slots of the pause with this id to the target, which now has all their keys.
     case moveSlots(Revision)
-    /// The source of the pause with this id keeps the slots for now, and goes on.
+    /// Ends the pause with this id without moving its slots, so that the source serves them again.
     case resumeSlots(Revision)
-    /// A change of a job that only its kind has.
+    /// Applies an update that is specific to the job's kind.
     case updateJob(JobID, Job.Update)
     /// Loads or deletes function libraries.
     case changeFunctions(FunctionChange)
     /// Changes the schedules of backups, or records the progress of the archive.
     case changeArchive(ArchiveChange)
-    /// Opens both ends of a slot for single keys. The job is a migration of that slot alone.
-    /// ``endJob(_:_:at:)`` with ``Job/Status/cancelled`` makes its keys return.
+    /// Opens a slot on its source and its target for a key-by-key migration. The job is a migration
+    /// of that slot alone. ``endJob(_:_:at:)`` with ``Job/Status/cancelled`` moves the keys back.
     case openSlot(Job)
     /// Closes both ends of an open slot, and ends its job.
     case closeSlot(SlotClosing)
@@ -112,15 +117,17 @@ public enum ClusterCommand: Hashable, Sendable {
     case changeAccess(AccessChange)
 }
 
-/// A node that asks to be taken in, with the slots it brings along.
+/// A node that asks to join the cluster, with the slots that it brings along.
 public struct NodeAdmission: Hashable, Sendable {
     /// The node keeps the id that it had on its own.
     public let id: NodeID
-    /// No other member may be listed there, unless the join takes the address over.
+    /// The node's address. No other member may be listed there, unless the join takes the address
+    /// over.
     public let address: NodeAddress
-    /// Often empty. The admission is refused if another shard has one of them.
+    /// The slots that the node brings, often none. The admission is refused if another shard has
+    /// one of them.
     public let slots: SlotSet
-    /// The joiner's own; a repeat of the same join is recognised by it.
+    /// A number chosen by the joining node, by which a repeat of the same join is recognised.
     public let nonce: UInt64
     /// Number of the highest ``FeatureLevel`` that the joiner's binary knows.
     public var level = FeatureLevel.highest.number
@@ -138,7 +145,8 @@ public struct NodeAdmission: Hashable, Sendable {
 public struct SlotAssignment: Hashable, Sendable {
     /// The new owner.
     public let shard: ShardID
-    /// Each must be unassigned and out of quarantine, or belong to the shard already.
+    /// The slots to assign. Each must be unassigned and out of quarantine, or belong to the shard
+    /// already.
     public let slots: SlotSet
     /// When given, the shard must still have this epoch.
     public let expectedEpoch: ShardEpoch?
@@ -155,7 +163,7 @@ public struct SlotAssignment: Hashable, Sendable {
 public enum ApplyOutcome: Hashable, Sendable {
     /// The state is different now.
     case changed
-    /// Already so: a repeat, or nothing to do.
+    /// The state is as it was, because the entry was a repeat or had nothing to do.
     case unchanged
     /// The job that the entry made, or that an earlier entry with the same key had made.
     case job(JobID)

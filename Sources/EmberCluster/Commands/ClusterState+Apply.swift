@@ -1,9 +1,9 @@
-// The one function that changes a cluster. Pure: state and entry in, state and outcome out; the
-// same on every node and at every replay.
+// The one function that changes a cluster's state. It is pure, so it gives the same state and
+// outcome on every node and at every replay.
 
 extension ClusterState {
-    /// The most nodes a cluster takes. Redis Cluster's specification calls 1,000 the practical end;
-    /// ours is where the node table stops being cheap to copy.
+    /// The maximum number of nodes in a cluster. Redis Cluster's specification suggests about
+    /// 1,000; our limit is the size at which the node table stops being cheap to copy.
     public static let nodeLimit = 10_000
 
     /// Applies the entry at log index `index`.
@@ -30,7 +30,8 @@ extension ClusterState {
         return outcome
     }
 
-    /// A seal and the keyspace `databases` each rule out whole kinds of entries.
+    /// Why the cluster refuses this kind of entry: it is sealed, or it uses the keyspace
+    /// `databases`. Nil if the kind is allowed.
     private func refusal(ofKind command: ClusterCommand) -> ClusterError? {
         if let seal, !command.isAllowedWhileSealed { return .joining(target: seal.target) }
         return hasDatabases ? refusal(inDatabases: command) : nil
@@ -181,7 +182,7 @@ extension ClusterState {
         else { return blockers }
         let served = slots.slots(of: shard.id)
         if !served.isEmpty {
-            // With replicas, the advice is that of the next blocker.
+            // If the shard has replicas, the blocker about replicas gives the advice instead.
             let advice =
                 hasDatabases
                 ? "; add a replica first, then drain the node with POST /v1/drains"
@@ -215,7 +216,7 @@ extension ClusterState {
             let new = slots.assign(assignment.slots, to: assignment.shard)
             guard !new.isEmpty else { continue }
             generations.give(new, to: assignment.shard, at: index)
-            // The old owner itself takes them back: nothing is left to wait for.
+            // Slots that return to their former owner need no quarantine any more.
             shrinkQuarantine(of: assignment.shard, by: new)
             shards[assignment.shard]?.revision = index
             hasChanged = true
@@ -293,7 +294,8 @@ extension ClusterState {
 }
 
 extension ClusterCommand {
-    /// A sealed cluster has given its slots away in promise: only the join itself goes on.
+    /// Whether a sealed cluster accepts the entry. Such a cluster has promised its slots to another
+    /// cluster, so it accepts only the entries that the join needs.
     fileprivate var isAllowedWhileSealed: Bool {
         switch self {
         case .seal, .unseal, .form, .found, .advanceJob, .endJob, .blockJob, .releaseSlots,

@@ -9,7 +9,8 @@ extension ClusterState {
     /// Whether a slot has or had an owner. Until then no node has keys of this cluster.
     package var hasHadSlots: Bool { slots.assignedCount > 0 || !generations.runs.isEmpty }
 
-    /// A part of a message that names a `CLUSTER` command. With databases there is none.
+    /// Returns advice that mentions a `CLUSTER` command, for an error message. It is empty in the
+    /// keyspace `databases`, where that advice does not apply.
     package func clusterAdvice(_ text: String) -> String { hasDatabases ? "" : text }
 
     /// Why the cluster cannot be formed in this keyspace; nil if it can, or has been.
@@ -41,7 +42,7 @@ extension ClusterState {
         case .automate(.specify(let spec)): return spec?.refusalInDatabases
         case .addNode(let admission), .admitNode(let admission):
             return admission.slots.isEmpty ? nil : .joinsDatabases
-        // The other cluster would get the slots, and not the keyspace.
+        // A join would bring the slots into the other cluster, but not the keyspace setting.
         case .seal: return .joinsDatabases
         default: return nil
         }
@@ -94,7 +95,7 @@ extension ClusterError {
         backup of database 0 into a cluster with keyspace 'slots'
         """)
 
-    /// The refusal of a join in which a cluster with databases meets more than a blank node.
+    /// The refusal of a join that involves a cluster with databases, unless a blank node joins it.
     package static let joinsDatabases = ClusterError.unsupported(
         """
         a cluster with keyspace 'databases' cannot join another cluster, and accepts only single \

@@ -7,7 +7,7 @@ extension ClusterState {
         formation.decision != nil && !formation.isLaidOut && slots.assignedCount == 0
     }
 
-    /// Whether this is a cluster of one that has never been more than that.
+    /// Whether this is a single-node cluster that has no slots and was never laid out.
     package var isBlank: Bool {
         nodes.count - arrivals.count <= 1 && slots.assignedCount == 0 && !formation.isLaidOut
     }
@@ -18,7 +18,7 @@ extension ClusterState {
     }
 
     /// The shards without slots whose primaries are newcomers, or spares of a spec. Such a node may
-    /// still become a replica, so it gets slots only if somebody names it.
+    /// still become a replica, so it gets slots only if a request names it explicitly.
     package var provisionalShards: Set<ShardID> {
         let waiting = shards.filter {
             formation.newcomers[$0.primary] != nil || shapingSpec != nil && $0.replicas.isEmpty
@@ -26,8 +26,8 @@ extension ClusterState {
         return Set(waiting.map(\.id).filter { slots.slots(of: $0).isEmpty })
     }
 
-    /// Whether an operator has removed the node. A join that it has cancelled itself leaves a
-    /// tombstone too, but then it is still a newcomer.
+    /// Whether an operator has removed the node. A node that cancels its own join also gets a
+    /// tombstone, but does not count here, because it is still a newcomer.
     package func hasExpelled(_ id: NodeID) -> Bool {
         tombstones[id] != nil && formation.newcomers[id] == nil
     }
@@ -41,7 +41,8 @@ extension ClusterState {
         let spec = ClusterSpec(replicasPerShard: replicasPerShard)
         let entry = ClusterCommand.automate(.specify(spec))
         guard slots.assignedCount == 0, !automation.hasHadSpec else { return nil }
-        // An operator's spec may be on its way into the log.
+        // The precondition keeps this entry from replacing a spec that an operator has just
+        // proposed.
         return entry.expecting(Precondition(cluster: id, subject: .topology, revisions: [revision]))
     }
 
@@ -62,7 +63,8 @@ extension ClusterState {
         return formation == before ? .unchanged : .changed
     }
 
-    /// All or nothing, so that no crash leaves half a layout.
+    /// Makes one shard of each group and divides all slots among them. It is atomic, so that a
+    /// crash cannot leave half a layout.
     mutating func layOut(_ groups: [[NodeID]], _ index: Revision) -> ApplyOutcome {
         let members = groups.joined()
         guard (1...HashSlot.count).contains(groups.count), groups.allSatisfy({ !$0.isEmpty }),
@@ -99,7 +101,8 @@ extension ClusterState {
         if hasExpelled(newcomer.id) { return .refused(.joinRefused(.removed)) }
         guard nodes[newcomer.id] == nil else { return .unchanged }
         var newcomers = formation.newcomers
-        // An earlier newcomer at the address has lost its disk before it had its role.
+        // An earlier newcomer at this address lost its disk before it got its role. The new one
+        // replaces it, and inherits its predecessors.
         let earlier = newcomers.filter { $0.address.clashes(with: newcomer.address) }
         var known: [NodeID] = []
         for id in earlier.flatMap(\.predecessors) + newcomer.predecessors
@@ -109,7 +112,8 @@ extension ClusterState {
         for other in earlier { newcomers[other.id] = nil }
         if newcomers.count >= Newcomer.countLimit { newcomers.removeAll { nodes[$0.id] == nil } }
         guard newcomers.count < Newcomer.countLimit else { return .refused(.overloaded) }
-        // The first one names the shard, and the last one has the address.
+        // Keep the first predecessor, which determines the shard, and the last, which holds the
+        // address.
         while known.count > Newcomer.predecessorLimit { known.remove(at: 1) }
         newcomers[newcomer.id] = newcomer
         newcomers.update(newcomer.id) { $0.predecessors = known }

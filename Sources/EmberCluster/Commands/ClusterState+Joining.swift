@@ -72,7 +72,8 @@ extension ClusterState {
         return .changed
     }
 
-    /// Only one process of the node can succeed, and none after an operator's removal.
+    /// Lets a node that the planner has removed return as a spare. Only one process of the node can
+    /// succeed, and none can after an operator has removed the node.
     mutating func rejoin(
         _ id: NodeID, _ address: NodeAddress, _ nonce: UInt64, _ index: Revision
     ) -> ApplyOutcome {
@@ -110,8 +111,8 @@ extension ClusterState {
     /// owner here. The node stays in its old cluster.
     mutating func withdraw(_ id: NodeID, _ nonce: UInt64, _ index: Revision) -> ApplyOutcome {
         guard let node = nodes[id], arrivals[id]?.nonce == nonce else { return .unchanged }
-        // The node may be arriving now and may have a lease. So its slots must wait like any
-        // others.
+        // The node may be arriving now and may have a lease. So its slots go into quarantine like
+        // any others.
         _ = unassign(slots.slots(of: node.shard), from: node.shard, index)
         bury(node, index)
         return .changed
@@ -142,7 +143,8 @@ extension ClusterState {
         revision = index
     }
 
-    /// An operator removes a node that is no member. If it might have come back, it stays out now.
+    /// Handles an operator's removal of a node that is already removed. If its tombstone allowed
+    /// the node to return, it no longer does.
     mutating func finalizeRemoval(of id: NodeID, _ index: Revision) -> ApplyOutcome {
         guard let tombstone = tombstones[id] else { return .refused(.unknownNode(id)) }
         guard tombstone.mayReturn else { return .unchanged }

@@ -1,8 +1,9 @@
 // The log's decisions about the length of leases (see "Leases" in ClusterEngine/DESIGN.md). Grants
-// are not logged, so the log keeps a bound for them: the present length, and a longer one until its
-// leases have ended.
+// are not logged, so the log keeps an upper bound on their length: the current length or, after it
+// was lowered, the former length until those leases have ended.
 
-/// A length of leases that is not granted any more, but may still be held.
+/// A former, longer lease length. It is no longer granted, but primaries may still hold such
+/// leases.
 package struct FormerLease: Hashable, Sendable {
     package let length: Duration
     /// Index of the last entry that changed the length.
@@ -19,15 +20,15 @@ extension ClusterSettings {
     /// stall. Nil before the first entry of the log.
     public var effectiveLease: Duration? { raisedLease ?? leaseLength }
 
-    /// No primary holds a longer lease. Nil before the first entry of the log.
+    /// The longest lease that any primary may still hold. Nil before the first entry of the log.
     package var longestLease: Duration? { formerLease?.length ?? effectiveLease }
 
     /// Other timeouts between nodes grow by this much while the lease is raised. It is about as
     /// long as the stalls that have raised the lease, and zero otherwise.
     package var stallAllowance: Duration { (raisedLease ?? .zero) / 3 }
 
-    /// Brings ``raisedLease`` within the limits, and keeps the bound for the leases that were
-    /// granted under the settings before.
+    /// Updates the lease fields after a change of the settings: brings ``raisedLease`` within its
+    /// limits, and sets ``formerLease`` if leases granted under `before` are longer than new ones.
     mutating func noteLeases(of before: ClusterSettings, at index: Revision) {
         raisedLease = raisedLease.map { min($0, leaseLengthMax) }
         if let raised = raisedLease, raised <= leaseLength ?? raised { raisedLease = nil }

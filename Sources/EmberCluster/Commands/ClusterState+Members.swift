@@ -1,5 +1,5 @@
-// The log also decides where a member stands, whether it should vote, and which member of the Raft
-// group it is.
+// The log's decisions about single members: their zone and host, whether they should vote, their
+// Raft identity, and their current process.
 
 extension ClusterState {
     mutating func label(_ id: NodeID, _ zone: String, _ index: Revision) -> ApplyOutcome {
@@ -27,7 +27,8 @@ extension ClusterState {
             node.promotion = description.promotion ?? node.promotion
             guard let zone = description.zone else { return }
             node.hasFixedZone = !zone.isEmpty
-            // The node itself says the next one.
+            // An empty zone only clears the override. The old zone stays until the node reports its
+            // own.
             if !zone.isEmpty { node.zone = zone }
         }
     }
@@ -56,8 +57,8 @@ extension ClusterState {
         }
     }
 
-    /// Two processes may request this at the same time. `former` ensures that only one of them
-    /// succeeds.
+    /// Records the process that acts for a node. Two processes may request this at the same time.
+    /// `former` ensures that only one of them succeeds.
     mutating func admit(
         _ process: NodeProcess, after former: Boot, _ index: Revision
     ) -> ApplyOutcome {
@@ -84,7 +85,8 @@ extension ClusterState {
         return .changed
     }
 
-    /// A primary that comes back may have no data. Members that have it decide, by a failover.
+    /// Whether a restart of this node must go through a failover. A restarted primary may have lost
+    /// its data, so the next primary is chosen by the data of all members.
     private func needsFailover(toRestart node: ClusterNode) -> Bool {
         if Mutant.emptyPrimaryServed.isPlanted { return false }
         guard let shard = shards[node.shard] else { return false }

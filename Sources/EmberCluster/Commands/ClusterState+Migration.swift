@@ -1,6 +1,6 @@
 // The log's part in a migration (see "Migration" in SlotMigration/DESIGN.md). The keys are copied
-// beside the log. Here it is decided whose the slots are: of a move, a resumption and a failover,
-// the first one in the log counts.
+// outside the log, which only decides who owns the slots. If a move, a resumption and a failover
+// race, the first one in the log wins.
 
 extension ClusterState {
     /// The slots of a move that its source still has to give away.
@@ -30,12 +30,13 @@ extension ClusterState {
 
     // MARK: Terms
 
-    /// The options under which a migration goes now.
+    /// The current options of a migration, including changes since its start.
     public func options(of job: JobID, _ plan: MigrationPlan) -> MigrationOptions {
         jobRecords.migrations[job]?.options ?? plan.options
     }
 
-    /// The migrations that go on, in the order in which each source makes them.
+    /// The running migrations that are not paused, in the order in which each source works on them:
+    /// highest priority first, then oldest first.
     package var migrationQueue: [(job: JobID, plan: MigrationPlan)] {
         let running = jobs.compactMap { job -> (job: JobID, plan: MigrationPlan, priority: Int)? in
             guard job.status == .running, case .migration(let plan) = job.kind,
@@ -78,8 +79,11 @@ extension ClusterState {
         return .changed
     }
 
-    /// ``Shard/revision`` stays: leases wait for it. The source serves none of these slots, whether
-    /// it has heard of this or not.
+    /// Gives the slots of a pause to the target.
+    ///
+    /// ``Shard/revision`` does not change, because lease renewals would wait until the primaries
+    /// have applied it. That is safe: the source serves none of the paused slots, whether or not it
+    /// has learned of the move.
     mutating func moveSlots(_ id: Revision, _ index: Revision) -> ApplyOutcome {
         guard let pause = pausedSlots[id] else {
             return .refused(
@@ -127,8 +131,9 @@ extension ClusterState {
             !move.slots.isEmpty, remaining(of: move) == move.slots,
             !openSlots.contains(where: { move.slots.contains($0.slot) })
         else { return false }
-        // A primary that was named as lost may still take keys, in its role of the former log. But
-        // it neither serves them nor holds their clients until its shard has chosen it again.
+        // A target primary that a quorum recovery named as lost may still accept keys, in the role
+        // that the former log gave it. But it neither serves those keys nor holds their clients
+        // until its shard has chosen it again, so the slots must not move to it yet.
         if shards[move.target].flatMap({ processes[$0.primary] })?.boot == .replaced {
             return false
         }

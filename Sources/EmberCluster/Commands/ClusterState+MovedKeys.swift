@@ -3,7 +3,7 @@ extension ClusterState {
     /// slot that it does not serve: they have moved away, or are a copy for a move that did not
     /// happen.
     ///
-    /// - Parameter generation: Of the keys.
+    /// - Parameter generation: The generation of the keys that `shard` holds.
     package func isHeldElsewhere(
         _ slot: HashSlot, keysOf generation: Revision, in shard: ShardID
     ) -> Bool {
@@ -16,7 +16,8 @@ extension ClusterState {
             if case .quorumRecovery = job.kind, generation > generations[slot] { return false }
             guard case .migration(let plan) = job.kind else { continue }
             for move in plan.moves where move.slots.contains(slot) {
-                // A migration that was to finish the open slot may have succeeded all the same.
+                // The keys of this open slot were given up as lost. A migration that was meant to
+                // finish the slot may still be recorded as succeeded, so it proves nothing.
                 if case .failed(let error) = job.status, error == .loss(of: slot, at: shard) {
                     return false
                 }

@@ -1,11 +1,11 @@
 // The log's part in the per-key protocol (see "Migration" in SlotMigration/DESIGN.md). One entry
-// opens both ends of a slot, and one closes them. The keys move beside the log.
+// opens both ends of a slot, and one closes them. The keys themselves move outside the log.
 
 extension ClusterState {
     /// The slot that this job keeps open; nil for all other jobs.
     public func openSlot(of job: JobID) -> OpenSlot? { openSlots.first { $0.job == job } }
 
-    /// - Parameter job: A migration of one slot.
+    /// Opens a slot for a key-by-key migration. The job must be a migration of that one slot.
     mutating func openSlot(by job: Job, _ index: Revision) -> ApplyOutcome {
         guard case .migration(let plan) = job.kind, plan.moves.count == 1, plan.slots.count == 1,
             let move = plan.moves.first, let slot = move.slots.ranges.first?.start,
@@ -21,7 +21,8 @@ extension ClusterState {
             return isRepeat && !open.isReturning ? .job(open.job) : .refused(open.conflict)
         }
         if jobs[job.id] != nil { return .refused(.jobEnded(job.id)) }
-        // A join that is cancelled takes the node's shard with it.
+        // Both primaries must have finished joining, because cancelling a join removes the node's
+        // shard.
         let primaries = [move.source, move.target].compactMap { shards[$0]?.primary }
         guard primaries.allSatisfy({ arrivals[$0] == nil }) else {
             return .refused(
@@ -53,8 +54,10 @@ extension ClusterState {
         return .changed
     }
 
-    /// ``Shard/revision`` stays when the slot has moved. A source that has not heard of it has no
-    /// key, and sends its clients to the target.
+    /// Closes an open slot and ends its job.
+    ///
+    /// ``Shard/revision`` does not change when the slot has moved. That is safe, because a source
+    /// that has not learned of the move has no keys left, and redirects its clients to the target.
     mutating func closeSlot(_ closing: SlotClosing, _ index: Revision) -> ApplyOutcome {
         guard let open = openSlots[closing.slot], open.opening == closing.opening,
             allows(closing.outcome, for: open)
@@ -96,8 +99,9 @@ extension ClusterState {
         }
     }
 
-    /// Why a migration cannot take these slots. One to the target of an open slot finishes it, and
-    /// any one may wait for a slot whose keys return.
+    /// Why a migration cannot make this move: one of the slots is open towards another target. A
+    /// move to the same target is allowed, and finishes the open slot. A slot whose keys are
+    /// returning is no conflict either, because the migration can wait for it.
     func conflictWithOpenSlots(of move: SlotMove) -> ClusterError? {
         openSlots.first {
             move.slots.contains($0.slot) && !$0.isReturning && $0.target != move.target

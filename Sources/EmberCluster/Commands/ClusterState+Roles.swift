@@ -2,13 +2,14 @@
 // EmberCluster/DESIGN.md and "Replicas and failover" in ShardReplication/DESIGN.md).
 
 extension ClusterState {
-    /// Failovers that are remembered. A record is some hundred bytes, and each snapshot carries all
-    /// of them.
+    /// The maximum number of failovers on record. A record is some hundred bytes, and each snapshot
+    /// carries all of them.
     public static let failoverLimit = 256
 
     // MARK: Replicas
 
-    /// The node gives up its own shard, which must be empty, or leaves the one that it replicates.
+    /// Makes the node a replica of the target shard. The node gives up its own shard, which must be
+    /// empty, or leaves the shard that it replicates now.
     mutating func replicate(
         _ id: NodeID, _ target: ShardID, expecting epoch: ShardEpoch?, _ index: Revision
     ) -> ApplyOutcome {
@@ -61,7 +62,8 @@ extension ClusterState {
             return .invalidArgument(
                 pointer: "/primary_id", message: "a node cannot replicate itself")
         }
-        // A join that is cancelled takes the node's shard with it.
+        // Both nodes must have finished joining, because cancelling a join removes the node's
+        // shard.
         guard arrivals[node.id] == nil, arrivals[shard.primary] == nil else {
             return .notReady(
                 """
@@ -109,7 +111,8 @@ extension ClusterState {
             message: "\(left) would be left without a primary; \(advice)")
     }
 
-    /// The primary says whose data is complete. Clients do not see it, so the revision stays.
+    /// Replaces the in-sync set with the one that the primary reports. Clients do not see the set,
+    /// so the revision does not change.
     mutating func setInSync(
         _ id: ShardID, since: Revision, _ members: [InSyncMember]
     ) -> ApplyOutcome {
@@ -130,7 +133,8 @@ extension ClusterState {
 
     // MARK: Primaries
 
-    /// The successor begins a new history. The former primary becomes a replica.
+    /// Makes the successor the primary of the shard. The successor begins a new history. The former
+    /// primary becomes a replica.
     mutating func failOver(_ failover: Failover, _ index: Revision) -> ApplyOutcome {
         guard let shard = shards[failover.shard] else {
             return .refused(.unknownShard(failover.shard))
@@ -138,8 +142,9 @@ extension ClusterState {
         if let refusal = refusal(of: failover, in: shard) { return .refused(refusal) }
         let successor = failover.successor
         let former = shard.primary
-        // A primary that is stopped on purpose hands over first. So does one whose disk is full,
-        // and that happens before the leader has its report.
+        // A requested handover, as before a planned stop, is not a failure of the primary. The
+        // exception is the handover of a primary whose disk is full, which happens before the
+        // leader gets that node's health report.
         let creator = failover.account.job.flatMap { jobs[$0]?.createdBy }
         let hasFailed =
             failover.account.cause != .requested || creator == Job.creator(forFullDiskOf: former)
@@ -176,7 +181,7 @@ extension ClusterState {
         return .changed
     }
 
-    /// For a model of the future: the replica and its primary change roles.
+    /// Swaps the roles of the replica and its primary, to predict the state after a handover.
     package mutating func assume(primary id: NodeID) {
         guard role(of: id) == .replica, let shard = nodes[id]?.shard else { return }
         shards.update(shard) { shard in
@@ -209,14 +214,15 @@ extension ClusterState {
 }
 
 extension Shard {
-    /// Whether the members decide when the primary comes back as another process. That process may
-    /// have no data, and a replica may have it even if the log does not list it as in sync.
+    /// Whether a failover must choose the primary after the primary has restarted. The new process
+    /// may have no data, and a replica may have the data even if the log does not list it as in
+    /// sync.
     package var choosesPrimary: Bool { !replicas.isEmpty }
 
-    /// Whether a replica has whole data, so that the shard can go on without its primary.
+    /// Whether a replica is in sync, so that the shard can continue without its primary.
     public var hasOtherInSync: Bool { inSync.contains { $0.node != primary } }
 
-    /// Whether one of the nodes has whole data, as the log knows.
+    /// Whether the log lists one of these nodes as in sync.
     package func isInSync(anyOf nodes: [NodeID]) -> Bool {
         inSync.contains { nodes.contains($0.node) }
     }
@@ -228,19 +234,19 @@ extension Shard {
         replicas.insert(replica, at: replicas.firstIndex { $0 > replica } ?? replicas.endIndex)
     }
 
-    /// The node is no member any more.
+    /// Removes the node from the replicas and from the in-sync set.
     mutating func remove(_ node: NodeID) {
         inSync.removeAll { $0.node == node }
         replicas.removeAll { $0 == node }
     }
 
-    /// The primary or the members have changed.
+    /// Starts a new epoch after a change of the primary or the members.
     mutating func beginEpoch(at index: Revision) {
         epoch = epoch.next
         revision = index
     }
 
-    /// Whether these are members of the shard, ascending.
+    /// Whether the list is a valid in-sync set: only members of the shard, in ascending order.
     fileprivate func canHaveInSync(_ members: [InSyncMember]) -> Bool {
         zip(members, members.dropFirst()).allSatisfy { $0.node < $1.node }
             && members.allSatisfy { $0.node == primary || replicas.contains($0.node) }

@@ -30,9 +30,9 @@ public struct Precondition: Hashable, Sendable {
         }
     }
 
-    /// Revisions of another cluster never match.
+    /// The cluster that the revisions belong to. Revisions of another cluster never match.
     public let cluster: ClusterID
-    /// What the caller has read.
+    /// The object whose revision the caller has read.
     public let subject: Subject
     /// The condition holds if any of these revisions is current.
     public let revisions: [Revision]

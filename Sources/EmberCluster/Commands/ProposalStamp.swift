@@ -1,11 +1,12 @@
-/// One process that hands changes to the log: one boot of a member.
+/// Identifies a process that proposes changes to the log: one boot of a member.
 ///
-/// Neither half is ever used again: a member's Raft identity is a log index, and a process draws
-/// its number at random. Its boot epoch would not do, which a copy of an old disk may repeat.
+/// Neither field is ever reused: a member's Raft identity is a log index, and a process draws its
+/// number at random. The boot epoch cannot serve as that number, because a node that starts from a
+/// copy of an old disk may repeat an epoch.
 public struct ProposalClient: Hashable, Comparable, Sendable {
     /// ``ClusterNode/raftID``.
     public let member: UInt64
-    /// Drawn at random when the process starts.
+    /// A number that the process draws at random when it starts.
     public let process: UInt64
 
     /// Names a process. The pair must never be used again after a restart.
@@ -19,8 +20,8 @@ public struct ProposalClient: Hashable, Comparable, Sendable {
     }
 }
 
-/// Travels with a change through forwarding, log and snapshot, so that a change that had to be
-/// handed in twice is made once (Raft thesis, section 6.3).
+/// Identifies a proposed change, so that it is applied only once even if it is proposed twice (Raft
+/// thesis, section 6.3). The stamp stays with the change through forwarding, the log and snapshots.
 public struct ProposalStamp: Hashable, Sendable {
     /// The process that proposes the change, which need not be the leader.
     public let client: ProposalClient
@@ -29,11 +30,11 @@ public struct ProposalStamp: Hashable, Sendable {
     /// committed in any order.
     public let sequence: UInt64
 
-    /// Every change of the client before this one has been answered: what became of them may be
-    /// forgotten, and none of them may be made any more.
+    /// All changes of this client with a lower sequence number have been answered. Their outcomes
+    /// may be forgotten, and none of them may be applied any more.
     public let answeredBelow: UInt64
 
-    /// The client's applied index when it first handed the change in. A copy that is applied more
+    /// The client's applied index when it first proposed the change. A copy that is applied more
     /// than 65,536 entries later is refused with ``ClusterError/outcomeUnknown``, because it may be
     /// a repetition.
     public let since: Revision
@@ -75,7 +76,7 @@ extension ClusterCommand {
         return .once(stamp, change)
     }
 
-    /// Nil unless this is ``once(_:_:)``.
+    /// The stamp of the change; nil unless this is ``once(_:_:)``.
     public var stamp: ProposalStamp? {
         if case .once(let stamp, _) = self { stamp } else { nil }
     }

@@ -12,7 +12,7 @@ package struct ScriptFlags: OptionSet, Hashable, Sendable {
     package static let noCluster = ScriptFlags(rawValue: 1 << 3)
     package static let allowCrossSlotKeys = ScriptFlags(rawValue: 1 << 4)
 
-    /// In the order of the bits.
+    /// The names that Redis uses for the flags, in the order of the bits.
     private static let allNames = [
         "no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys",
     ]
@@ -23,7 +23,7 @@ package struct ScriptFlags: OptionSet, Hashable, Sendable {
         rawValue = 1 << bit
     }
 
-    /// In the order in which `FUNCTION LIST` shows them.
+    /// The names of the flags that are set, in the order in which `FUNCTION LIST` shows them.
     package var names: [String] {
         Self.allNames.enumerated().filter { rawValue >> $0.offset & 1 == 1 }.map(\.element)
     }

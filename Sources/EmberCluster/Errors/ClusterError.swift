@@ -17,13 +17,13 @@ public enum ClusterError: Error, Hashable, Sendable {
     case slotUnassigned(HashSlot)
     /// The slot was just taken from `shard`, which may still serve it. Goes away within a lease.
     case slotQuarantined(HashSlot, shard: ShardID)
-    /// Guards refuse the change; each blocker says why and how to lift it.
+    /// Safety checks refuse the change. Each blocker says why, and how to lift it.
     case blocked([Blocker])
     /// The shards or the revision have moved on since the caller read them.
     case preconditionFailed(expected: Revision, actual: Revision)
     /// The shard's primary is this node, and the caller has expected another one.
     case otherPrimary(NodeID)
-    /// The key was used before with another request.
+    /// The idempotency key was already used for a different request.
     case idempotencyKeyReused(String)
     /// This running job needs the same slots, shard or nodes. Wait for it, or cancel it.
     case conflictingJob(JobID)
@@ -31,7 +31,7 @@ public enum ClusterError: Error, Hashable, Sendable {
     case alreadyFormed(JobID)
     /// The operation has ended, so it cannot be cancelled.
     case jobEnded(JobID)
-    /// Another cluster refuses to take this node in, or to be taken in.
+    /// A join was refused, either by the cluster or by the joining node.
     case joinRefused(JoinRefusal)
     /// This node is on its way into another cluster and takes no changes.
     case joining(target: ClusterID)
@@ -43,8 +43,7 @@ public enum ClusterError: Error, Hashable, Sendable {
     case notReached(bus: String, ReachFailure)
     /// No leader is known, so nothing can be decided now.
     case noLeader
-    /// The change was handed in, but its outcome did not become known in time. It may have
-    /// happened.
+    /// The change was proposed, but its outcome was not known in time. It may have been applied.
     case outcomeUnknown
     /// More changes are under way than the log takes.
     case overloaded
@@ -69,7 +68,9 @@ public enum ClusterError: Error, Hashable, Sendable {
     /// Our own mistake; the message is for the log and the bug report.
     case `internal`(String)
 
-    /// Every log entry needs the disk of the leader. Only its message distinguishes this error.
+    /// The refusal of any change while the leader's disk is full, because the leader must store
+    /// every log entry. Only the message distinguishes this error from other ``notReady(_:)``
+    /// errors.
     package static let leaderDiskFull = ClusterError.notReady("the disk of the leader is full")
 
     /// Whether the same request may succeed later, unchanged.
@@ -91,7 +92,7 @@ public enum ClusterError: Error, Hashable, Sendable {
     }
 }
 
-/// One reason why a guard refuses a change.
+/// One reason why a safety check refuses a change.
 public struct Blocker: Hashable, Sendable {
     /// The kind of blocker. The raw value is its name in the REST API.
     public enum Code: String, Hashable, Sendable, CaseIterable {
@@ -123,7 +124,8 @@ public struct Blocker: Hashable, Sendable {
         case stopsWrites = "stops_writes"
         /// Keys would be lost for good.
         case losesKeys = "loses_keys"
-        /// The spec has another count, which the autopilot would restore. It never enters the log.
+        /// The change contradicts a count in the spec, so the autopilot would undo it. This code
+        /// never enters the log.
         case contradictsSpec = "contradicts_spec"
         /// While the nodes of a maintenance are down, slots would not be served at all.
         case stopsServing = "stops_serving"
@@ -131,7 +133,7 @@ public struct Blocker: Hashable, Sendable {
         case damagedArchive = "damaged_archive"
         /// A node cannot use the location of the archive. It never enters the log.
         case archiveUnavailable = "archive_unavailable"
-        /// A restore point has the name. It never enters the log.
+        /// A restore point with this name already exists. It never enters the log.
         case nameTaken = "name_taken"
         /// An operation has closed the slots to clients.
         case slotsClosed = "slots_closed"
@@ -142,13 +144,13 @@ public struct Blocker: Hashable, Sendable {
         /// A node does not answer, and is not named as lost. It never enters the log.
         case nodeNotNamed = "node_not_named"
 
-        /// The names that a client can give to make a change in spite of its risk.
+        /// The codes that a client can override to make a change in spite of its risk.
         public static let overrides: [Code] = [.stopsWrites, .losesKeys, .noMemory, .stopsServing]
     }
 
-    /// For programs; it does not change between releases.
+    /// The machine-readable kind of the blocker. It does not change between releases.
     public let code: Code
-    /// The blocker, as `node:<id>` or `shard:<id>`.
+    /// The object that blocks the change, as `node:<id>` or `shard:<id>`.
     public let subject: String
     /// For people: what is in the way, and often the request that removes it.
     public let message: String

@@ -32,11 +32,11 @@ public enum JoinRefusal: Hashable, Sendable {
 
 /// Some members of a cluster, by which an operator recognises it.
 public struct ClusterOutline: Hashable, Sendable {
-    /// All members, also those that ``members`` leaves out.
+    /// The number of all members, including those that ``members`` leaves out.
     public let nodeCount: Int
     /// The most members that are named.
     public static let memberLimit = 4
-    /// At most ``memberLimit`` addresses.
+    /// The addresses of at most ``memberLimit`` members.
     public let members: [NodeAddress]
 
     /// Keeps the first ``memberLimit`` members.
@@ -47,7 +47,7 @@ public struct ClusterOutline: Hashable, Sendable {
 }
 
 extension ClusterOutline: CustomStringConvertible {
-    /// Such as `10.0.0.1:7001, 10.0.0.2:7001 and 3 more`.
+    /// The members as a list, such as `10.0.0.1:7001, 10.0.0.2:7001 and 3 more`.
     public var description: String {
         let names = members.map(\.respAuthority).joined(separator: ", ")
         let others = nodeCount - members.count

@@ -5,9 +5,9 @@
 public struct FunctionLibrary: Identifiable, Hashable, Sendable {
     /// A function that `FCALL` can call.
     public struct Function: Hashable, Sendable {
-        /// `FCALL` ignores its case.
+        /// The function's name. `FCALL` matches it case-insensitively.
         public let name: String
-        /// Nil if the library gives none.
+        /// The function's description; nil if the library gives none.
         public let description: String?
         package let flags: ScriptFlags
 
@@ -18,18 +18,20 @@ public struct FunctionLibrary: Identifiable, Hashable, Sendable {
         }
     }
 
-    /// From the first line of the source. Its case counts.
+    /// The library's name, from the first line of the source. It is case-sensitive.
     public let name: String
     /// The whole source, with its first line.
     public let code: [UInt8]
-    /// In the order in which the source registers them.
+    /// The functions, in the order in which the source registers them.
     public let functions: [Function]
     /// Index of the entry that loaded this source; 0 before it is in the log.
     public var revision: Revision = 0
 
-    /// Bytes of source. A library is one entry of the log, and heartbeats wait behind an entry.
+    /// The maximum size of the source in bytes. A library is one log entry, and a large entry
+    /// delays the Raft heartbeats behind it.
     public static let codeByteLimit = 1 << 20
-    /// Bytes in the name of a library or a function. Errors and audit records quote the names.
+    /// The maximum length in bytes of the name of a library or a function. Errors and audit records
+    /// quote the names.
     public static let nameByteLimit = 200
 
     package init(name: String, code: [UInt8], functions: [Function]) {

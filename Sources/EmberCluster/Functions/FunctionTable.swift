@@ -1,6 +1,6 @@
 /// An entry of the log about function libraries. It does not move the revision of the topology.
 ///
-/// Clients send the same change to every primary. So a change that has been made is no error.
+/// Clients send the same change to every primary, so repeating a change is not an error.
 public enum FunctionChange: Hashable, Sendable {
     /// The treatment of the libraries that exist, as in `FUNCTION RESTORE`.
     public enum Policy: UInt8, Hashable, Sendable, CaseIterable {
@@ -35,21 +35,23 @@ public struct FunctionTable: Hashable, Sendable {
         }
     }
 
-    /// By name.
+    /// The libraries, by name.
     public package(set) var libraries: OrderedTable<FunctionLibrary> = OrderedTable()
-    /// The latest deletions. A node finds here that a client repeats its `FUNCTION DELETE`.
+    /// The latest deletions, by which a node recognises a repeated `FUNCTION DELETE`.
     package var deletions: OrderedTable<Deletion> = OrderedTable()
     /// Index of the last entry that changed the table; 0 before the first.
     public package(set) var revision: Revision = 0
 
-    /// For all libraries together. Every snapshot carries them, one entry restores them, and each
-    /// I/O thread may compile them.
+    /// The maximum size in bytes of all libraries together. Every snapshot carries them, one entry
+    /// restores them, and each I/O thread may compile them.
     public static let byteLimit = 4 << 20
-    /// `FUNCTION LIST` has no pages.
+    /// The maximum number of libraries. `FUNCTION LIST` returns all of them in one reply.
     public static let libraryLimit = 1_024
-    /// In all libraries together. Each change compares their names on the control thread.
+    /// The maximum number of functions in all libraries together. Each change compares their names
+    /// on the control thread.
     public static let functionLimit = 4_096
-    /// A client repeats a deletion within moments, so few are needed.
+    /// The maximum number of ``deletions``. A client repeats a deletion within moments, so few are
+    /// needed.
     package static let deletionLimit = 256
 
     /// A table without libraries.
@@ -111,7 +113,8 @@ public struct FunctionTable: Hashable, Sendable {
         }
     }
 
-    /// The new libraries come last, so that the error spells the name as they do.
+    /// Throws if two libraries have a function with the same name, ignoring case. The new libraries
+    /// are checked last, so that the error spells the name as they do.
     private func checkFunctionNames(ofNew new: Set<String>) throws(ClusterError) {
         if Mutant.functionNamedTwice.isPlanted { return }
         var taken: Set<String> = []

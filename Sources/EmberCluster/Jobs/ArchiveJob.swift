@@ -16,7 +16,7 @@ public struct ArchiveRequest: Hashable, Sendable {
 
     package init(_ action: Action) { self.action = action }
 
-    /// Nil for a backup.
+    /// The archived data that the job reads; nil for a backup.
     package var reading: ArchiveReading? {
         switch action {
         case .backup: nil
@@ -46,10 +46,10 @@ public struct ArchiveRequest: Hashable, Sendable {
 
 /// The reason for a backup, which decides how long it is kept.
 package enum BackupOrigin: Hashable, Sendable {
-    /// It stays until a client removes it.
+    /// A client asked for the backup. It is kept until a client removes it.
     case request
     case schedule(String)
-    /// It stays while the restorable window needs it.
+    /// The archive made the backup by itself. It is kept while the restorable window needs it.
     case archive
 }
 
@@ -62,14 +62,14 @@ package struct BackupRequest: Hashable, Sendable {
     package init(_ origin: BackupOrigin = .request) { self.origin = origin }
 }
 
-/// The keys of one moment in an archive.
+/// What a restore or a verification reads from an archive: the keys as of one moment.
 package struct ArchiveReading: Hashable, Sendable {
-    /// The cluster that wrote them.
+    /// The cluster that wrote the archive.
     package let cluster: ClusterID
     package let backup: JobID
     /// The streams are replayed over the backup up to these marks. Empty for the backup alone.
     package let cuts: [StreamCut]
-    /// The moment, in Unix milliseconds. For a backup alone, its start.
+    /// The moment to read, in Unix milliseconds. Without ``cuts``, it is the start of the backup.
     package let time: Int64
 
     package init(_ backup: JobID, of cluster: ClusterID, cuts: [StreamCut] = [], at time: Int64) {
@@ -97,7 +97,8 @@ package struct RestoreRequest: Hashable, Sendable {
     package var database: Database?
     /// Only the keys of these slots are read and written.
     package var slots = SlotSet.all
-    /// Whether each shard is cut where its own data ends, so that the shards differ in age.
+    /// Whether each shard is restored up to the end of its own archived data, so that the shards
+    /// may be restored to different times.
     package var isPerShard = false
     /// Whether the backup lacks the slots that had no owner when it was made.
     package var isOfPartialBackup = false
@@ -110,7 +111,7 @@ package struct RestoreRequest: Hashable, Sendable {
     package var takesUsers = false
     package var takesFunctions = false
     package var takesSettings = false
-    /// The name of the token that its client uses. No saved token replaces that one.
+    /// The name of the token that the requesting client uses. No token from the backup replaces it.
     package var keptToken: String?
     /// Whether the client has asked for the recovery of a lost cluster.
     package var isClusterRecovery = false
@@ -126,29 +127,31 @@ package struct RestoreRequest: Hashable, Sendable {
 
 /// One object of a backup. It has the keys of some slots, as one primary has read them.
 package struct BackupPart: Hashable, Sendable {
-    /// The raw values are in the log and in objects.
+    /// Which side of an open slot a part holds. The raw values are in the log and in objects.
     package enum Half: UInt8, Hashable, Sendable, CaseIterable {
         /// The slots were not open.
         case whole
-        /// Of a key that is in both halves of an open slot, the source's copy counts.
+        /// The keys at the source of an open slot. If a key is in both halves, this copy wins.
         case source
         case target
     }
 
-    /// Random. It names the object within its backup.
+    /// A random number that names the object within its backup.
     package let id: UInt64
-    /// Of a backup that a client has fetched, only the shard is known.
+    /// The history of the primary that read the keys. If a client has fetched the backup, only the
+    /// shard is known.
     package let history: History
-    /// Only these count. The object may have more.
+    /// The slots for which this part is valid. The object may also contain other slots.
     package var slots = SlotSet()
     package var half = Half.whole
     /// In `databases`, the keys of each slot follow a `SELECTDB`.
     package var keyspace = KeyspaceKind.slots
-    /// The revision of the topology when it was read. For a half, that of its open slot.
+    /// The topology revision at which the part was read. For one half of an open slot, it is the
+    /// revision of that open slot.
     package var revision: Revision = 0
-    /// No slot was read at a later offset of the stream.
+    /// The highest stream offset at which any of the slots was read.
     package var offset: UInt64 = 0
-    /// A key that is in both halves of an open slot counts twice.
+    /// The number of keys. A key that is in both halves of an open slot counts twice.
     package var keyCount = 0
     /// The size of the object.
     package var byteCount = 0
@@ -167,12 +170,13 @@ package struct BackupPart: Hashable, Sendable {
 package struct ArchiveCounts: Hashable, Sendable {
     /// Keys that were saved or verified. For a restore, those that match its pattern.
     package var keyCount = 0
-    /// Bytes of the objects of a backup. Otherwise, of the names and values of the keys.
+    /// For a backup, the bytes of its objects. For other jobs, the bytes of the keys' names and
+    /// values.
     package var byteCount = 0
     package var createdCount = 0
     package var replacedCount = 0
     package var keptCount = 0
-    /// Keys whose time has passed since.
+    /// Keys that have expired since they were saved.
     package var expiredCount = 0
 
     /// Counts stop here, so that no sum overflows.
@@ -193,17 +197,20 @@ package struct ArchiveCounts: Hashable, Sendable {
 /// The present state of a job of the archive, beside its request.
 package struct ArchiveJobRecord: Identifiable, Hashable, Sendable {
     package let id: JobID
-    /// The last manifest at its start. The folder of a backup is named after it.
+    /// The number of the last manifest when the job started. The folder of a backup is named after
+    /// it.
     package var manifest: UInt64 = 0
-    /// No primary has finished these slots in the present phase.
+    /// The slots that no primary has finished in the current phase.
     package var pending = SlotSet.all
     /// Whether a restore has verified all its objects, and writes keys.
     package var isWriting = false
-    /// Of a running backup. A source half counts when its target half has followed.
+    /// The parts that a running backup has saved. An open slot is only finished when its target
+    /// half has been saved after its source half.
     package var parts: [BackupPart] = []
     package var counts = ArchiveCounts()
 
-    /// Each snapshot carries them. A part has up to 256 MiB, or one slot.
+    /// The maximum number of ``parts``. Each snapshot carries them. A part has up to 256 MiB, or
+    /// one slot.
     package static let partLimit = 1 << 16
 
     package init(of id: JobID) { self.id = id }
@@ -244,7 +251,7 @@ public struct ArchiveJobStep: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
         /// The location has this part, and the replicas in sync have the stream up to its offset.
         case saved(BackupPart)
-        /// All objects that these slots need are whole.
+        /// All objects that these slots need are intact.
         case verified(SlotSet, ArchiveCounts)
         /// The leader lets a verified restore write.
         case beginWriting
@@ -258,7 +265,7 @@ public struct ArchiveJobStep: Hashable, Sendable {
 }
 
 extension ArchiveRequest: JobRequest {
-    /// The primaries work on one after the other.
+    /// The maximum number of running archive jobs. The primaries work on them one after the other.
     private static let runningLimit = 4
 
     package var level: FeatureLevel { .seventh }
@@ -281,7 +288,8 @@ extension ArchiveRequest: JobRequest {
         ]
     }
 
-    /// An equal job does not stand for this one: a backup must have the writes before its request.
+    /// Why the job cannot start. It is never merged with an equal running job, because a backup
+    /// must contain all writes that were made before its own request.
     package func refusal(in state: ClusterState) -> ClusterError? {
         guard state.archive.isOn else { return .archiveIsOff }
         if let slot = state.slots.unassigned.intersection(slots).ranges.first?.start,
@@ -291,7 +299,8 @@ extension ArchiveRequest: JobRequest {
         }
         let running = state.archiveJobs
         let isByItself = backup.map { $0.origin != .request } ?? false
-        // The other jobs may be backups that wait for the slots which this restore would open.
+        // A restore that closes slots is exempt from the limit, because the running jobs may be
+        // backups that wait for this restore to open those slots.
         let isFull = running.count >= Self.runningLimit && restore?.closesSlots != true
         let other = running.first {
             isFull || restore != nil && $0.request.restore != nil
@@ -320,7 +329,7 @@ extension ArchiveRequest: JobRequest {
         state.archive.schedules.update(name) { $0.coveredUntil = job.createdAt }
     }
 
-    /// The slots of the shard are restored again.
+    /// Marks the shard's slots as pending, so that they are restored again.
     package func didLoseWrites(_ id: JobID, of shard: ShardID, in state: inout ClusterState) {
         let owned = state.slots.slots(of: shard).intersection(slots)
         state.jobRecords.archiveJobs.update(id) {
@@ -328,8 +337,9 @@ extension ArchiveRequest: JobRequest {
         }
     }
 
-    /// The location has the parts of a backup that has succeeded. The replicas in sync have the
-    /// keys of a restore that has succeeded, so its slots open.
+    /// Opens the slots of a successful restore, because the in-sync replicas have its keys now.
+    /// Also drops the ``ArchiveJobRecord/parts`` of ended jobs, because the location lists those of
+    /// a successful backup.
     package func didEnd(_ id: JobID, in state: inout ClusterState) {
         if state.jobs[id]?.status == .succeeded { state.reopenSlots(of: id) }
         let jobs = state.jobs
@@ -364,7 +374,7 @@ extension ArchiveJobStep: JobUpdate {
         case .saved(let part) where job.request.backup != nil && leads(part.history):
             record.add(part)
         case .verified(let slots, let counts) where job.request.reading != nil && !record.isWriting:
-            // A count must have each slot once.
+            // Ignore a report that includes a finished slot, so that no slot is counted twice.
             guard slots.subtracting(record.pending).isEmpty else { return .unchanged }
             record.pending = record.pending.subtracting(slots)
             record.counts.add(counts)
@@ -375,7 +385,8 @@ extension ArchiveJobStep: JobUpdate {
             record.counts = ArchiveCounts()
             _ = state.set(\.phase, of: id, to: "writing", index)
         case .written(let slots, let counts, let history) where record.isWriting && leads(history):
-            // A slot that has moved since is written again: its new shard may have lost keys.
+            // A slot that has moved since the report stays pending and is written again, because
+            // its new shard may have lost keys.
             let owned = slots.intersection(state.slots.slots(of: history.shard))
             record.pending = record.pending.subtracting(owned)
             record.counts.add(counts)
@@ -405,7 +416,7 @@ extension ClusterError {
 }
 
 extension Job {
-    /// Nil unless the job is a restore from the archive.
+    /// The job's request if it is a restore from the archive; otherwise nil.
     package var restoreRequest: RestoreRequest? {
         if case .archive(let request) = kind { request.restore } else { nil }
     }
@@ -432,7 +443,7 @@ extension ClusterState {
         jobRecords.archiveJobs.compactMap { archiveJob($0.id) }
     }
 
-    /// Nil unless that is a running job of the archive.
+    /// The running archive job with this id; nil if there is none.
     package func archiveJob(_ id: JobID) -> ArchiveJob? {
         guard let job = jobs[id], job.status == .running, case .archive(let request) = job.kind,
             let record = jobRecords.archiveJobs[id]

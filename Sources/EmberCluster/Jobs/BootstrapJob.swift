@@ -1,6 +1,6 @@
 /// The nodes that make a cluster, by address.
 public struct BootstrapManifest: Hashable, Sendable {
-    /// Each becomes the primary of a shard, or a replica.
+    /// The nodes of the new cluster. Each becomes the primary of a shard, or a replica.
     public let nodes: [JoinTarget]
 
     /// How many replicas each primary gets. ``placement(zones:hosts:)`` chooses them.
@@ -14,11 +14,12 @@ public struct BootstrapManifest: Hashable, Sendable {
     /// spares.
     public let keyspace: KeyspaceKind
 
-    /// More nodes than this are better added one by one. 1,000 is the practical size of a Redis
-    /// Cluster by its specification.
+    /// The maximum number of nodes in a manifest. More are better added one by one. 1,000 is the
+    /// practical size of a Redis Cluster by its specification.
     public static let nodeLimit = 1_000
 
-    /// The nodes must make whole shards. With databases, they must be enough for one shard.
+    /// Creates a manifest. The number of nodes must be a multiple of `replicasPerShard + 1`. In the
+    /// keyspace `databases`, it only has to be enough for one shard.
     public init(
         nodes: [JoinTarget], replicasPerShard: Int = 0, writesSpec: Bool = false,
         keyspace: KeyspaceKind = .slots
@@ -70,7 +71,8 @@ public struct JoinTarget: Hashable, Sendable {
     /// By convention the bus listens at `respPort + 10000`.
     public static let busPortOffset = 10_000
 
-    /// Checks nothing. Use ``NodeAddress/host(_:)`` on a host that a user has typed.
+    /// Creates a target without validating it. Use ``NodeAddress/host(_:)`` on a host that a user
+    /// has typed.
     public init(
         host: String, respPort: UInt16, busPort: UInt16, takesOverAddress: Bool = false
     ) {
@@ -126,7 +128,8 @@ extension BootstrapManifest {
         return shards.sorted { $0[0] < $1[0] }
     }
 
-    /// The first node, and then each time the one that shares least with those before it.
+    /// Chooses the members of the only shard: the first node, and then repeatedly the node that
+    /// shares the fewest zones and hosts with those already chosen.
     private func onlyShard(among sites: [Site]) -> [Int] {
         guard sites.count > replicasPerShard + 1 else { return Array(sites.indices) }
         var members = [0]
@@ -140,8 +143,8 @@ extension BootstrapManifest {
         return members
     }
 
-    /// Deals the nodes of each zone and host out to different shards. The first member of a shard
-    /// stands where the earlier shards have the fewest primaries.
+    /// Distributes the nodes of each zone and host over different shards. Each shard's first
+    /// member, its primary, is the one whose zone and host have the fewest primaries so far.
     private func stripes(of sites: [Site], nameCount: Int) -> [[Int]] {
         let order = sites.indices.sorted {
             (sites[$0].zone, sites[$0].host, $0) < (sites[$1].zone, sites[$1].host, $1)
@@ -207,8 +210,8 @@ extension JoinTarget: JobRequest {
 }
 
 extension ClusterState {
-    /// Why a join must not make the member a replica. It takes none from another shard, because
-    /// nobody would review that risk when the entry is made.
+    /// Why a join must not make this member a replica of the shard. A join never takes a replica
+    /// away from another shard, because the risk to that shard would not be reviewed.
     package func refusal(ofAttaching node: NodeID, to shard: ShardID) -> ClusterError? {
         guard nodes[node]?.shard != shard, role(of: node) == .replica else { return nil }
         return .unsupported(

@@ -1,4 +1,4 @@
-// The life of a job in the log, which is the same for every kind.
+// The lifecycle of a job in the log, which is the same for every kind.
 
 extension ClusterState {
     mutating func create(_ job: Job, _ index: Revision) -> ApplyOutcome {
@@ -12,7 +12,7 @@ extension ClusterState {
         let request = job.kind.request
         if let refusal = request.refusal(in: self) { return .refused(refusal) }
         if let conflict = conflict(ofHandover: job) { return .refused(conflict) }
-        // The refusal above has judged the jobs of open slots.
+        // Skip the jobs of open slots, because `refusal(in:)` above has already checked them.
         let conflicting = jobs.first { request.isExcluded(by: $0) && openSlot(of: $0.id) == nil }
         if let other = conflicting {
             if other.kind == job.kind { return .job(other.id) }
@@ -30,8 +30,9 @@ extension ClusterState {
         return .job(job.id)
     }
 
-    /// The most frequent category loses its oldest job. So an operator's script that asks for
-    /// maintenances in a loop cannot push an admin's restore out.
+    /// Enforces ``endedJobLimit`` by dropping the oldest ended job of the most frequent category.
+    /// So an operator's script that asks for maintenances in a loop cannot push an admin's restore
+    /// out.
     private mutating func forgetOldJobs() {
         while jobs.count(where: \.status.isEnded) > Self.endedJobLimit {
             let ended = jobs.filter(\.status.isEnded).map { (id: $0.id, category: JobCategory($0)) }
@@ -64,7 +65,8 @@ extension ClusterState {
             return status == .cancelled ? beginReturn(of: open, index) : .refused(open.conflict)
         }
         let request = job.kind.request
-        // A failover may have come between the leader's check and its entry.
+        // Check again, because a failover between the leader's check and this entry may have left
+        // more work.
         if status == .succeeded, request.hasWorkLeft(id, in: self) { return .unchanged }
         job.status = status
         job.blockers = []
@@ -78,7 +80,7 @@ extension ClusterState {
         return .changed
     }
 
-    /// The shard has a primary that may lack writes which jobs have made.
+    /// Notifies the running jobs that the shard's new primary may lack writes that they have made.
     mutating func noteLostWrites(of shard: ShardID) {
         for job in jobs where !job.status.isEnded {
             job.kind.request.didLoseWrites(job.id, of: shard, in: &self)

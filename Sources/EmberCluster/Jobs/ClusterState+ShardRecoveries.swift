@@ -11,8 +11,8 @@ package enum ShardRecoveryAction: Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// A spare has no keys, so its new replicas are in sync at once. The recovery waits for them
-    /// for at most so many milliseconds.
+    /// How long a recovery waits for the new replicas of a receiving shard, in milliseconds. A
+    /// spare has no keys, so its replicas are normally in sync at once.
     private static let replicaWait: Int64 = 10_000
 
     /// The running recoveries of lost shards, oldest first.
@@ -60,7 +60,8 @@ extension ClusterState {
     package func closedSlots(of recovery: JobID) -> SlotSet {
         guard let job = jobs[recovery], job.status != .succeeded, let request = job.recoveryRequest
         else { return SlotSet() }
-        // Slots that were opened may have been lost again, together with their new owner.
+        // Leave out the slots of later recoveries: a slot that this recovery opened may have been
+        // lost again with its new owner.
         let others = jobs.flatMap { $0.recoveryRequest?.parts ?? [] }
         let own = request.parts.reduce(SlotSet()) { slots, part in
             let later = others.filter { $0.revision > part.revision }
@@ -82,7 +83,7 @@ extension ClusterState {
         return jobs.filter { $0.createdBy == creator && $0.restoreRequest != nil }
     }
 
-    /// - Parameter time: In Unix milliseconds.
+    /// What the leader should do next for this recovery at `time`, in Unix milliseconds.
     package func nextAction(ofRecovery job: Job, at time: Int64) -> ShardRecoveryAction {
         guard let request = job.recoveryRequest, job.status == .running else { return .wait }
         if job.phase == ShardRecoveryRequest.fencingPhase {
@@ -130,7 +131,8 @@ extension ClusterState {
         return statuses.contains(.running) ? .wait : .end(statuses.first ?? .cancelled)
     }
 
-    /// A change that was made already, or that an operator has made impossible, is left out.
+    /// The first change that is still possible. It skips changes that were already made, or that an
+    /// operator has made impossible.
     private func firstChange(of changes: [MemberChange]) -> ShardRecoveryAction? {
         changes.first { $0.refusal(in: self) == nil }.map { .changeMember($0) }
     }

@@ -39,7 +39,7 @@ public struct SourceAbilities: Hashable, Sendable {
     /// Whether all its primaries allow `CLIENT PAUSE`.
     public let allowsPause: Bool
 
-    /// Checks nothing.
+    /// Creates a description of what a source allows.
     public init(feed: ChangeFeedKind, allowsPause: Bool) {
         self.feed = feed
         self.allowsPause = allowsPause
@@ -71,7 +71,7 @@ public struct ValueComparison: Hashable, Sendable {
     /// The keys that differ, or that only one side has.
     public var differenceCount: Int
 
-    /// Checks nothing.
+    /// Creates a result with these counts.
     public init(keyCount: Int = 0, differenceCount: Int = 0) {
         self.keyCount = keyCount
         self.differenceCount = differenceCount
@@ -87,11 +87,12 @@ package struct CopyRecord: Identifiable, Hashable, Sendable {
     package var mayHaveKeys = false
     /// Whether a cutover may have paused the source for ``ImportRequest/finalPause``.
     package var mayHavePaused = false
-    /// Of the latest cutover.
+    /// The options of the latest cutover.
     package var cutover = CutoverOptions()
-    /// Nil unless the job is an import from a server, and has reached that server.
+    /// What the source allows; nil unless the job is an import from a server, and has reached that
+    /// server.
     package var abilities: SourceAbilities?
-    /// Nil unless the latest cutover has compared all values.
+    /// The result of the latest cutover's comparison; nil unless it has compared all values.
     package var comparison: ValueComparison?
 
     package init(id: JobID) { self.id = id }
@@ -99,7 +100,7 @@ package struct CopyRecord: Identifiable, Hashable, Sendable {
 
 /// The rules that imports and exports share.
 package protocol CopyRequest: JobRequest {
-    /// Runs the job.
+    /// The node that runs the job.
     var node: NodeID { get }
     /// The process of the node. The job fails when it stops.
     var boot: Boot { get }
@@ -119,7 +120,7 @@ extension CopyRequest {
 }
 
 extension Job {
-    /// Nil unless the job is an import or an export.
+    /// The job's request if it is an import or an export; otherwise nil.
     package var copyRequest: (any CopyRequest)? {
         switch kind {
         case .keyImport(let request): request
@@ -128,11 +129,12 @@ extension Job {
         }
     }
 
-    /// Nil for an import or an export that has succeeded. It means nothing for other jobs.
+    /// The phase of an import or an export; nil once it has succeeded. It means nothing for other
+    /// jobs.
     package var copyPhase: CopyPhase? { CopyPhase(rawValue: phase) }
 }
 
-/// A change of a running import or export. None takes a cancellation back.
+/// A change of a running import or export. No update can undo a cancellation.
 public enum CopyUpdate: Hashable, Sendable {
     /// Sets the number of keys that were written so far.
     case count(Int)

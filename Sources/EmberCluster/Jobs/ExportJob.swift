@@ -6,7 +6,7 @@ public struct ExportRequest: Hashable, Sendable {
     public let host: String
     /// Its TCP port.
     public let port: UInt16
-    /// Runs the job.
+    /// The node that runs the job.
     public let node: NodeID
     /// The process of the node. The job fails when it stops.
     public let boot: Boot
@@ -28,12 +28,12 @@ public struct ExportRequest: Hashable, Sendable {
         self.usesTLS = usesTLS
     }
 
-    /// `host:port`.
+    /// The target as `host:port`.
     public var target: String { NodeAddress.authority(host, port) }
 }
 
 extension Job {
-    /// Nil unless the job is an export.
+    /// The job's request if it is an export; otherwise nil.
     package var exportRequest: ExportRequest? {
         if case .keyExport(let request) = kind { request } else { nil }
     }
@@ -49,7 +49,8 @@ extension ClusterState {
 extension ExportRequest: CopyRequest {
     package var auditFields: AuditFields { [("target", target)] }
 
-    /// Closed slots may lack keys, and the export would delete those from the target.
+    /// Refuses an export while slots are closed. Those slots may lack keys, and the export would
+    /// delete the missing keys from the target.
     package func refusal(in state: ClusterState) -> ClusterError? {
         guard state.nodes[node] != nil else { return .unknownNode(node) }
         return state.refusal(ofCopyBesideClosures: "export")
@@ -59,7 +60,8 @@ extension ExportRequest: CopyRequest {
         state.closures[id].map { !$0.isInForce || $0.slots != .all } ?? true
     }
 
-    /// The cutover leaves slots alone that another job has closed, and then cannot succeed.
+    /// Closes all slots to writes in the phase `finishing`, and reopens them in any other phase. If
+    /// another job has closed slots, nothing is closed, and the cutover cannot succeed.
     package func didEnter(_ phase: CopyPhase, _ id: JobID, in state: inout ClusterState) {
         if phase != .finishing {
             state.reopenSlots(of: id)

@@ -1,8 +1,8 @@
 /// An operator wants another primary for a shard.
 public struct FailoverRequest: Hashable, Sendable {
-    /// It must have a replica. It has at most one such job at a time.
+    /// The shard to fail over. It must have a replica, and can have only one such job at a time.
     public let shard: ShardID
-    /// Nil for the member that is best suited.
+    /// The replica to promote; nil to choose the best one.
     public let successor: NodeID?
     /// Whether the primary is asked, and whether data may be lost.
     public let mode: FailoverAccount.Mode
@@ -40,7 +40,8 @@ extension FailoverRequest: JobRequest {
         }
         guard let successor else { return nil }
         if shard.replicas.contains(successor) {
-            // The other modes are for a primary that is down, when this node may be the only one.
+            // Only a graceful handover avoids a node under maintenance. The other modes are for a
+            // primary that is down, and then this node may be the only choice.
             return mode == .graceful ? state.conflict(withMaintenanceOf: [successor]) : nil
         }
         return .invalidArgument(
@@ -63,8 +64,9 @@ extension Job {
 }
 
 extension ClusterState {
-    /// The conflict of a handover to any replica, if only those under maintenance could take over.
-    /// A primary that is stopping may still choose one, because nothing else would serve.
+    /// Why a graceful handover without a named successor is refused: only replicas under
+    /// maintenance could take over. A primary that is shutting down is exempt, because otherwise no
+    /// node would serve the shard.
     func conflict(ofHandover job: Job) -> ClusterError? {
         guard case .failover(let request) = job.kind, request.mode == .graceful,
             request.successor == nil,

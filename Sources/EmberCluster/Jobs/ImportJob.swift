@@ -24,12 +24,12 @@ public struct ImportRequest: Hashable, Sendable {
 
     /// Where the keys come from.
     public let source: Source
-    /// Runs the job.
+    /// The node that runs the job.
     public let node: NodeID
     /// The process of the node. The job fails when it stops.
     public let boot: Boot
-    /// The cluster may have keys already. Otherwise it must be empty, and is closed to clients'
-    /// writes until the job has succeeded.
+    /// Whether the cluster may have keys already. Otherwise it must be empty, and is closed to
+    /// clients' writes until the job has succeeded.
     public let merges: Bool
     /// Whether to leave out what this cluster does not store. Otherwise the job fails when it meets
     /// something like that.
@@ -40,12 +40,12 @@ public struct ImportRequest: Hashable, Sendable {
     /// "An operation can close slots to clients" in DataPath/DESIGN.md).
     package var closesSlots = false
 
-    /// Nil unless a client sends the keys.
+    /// The upload, if a client sends the keys; otherwise nil.
     public var upload: ImportUpload? {
         if case .upload(let upload) = source { upload } else { nil }
     }
 
-    /// Nil unless sentinels name the source.
+    /// The sentinels, if they name the source; otherwise nil.
     public var sentinels: ImportSentinels? {
         if case .sentinels(let sentinels) = source { sentinels } else { nil }
     }
@@ -87,7 +87,7 @@ public struct ImportUpload: Hashable, Sendable {
         /// The slots of which the files have all keys.
         public let completeSlots: SlotSet
 
-        /// Checks nothing.
+        /// Creates the description of a backup, without validating it.
         public init(cluster: ClusterID, time: Int64, completeSlots: SlotSet) {
             self.cluster = cluster
             self.time = time
@@ -95,25 +95,25 @@ public struct ImportUpload: Hashable, Sendable {
         }
     }
 
-    /// Chosen by the client. Equal uploads must have the same bytes.
+    /// The name that the client has chosen. Equal uploads must have the same bytes.
     public let name: String
-    /// Of all files together.
+    /// The size in bytes of all files together.
     public let byteCount: Int
-    /// Of all files together, with the keys that have expired and those of other slots.
+    /// The number of keys in all files together, including expired keys and those of other slots.
     public let keyCount: Int
     /// Only the keys of these slots are taken.
     public let slots: SlotSet
     /// Whether a key that the cluster has already stays as it is. Otherwise it is overwritten.
     public let keepsExisting: Bool
-    /// Nil if the client has not said where the files come from.
+    /// The backup that the files come from; nil if the client has not named one.
     public let origin: Origin?
 
-    /// Bytes in a name.
+    /// The maximum length of ``name`` in bytes.
     public static let nameByteLimit = 128
     /// The highest count of bytes or keys. Sums of such counts cannot overflow.
     public static let countLimit = 1 << 50
 
-    /// Checks nothing. The job fails if the files do not match the counts.
+    /// Creates an upload without validating it. The job fails if the files do not match the counts.
     public init(
         name: String, byteCount: Int, keyCount: Int, slots: SlotSet = .all,
         keepsExisting: Bool = false, origin: Origin? = nil
@@ -136,26 +136,26 @@ public struct ImportSentinels: Hashable, Sendable {
         /// Its TCP port.
         public let port: UInt16
 
-        /// Checks nothing.
+        /// Creates an address without validating it.
         public init(host: String, port: UInt16) {
             self.host = host
             self.port = port
         }
     }
 
-    /// Under which they watch the primary.
+    /// The name under which the sentinels monitor the primary.
     public let name: String
-    /// 1 to ``addressLimit``.
+    /// The addresses of the sentinels: 1 to ``addressLimit`` of them.
     public let addresses: [Address]
     /// Whether the sentinels are reached with TLS. ``ImportRequest/usesTLS`` is for the primary.
     public let usesTLS: Bool
 
-    /// Each of them is asked once a second.
+    /// The maximum number of sentinels. Each of them is queried once a second.
     public static let addressLimit = 16
-    /// Bytes in a name.
+    /// The maximum length of ``name`` in bytes.
     public static let nameByteLimit = 128
 
-    /// Checks nothing. The job fails if no sentinel knows the name.
+    /// Creates the value without validating it. The job fails if no sentinel knows the name.
     public init(name: String, addresses: [Address], usesTLS: Bool = false) {
         self.name = name
         self.addresses = addresses
@@ -164,7 +164,7 @@ public struct ImportSentinels: Hashable, Sendable {
 }
 
 extension Job {
-    /// Nil unless the job is an import.
+    /// The job's request if it is an import; otherwise nil.
     package var importRequest: ImportRequest? {
         if case .keyImport(let request) = kind { request } else { nil }
     }
@@ -189,8 +189,9 @@ extension ImportRequest: CopyRequest {
         return takesOverSlots(in: state) ? nil : state.refusal(ofCopyBesideClosures: "import")
     }
 
-    /// Whether this import continues one that has failed or was cancelled. It compares the keys
-    /// that the other one has left, which no client can have changed.
+    /// Whether this import continues one that has failed or was cancelled. It then compares the
+    /// keys that the earlier import has left. No client can have changed them, because the slots
+    /// stayed closed.
     package func takesOverSlots(in state: ClusterState) -> Bool {
         guard source.isServer, !merges, let closure = state.closures.first,
             closure.slots == .all, let former = state.jobs[closure.id], former.status.isEnded
@@ -229,7 +230,8 @@ extension ImportRequest: CopyRequest {
         }
     }
 
-    /// Slots that may have a part of the keys stay closed.
+    /// Reopens the slots, unless the import has failed or was cancelled after it may have written
+    /// keys. Clients would otherwise work on a partial copy.
     package func didEnd(_ id: JobID, in state: inout ClusterState) {
         let record = state.copyRecord(of: id)
         let hasSucceeded = state.jobs[id]?.status == .succeeded
@@ -242,8 +244,9 @@ extension ImportRequest: CopyRequest {
 }
 
 extension ClusterState {
-    /// Why an import or an export of all slots cannot start. The slots of a running one are no
-    /// reason, because that job is refused as a conflict, or found as a repetition.
+    /// Why an import or an export of all slots cannot start. Slots that a running import or export
+    /// has closed are ignored here, because a later check refuses the new job as a conflict, or
+    /// recognises it as a repeat.
     func refusal(ofCopyBesideClosures noun: String) -> ClusterError? {
         let closure = closures.first {
             jobs[$0.id]?.status != .running || jobs[$0.id]?.copyRequest == nil

@@ -11,7 +11,7 @@ public struct JobID: Hashable, Comparable, Sendable {
         self.low = low
     }
 
-    /// `milliseconds` since 1970; the rest is drawn.
+    /// Creates an id for a time in milliseconds since 1970, with random bits for the rest.
     public init(at milliseconds: Int64, using generator: inout some RandomNumberGenerator) {
         let time = UInt64(clamping: milliseconds) & 0xFFFF_FFFF_FFFF
         high = time << 16 | 0x7000 | generator.next() & 0x0FFF
@@ -43,16 +43,16 @@ extension JobID: LosslessStringConvertible {
     }
 }
 
-/// A committed, durable, observable long action (see "The HTTP contract" in HTTPAdapter/DESIGN.md).
-/// The envelope is the same for every kind.
+/// A long-running operation that the log stores and clients can observe (see "The HTTP contract" in
+/// HTTPAdapter/DESIGN.md). These fields are the same for every kind.
 public struct Job: Identifiable, Hashable, Sendable {
     /// `running → succeeded | failed | cancelled`. Ended states never change.
     public enum Status: Hashable, Sendable {
-        /// Also while the job waits for its turn, or is obstructed.
+        /// The job has not ended. It may be working, waiting for its turn, or blocked.
         case running
-        /// ``Job/phase`` is `done`.
+        /// The job has finished its work, and ``Job/phase`` is `done`.
         case succeeded
-        /// ``Job/phase`` is the step that failed.
+        /// The job has failed, and ``Job/phase`` is the step that failed.
         case failed(ClusterError)
         /// An operator has cancelled the job. Its completed steps stay.
         case cancelled
@@ -61,17 +61,17 @@ public struct Job: Identifiable, Hashable, Sendable {
         public var isEnded: Bool { self != .running }
     }
 
-    /// Chosen by the proposer. A second job with the same id is taken for a repetition.
+    /// The job's id, chosen by the proposer. A second job with the same id is treated as a repeat.
     public let id: JobID
-    /// Two requests with one ``idempotencyKey`` must have equal kinds.
+    /// What the job does. Two requests with one ``idempotencyKey`` must have equal kinds.
     public let kind: Kind
-    /// Changed by ``ClusterCommand/endJob(_:_:at:)``.
+    /// Whether the job runs, or how it has ended. ``ClusterCommand/endJob(_:_:at:)`` changes it.
     public var status: Status
     /// The present step, or the last one.
     public var phase: String
-    /// Wall-clock milliseconds since 1970, as the node that proposed the change read them.
+    /// When the job was created, in milliseconds since 1970 on the proposing node's wall clock.
     public let createdAt: Int64
-    /// Wall-clock milliseconds since 1970; nil while the job runs.
+    /// When the job ended, in wall-clock milliseconds since 1970; nil while it runs.
     public var endedAt: Int64?
     /// The client that asked: `rest` or `resp`, with its address.
     public let createdBy: String
@@ -82,10 +82,11 @@ public struct Job: Identifiable, Hashable, Sendable {
     public var blockers: [JobBlocker]
     /// Revision of the last change to this record.
     public var revision: Revision
-    /// Only for the record.
+    /// Why the job was started, if that is on record. It does not affect how the job runs, but the
+    /// API shows it, and the planner recognises its own steps by it.
     package var purpose: Purpose?
 
-    /// With the defaults, a new job for ``ClusterCommand/createJob(_:)``.
+    /// Creates a job. The defaults describe a new job for ``ClusterCommand/createJob(_:)``.
     public init(
         id: JobID, kind: Kind, status: Status = .running, phase: String = "queued",
         createdAt: Int64, endedAt: Int64? = nil, createdBy: String,
@@ -139,7 +140,7 @@ extension Job {
     /// The ``createdBy`` of the planner's steps.
     package static let autopilot = "autopilot"
 
-    /// Whether a client has asked for it, and no node by itself.
+    /// Whether a client has asked for the job, as opposed to a node starting it by itself.
     package var isOfClient: Bool { createdBy.hasPrefix("rest:") || createdBy.hasPrefix("resp:") }
 
     /// The ``createdBy`` of a client: `rest:10.0.0.9`, or `rest:ann@10.0.0.9` if it has logged in.

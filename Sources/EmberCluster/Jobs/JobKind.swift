@@ -22,7 +22,7 @@ extension Job {
         case membership(MemberChange)
         /// Take the steps that bring the cluster to its spec.
         case plan(PlanRequest)
-        /// Let a client stop some nodes, as soon as that does no harm.
+        /// Let a client stop some nodes, as soon as that is safe.
         case maintenance(MaintenanceRequest)
         /// Write a backup to the archive, verify one, or restore keys from there.
         case archive(ArchiveRequest)
@@ -51,9 +51,9 @@ extension Job {
         }
     }
 
-    /// A change of a job that only one kind has; see ``ClusterCommand/updateJob(_:_:)``.
+    /// An update that is specific to one kind of job; see ``ClusterCommand/updateJob(_:_:)``.
     public enum Update: Hashable, Sendable {
-        /// An operator changes how a migration goes.
+        /// An operator changes the options of a migration.
         case migration(MigrationOptionsChange)
         /// An import or an export reports, or an operator asks for its cutover.
         case copy(CopyUpdate)
@@ -80,14 +80,14 @@ extension Job {
     }
 }
 
-/// What the kinds keep about their jobs. A record is forgotten with its job.
+/// The additional state that some kinds of jobs keep. A record is forgotten with its job.
 public struct JobRecords: Hashable, Sendable {
     /// The present options and key counts of migrations. A job has no record until one of them
     /// changes, or the migration fails or is cancelled.
     public package(set) var migrations: OrderedTable<MigrationRecord> = OrderedTable()
     /// The progress and the result of each key job.
     package var keyJobs: OrderedTable<KeyJobRecord> = OrderedTable()
-    /// The place in the queue, the grant and the last renewal of each maintenance.
+    /// The position in the queue, the grant and the last renewal of each maintenance.
     package var maintenances: OrderedTable<MaintenanceRecord> = OrderedTable()
     /// The progress and the counts of each backup, verification and restore.
     package var archiveJobs: OrderedTable<ArchiveJobRecord> = OrderedTable()
@@ -120,15 +120,16 @@ package protocol JobRequest: Sendable {
 
     /// Why the job cannot be made; by default nil.
     func refusal(in state: ClusterState) -> ClusterError?
-    /// Whether the job cannot be made because of an earlier one. If their kinds are equal, the
-    /// earlier one stands for it. By default jobs do not disturb each other.
+    /// Whether an earlier job prevents this one from being created. If their kinds are equal, the
+    /// request counts as a repeat and gets the earlier job. By default jobs do not exclude each
+    /// other.
     func isExcluded(by other: Job) -> Bool
     /// Whether the shard gets another primary, or gives or gets slots. By default it does not.
     func involves(_ shard: ShardID) -> Bool
     /// Whether the state shows work that is left. The job cannot succeed then. By default false.
     func hasWorkLeft(_ id: JobID, in state: ClusterState) -> Bool
 
-    /// Called when the job is in the state.
+    /// Called just after the job has been added to the state.
     func didStart(_ id: JobID, in state: inout ClusterState)
     /// Called while the job runs, when the shard gets a primary that may lack earlier writes.
     func didLoseWrites(_ id: JobID, of shard: ShardID, in state: inout ClusterState)

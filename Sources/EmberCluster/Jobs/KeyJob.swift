@@ -27,7 +27,7 @@ public struct KeyJobRequest: Hashable, Sendable {
     package var action: Action
     /// A glob, as in `SCAN MATCH`.
     package var pattern: [UInt8]
-    /// One of ``types``; nil for any.
+    /// The type of the keys to match, one of ``types``; nil for any type.
     package var type: String?
     /// Keys that each primary visits per second; 0 for no limit. ``KeyJobRecord/rateLimit``
     /// replaces it.
@@ -35,15 +35,18 @@ public struct KeyJobRequest: Hashable, Sendable {
     /// The only database that the job visits; nil in the keyspace `slots`.
     package var database: Database?
 
-    /// At this rate a deletion takes about a tenth of one core.
+    /// The default ``rateLimit``, in keys per second. At this rate a deletion takes about a tenth
+    /// of one core.
     package static let defaultRateLimit: UInt64 = 100_000
-    /// No primary visits more keys in a second.
+    /// The highest ``rateLimit``, in keys per second.
     package static let rateLimitMax: UInt64 = 1_000_000_000
-    /// The log and the audit keep the pattern.
+    /// The maximum length of the pattern in bytes. It is limited because the log and the audit
+    /// store the pattern.
     package static let patternByteLimit = 1_024
-    /// A hundred years in milliseconds. Its sum with any time of day cannot overflow.
+    /// The longest time to live: a hundred years, in milliseconds. Adding it to the current time
+    /// cannot overflow.
     package static let timeToLiveMax: Int64 = 100 * 365 * 86_400_000
-    /// The replies to `TYPE`.
+    /// The types of keys, as the `TYPE` command names them.
     package static let types = ["string", "list", "set", "zset", "hash", "stream"]
 
     package init(
@@ -60,8 +63,9 @@ public struct KeyJobRequest: Hashable, Sendable {
     /// The slots that the job visits.
     package var slots: SlotSet { database.map { SlotSet($0.slot) } ?? .all }
 
-    /// Whether each report has the whole result so far, and replaces the one before. So a count of
-    /// a database shows progress, and has no key twice when another primary begins it again.
+    /// Whether each report has the whole result so far, and replaces the one before. This lets a
+    /// count of a database show progress, without counting keys twice when a new primary starts
+    /// over.
     package var isCumulative: Bool { database != nil && !changesKeys }
 
     package var changesKeys: Bool {
@@ -104,7 +108,7 @@ extension KeyJobRequest.Action {
 }
 
 extension Job.Kind {
-    /// Nil unless this is a key job.
+    /// The request if this is a key job; otherwise nil.
     package var keyJobRequest: KeyJobRequest? {
         if case .keyJob(let request) = self { request } else { nil }
     }
@@ -125,9 +129,11 @@ extension KeyJobRequest: JobRequest {
         ]
     }
 
-    /// An equal job is no blocker: it may have passed keys that were written before this request.
+    /// Why the job cannot start. An equal running job neither blocks nor replaces it, because that
+    /// job may already have passed keys that were written before this request.
     package func refusal(in state: ClusterState) -> ClusterError? {
-        // Without a database, the job would visit them all.
+        // In the keyspace `databases` the request must name a database, or the job would visit them
+        // all.
         let found = Result { try state.settings.database(numbered: database?.index) }
         guard case .success(database) = found else {
             return .invalidArgument(
@@ -152,7 +158,7 @@ extension KeyJobRequest: JobRequest {
         state.jobRecords.keyJobs[id] = record
     }
 
-    /// The slots of the shard are visited again.
+    /// Marks the shard's slots as pending, so that a job that changes keys visits them again.
     package func didLoseWrites(_ id: JobID, of shard: ShardID, in state: inout ClusterState) {
         guard changesKeys else { return }
         let owned = state.slots.slots(of: shard).intersection(slots)
@@ -183,14 +189,16 @@ package struct KeyJobResult: Hashable, Sendable {
     package var memoryBytes: UInt64 = 0
     /// The names of the first keys that have matched.
     package var samples: [[UInt8]] = []
-    /// Nil unless the job analyzes keys.
+    /// The analysis of the keys; nil unless the job analyzes keys.
     package var analysis: KeyAnalysis?
     /// ``ScanCursor/position`` within a database. It is 0 at its end, and in the keyspace `slots`.
     package var position: UInt32 = 0
 
-    /// So many names show whether a pattern means the right keys.
+    /// The maximum number of ``samples``. It is enough to show whether a pattern matches the
+    /// intended keys.
     package static let sampleLimit = 10
-    /// Longer names are cut one byte later, because the log keeps them.
+    /// The length in bytes up to which a sample is complete, limited because the log stores
+    /// samples. A longer name is cut to one byte more, which shows that it was cut.
     package static let sampleByteLimit = 256
     /// Counts stop here, so that no sum overflows.
     package static let countLimit: UInt64 = 1 << 60
@@ -219,7 +227,7 @@ package struct KeyJobResult: Hashable, Sendable {
 /// The present state of a key job, beside its request.
 package struct KeyJobRecord: Identifiable, Hashable, Sendable {
     package let id: JobID
-    /// No primary has finished these slots yet, or its work may have been lost.
+    /// The slots that no primary has finished yet, or whose changes may have been lost.
     package var pending = SlotSet.all
     package var rateLimit: UInt64
     package var isPaused = false
@@ -238,8 +246,8 @@ public struct KeyJobReport: Hashable, Sendable {
     package let shard: ShardID
     /// ``Shard/primarySince`` of the primary.
     package let primarySince: Revision
-    /// The primary has visited all keys of these slots. Its disk and its replicas in sync have the
-    /// changes.
+    /// The finished slots. The primary has visited all keys of these slots. Its disk and its
+    /// replicas in sync have the changes.
     package var slots: SlotSet
     package let result: KeyJobResult
 
@@ -272,7 +280,8 @@ package struct KeyJobPreview: Hashable, Sendable {
         self.result = result
     }
 
-    /// Ignores the other one if both have a slot, which has moved meanwhile.
+    /// Adds the preview of another primary. It is ignored if both previews contain the same slot,
+    /// which happens when the slot has moved meanwhile.
     package mutating func merge(_ other: KeyJobPreview) {
         guard slots.intersection(other.slots).isEmpty else { return }
         slots = slots.union(other.slots)
@@ -309,9 +318,11 @@ extension ClusterCommand {
 }
 
 extension ClusterState {
-    /// Key jobs under way at a time. They share the data thread of each primary.
+    /// The maximum number of key jobs that run at a time. They share the data thread of each
+    /// primary.
     package static let runningKeyJobLimit = 8
-    /// So many ended key jobs keep their samples and their analysis. Each snapshot carries them.
+    /// The number of ended key jobs that keep their samples and their analysis. Each snapshot
+    /// carries them.
     package static let keyJobResultLimit = 16
 
     /// The slots that a key job still has to visit. A slot without an owner shows no keys, so the
@@ -347,7 +358,8 @@ extension ClusterState {
         guard var record = jobRecords.keyJobs[job.id], record.keepsNames else { return .unchanged }
         let isCurrent =
             !job.status.isEnded && shards[report.shard]?.primarySince == report.primarySince
-        // A count must have each slot once. Changes have happened, so they always count.
+        // A read-only job must count each slot once, so it ignores outdated and repeated reports.
+        // Reports of changed keys always count, because those changes did happen.
         let isNew =
             request.isCumulative
             ? !record.pending.isEmpty : report.slots.subtracting(record.pending).isEmpty

@@ -1,10 +1,10 @@
 /// The log's record of a maintenance, beside its job.
 package struct MaintenanceRecord: Identifiable, Hashable, Sendable {
-    /// The leave to stop.
+    /// The permission to stop the nodes.
     package struct Grant: Hashable, Sendable {
         /// The nodes, ascending, each with the process that it ran at the grant.
         package let processes: [InSyncMember]
-        /// Wall-clock milliseconds since 1970.
+        /// When it was granted, in wall-clock milliseconds since 1970.
         package let time: Int64
         /// Index of its entry.
         package let revision: Revision
@@ -24,7 +24,7 @@ package struct MaintenanceRecord: Identifiable, Hashable, Sendable {
     package var renewalRevision: Revision
     /// The time of that entry, in wall-clock milliseconds since 1970. It is only shown.
     package var renewedAt: Int64
-    /// Nil while it waits.
+    /// The permission to stop the nodes; nil while the maintenance waits for it.
     package var grant: Grant?
 
     package init(id: JobID, requestRevision: Revision, renewalRevision: Revision, renewedAt: Int64)
@@ -63,8 +63,8 @@ package struct Maintenance: Identifiable, Hashable, Sendable {
         }
     }
 
-    /// In wall-clock milliseconds since 1970. The leader measures the time on its own clock, so
-    /// this is exact only if the clocks of the nodes are.
+    /// When the maintenance expires, in wall-clock milliseconds since 1970. The leader measures the
+    /// time on its own clock, so this is exact only if the clocks of the nodes are.
     package var expiresAt: Int64 {
         let sum = record.renewedAt.addingReportingOverflow(request.timeToLive.wholeMilliseconds)
         return sum.overflow ? .max : sum.partialValue
@@ -72,7 +72,7 @@ package struct Maintenance: Identifiable, Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// Nil unless the job is a maintenance.
+    /// The maintenance with this id; nil if there is no such job, or it is of another kind.
     package func maintenance(_ id: JobID) -> Maintenance? {
         guard let record = jobRecords.maintenances[id], let job = jobs[id],
             case .maintenance(let request) = job.kind
@@ -81,13 +81,13 @@ extension ClusterState {
         return Maintenance(job: job, request: request, record: record, nodes: ids)
     }
 
-    /// Ascending.
+    /// The members that the scope covers now, in ascending order.
     package func members(in scope: MaintenanceRequest.Scope) -> [NodeID] {
         if case .nodes(let ids) = scope { return ids.filter { nodes[$0] != nil } }
         return nodes.filter(scope.contains).map(\.id)
     }
 
-    /// All that are on record, also those that have ended, in the order of their ids.
+    /// All maintenances on record, including ended ones, in the order of their ids.
     package var maintenances: [Maintenance] {
         jobRecords.maintenances.compactMap { maintenance($0.id) }
     }

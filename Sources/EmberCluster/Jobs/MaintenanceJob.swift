@@ -1,11 +1,11 @@
-/// A client asks for leave to stop some nodes (see "Maintenances" in ClusterEngine/DESIGN.md). Its
-/// job waits, is granted, and ends.
+/// A client asks for permission to stop some nodes (see "Maintenances" in ClusterEngine/DESIGN.md).
+/// Its job waits, is granted, and ends.
 ///
 /// The job succeeds when the maintenance is over, and fails when it has expired.
 public struct MaintenanceRequest: Hashable, Sendable {
     /// The nodes to stop.
     public enum Scope: Hashable, Sendable {
-        /// Ascending, and not empty.
+        /// These nodes, in ascending order. The list is not empty.
         case nodes([NodeID])
         /// All nodes with this ``ClusterNode/host``.
         case host(String)
@@ -50,29 +50,32 @@ public struct MaintenanceRequest: Hashable, Sendable {
         public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
     }
 
-    /// A host or a zone means the nodes that it has at the grant.
+    /// The nodes to stop. A host or a zone means the nodes that it has at the time of the grant.
     public let scope: Scope
-    /// The client's name for itself, of at most ``ownerByteLimit`` bytes. While a maintenance is
-    /// open, the same owner and scope mean the same one. Empty: each request is another one.
+    /// The client's name for itself, of at most ``ownerByteLimit`` bytes. A request with the same
+    /// owner and scope as an open maintenance returns that maintenance. If the owner is empty, each
+    /// request creates a new one.
     public var owner = ""
-    /// It expires so long after its request, its grant or its last renewal. Default 15 min.
+    /// How long after its request, its grant or its last renewal the maintenance expires. Default
+    /// 15 min.
     public var timeToLive = Duration.seconds(900)
     /// Whether it ends when all its nodes have restarted and are in sync. If they restart while it
     /// waits, it is cancelled. Default true.
     public var endsOnRestart = true
-    /// Default: ``Tolerance/none``.
+    /// The risk that the client accepts. Default: ``Tolerance/none``.
     public var tolerance = Tolerance.none
     /// Whether an admin has asked for it. See ``openLimit``.
     public var isOfAdmin = false
     /// The processes that ran on the nodes of the scope when the request arrived.
     package var processes: [InSyncMember] = []
 
-    /// In milliseconds: a second to a day.
+    /// The valid ``timeToLive`` in milliseconds: a second to a day.
     public static let timeToLiveRange: ClosedRange<Int64> = 1_000...86_400_000
-    /// For ``owner``, and for the name of a host or a zone.
+    /// The maximum length in bytes of ``owner``, and of the name of a host or a zone.
     public static let ownerByteLimit = 255
-    /// The most maintenances that wait or are granted. Their handovers need room among the jobs.
-    /// Those of admins are counted separately, so that an operator cannot lock the admins out.
+    /// The most maintenances that wait or are granted. The limit leaves room for their handovers
+    /// among the running jobs. Those of admins are counted separately, so that an operator cannot
+    /// lock the admins out.
     public static let openLimit = 256
 
     /// Creates the request for ``Job/Kind/maintenance(_:)``, with the defaults.
@@ -111,7 +114,8 @@ extension MaintenanceRequest: JobRequest {
             return .invalidArgument(
                 pointer: scope.pointer, message: "no node has this label; see GET /v1/nodes")
         }
-        // A client would take the answer for leave to stop a node that has come after the grant.
+        // Refuse a repeat if the scope has gained a node since the grant. Otherwise the client
+        // would take the old grant as permission to stop the new node too.
         if let same = state.openMaintenance(of: self),
             !Set(state.members(in: scope)).isSubset(of: same.nodes)
         {
@@ -216,8 +220,8 @@ extension MaintenanceUpdate: JobUpdate {
             record.renewedAt = time
             state.jobs.update(id) { $0.phase = "granted" }
             state.jobs.update(id) { $0.blockers = [] }
-            // Grants and the planner's steps expect the revision that they were planned on. So
-            // none of them is made without counting this grant.
+            // Other grants and the planner's steps require the revision that they were planned on.
+            // Changing the revision refuses those that did not take this grant into account.
             state.revision = index
         }
         record.renewalRevision = index
@@ -228,7 +232,8 @@ extension MaintenanceUpdate: JobUpdate {
 }
 
 extension ClusterState {
-    /// New jobs do not change the revision, and may be about to give a node work.
+    /// Why the maintenance cannot be granted now. The grant's precondition is not enough, because a
+    /// new job may be about to give a node work without having changed the revision.
     fileprivate func refusal(ofGranting maintenance: Maintenance) -> ClusterError? {
         if let job = maintenance.nodes.lazy.compactMap(runningCopy).first {
             return .conflictingJob(job.id)

@@ -14,12 +14,12 @@ public struct MemberChange: Hashable, Sendable {
 
     /// The change to ``node``.
     public let action: Action
-    /// A member of the cluster.
+    /// The node to add, release or remove. It must be a member of the cluster.
     public let node: NodeID
     /// The shard that the node joins or leaves.
     public let shard: ShardID
-    /// The other members of a shard that the node leaves, which must still be in sync. Empty: the
-    /// shard must have no slots, and be getting none.
+    /// The other members of a shard that the node leaves, which must still be in sync. If the list
+    /// is empty, the shard must have no slots and be receiving none.
     public let remaining: [InSyncMember]
 
     /// Creates the request for ``Job/Kind/membership(_:)``.
@@ -84,7 +84,8 @@ extension MemberChange: JobRequest {
 
 /// An operator lets the planner take the steps that it only advises, until none is left.
 public struct PlanRequest: Hashable, Sendable {
-    /// ``AutomationState/specRevision`` of the spec that is meant. The job fails with another one.
+    /// ``AutomationState/specRevision`` of the spec that is meant. The job fails if the spec has
+    /// another revision.
     public let specRevision: Revision
 
     /// Creates the request for ``Job/Kind/plan(_:)``.

@@ -10,17 +10,18 @@ package enum MigrationGoal: Hashable, Sendable {
     case reviewed([ShardID: SlotSet], basedOn: Revision)
 }
 
-/// The moves of one job, as they were requested. Each source makes its own, in this order.
+/// The moves of one job, as they were requested. Each source shard carries out its own moves in
+/// this order.
 public struct MigrationPlan: Hashable, Sendable {
-    /// No slot may be in two of them. Empty if there is nothing to do.
+    /// The moves. No slot may be in two of them. Empty if there is nothing to do.
     public let moves: [SlotMove]
-    /// At the start; see ``ClusterState/options(of:_:)``.
+    /// The options at the start of the job. ``ClusterState/options(of:_:)`` has the current ones.
     public var options = MigrationOptions()
     /// The goal of a drain: the job succeeds only if these shards have no slots at its end.
     /// Ascending.
     public var drained: [ShardID] = []
 
-    /// Each move has a slot that no other one has.
+    /// The maximum number of moves, because each move needs at least one slot of its own.
     package static let moveLimit = HashSlot.count
 
     /// Creates a plan with the default ``options``.
@@ -46,15 +47,16 @@ public struct MigrationOptions: Hashable, Sendable {
     /// Bytes of keys that each source copies per second; 0: as many as the target takes. What
     /// clients write meanwhile is not limited.
     public var rateLimit: UInt64 = 100_000_000
-    /// Of the jobs that wait for a source, the one with the highest goes first, and the oldest of
-    /// equals.
+    /// The job's priority. Among the jobs that wait for a source, the highest priority goes first,
+    /// and the oldest job wins a tie.
     public var priority = 5
     /// A paused job copies nothing, and lets other jobs go first.
     public var isPaused = false
-    /// Only a plan with one move may have another value than ``CutOver/automatic``.
+    /// When the slots change owners. Only a plan with one move may have another value than
+    /// ``CutOver/automatic``.
     public var cutOver = CutOver.automatic
 
-    /// The highest rate, in bytes per second. Whoever wants more wants no limit.
+    /// The highest rate, in bytes per second. For a higher rate, remove the limit.
     public static let rateLimitMax: UInt64 = 1_000_000_000_000
 
     /// The highest priority; 0 is the lowest.
@@ -69,13 +71,15 @@ public struct MigrationOptions: Hashable, Sendable {
 
 /// The options that an operator changes. All others stay as they are.
 public struct MigrationOptionsChange: Hashable, Sendable {
-    /// Bytes per second, up to ``MigrationOptions/rateLimitMax``; 0 removes the limit.
+    /// The new rate limit in bytes per second, up to ``MigrationOptions/rateLimitMax``; 0 removes
+    /// the limit.
     public var rateLimit: UInt64?
-    /// From 0 to ``MigrationOptions/priorityLimit``.
+    /// The new priority, from 0 to ``MigrationOptions/priorityLimit``.
     public var priority: Int?
     /// True pauses the job, false resumes it.
     public var isPaused: Bool?
-    /// ``MigrationOptions/CutOver/automatic`` releases a cut-over that waits.
+    /// The new cut-over mode. ``MigrationOptions/CutOver/automatic`` releases a cut-over that
+    /// waits.
     public var cutOver: MigrationOptions.CutOver?
     /// If given, nothing changes unless the slots are to change hands at this time; see
     /// ``MigrationOptions/CutOver/at(_:)``. An operator may have decided otherwise meanwhile.
@@ -109,7 +113,7 @@ public struct MigrationOptionsChange: Hashable, Sendable {
 public struct MigrationRecord: Identifiable, Hashable, Sendable {
     /// The job of the migration, or of an import.
     public let id: JobID
-    /// In force now. They replace ``MigrationPlan/options``.
+    /// The options in force now. They replace ``MigrationPlan/options``.
     public var options: MigrationOptions
     /// Number of keys that have moved.
     public var movedKeyCount: Int
@@ -125,7 +129,8 @@ public struct MigrationRecord: Identifiable, Hashable, Sendable {
 }
 
 extension MigrationPlan {
-    /// A source copies for one move at a time, so only the keys of one can wait at their target.
+    /// Refuses a manual or scheduled cut-over for a plan with several moves. A source copies one
+    /// move at a time, so only the keys of one move can wait at their target.
     fileprivate func refusal(of options: MigrationOptions, at pointer: String) -> ClusterError? {
         guard options.cutOver != .automatic, moves.count > 1 else { return nil }
         return .invalidArgument(
@@ -227,7 +232,7 @@ extension MigrationOptionsChange: JobUpdate {
 }
 
 extension ClusterCommand {
-    /// An operator changes how a migration goes.
+    /// The entry by which an operator changes the options of a migration.
     public static func steerMigration(_ id: JobID, _ change: MigrationOptionsChange) -> Self {
         .updateJob(id, .migration(change))
     }

@@ -4,7 +4,8 @@
 /// No entry creates its job, because there is no leader. The job is part of the forced snapshot,
 /// and ends when the surviving shards have chosen their primaries.
 public struct QuorumRecoveryRequest: Hashable, Sendable {
-    /// Ascending, without repetition. They stay members, so that they can return.
+    /// The lost nodes, in ascending order and without duplicates. They stay members, so that they
+    /// can return.
     public let lostNodes: [NodeID]
 
     /// Creates the request for ``Job/Kind/quorumRecovery(_:)``. The order does not matter.

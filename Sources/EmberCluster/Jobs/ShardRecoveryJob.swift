@@ -38,8 +38,9 @@ public struct ShardRecoveryRequest: Hashable, Sendable {
         package var nodes: [NodeID] = []
         /// The slots whose keys are brought back.
         package var slots = SlotSet()
-        /// They lack the slots that an earlier attempt has given away. They also get slots of the
-        /// lost shard that another job has closed, because that job brings those keys.
+        /// The shards that get the slots, except for slots that an earlier attempt has already
+        /// given away. They also get those slots of the lost shard that another job has closed,
+        /// because that job brings the keys.
         package var receivers: [Receiver] = []
         /// ``ClusterState/revision`` before the first attempt. Later owners never had the keys.
         package var revision: Revision
@@ -89,7 +90,8 @@ extension ShardRecoveryRequest: JobRequest {
     }
 
     package func refusal(in state: ClusterState) -> ClusterError? {
-        // An earlier job of the same shard stands for this one, or excludes it.
+        // If a recovery of the same shard is running, leave the decision to `isExcluded(by:)`: this
+        // request is then either a repeat or a conflict.
         if state.jobs.contains(where: isExcluded) { return nil }
         let isCurrent = parts.allSatisfy {
             state.members(of: $0.shard) == $0.nodes && state.lostSlots(of: $0.shard) == $0.slots
@@ -135,7 +137,8 @@ extension ShardRecoveryRequest: JobRequest {
         for restore in state.restores(of: id) {
             _ = state.end(restore.id, .cancelled, job.endedAt ?? 0, job.revision)
         }
-        // The window begins again only when the archive has the streams up to here.
+        // Record the new tenures, because the restorable window may only resume once the archive
+        // has the streams up to this point.
         if job.status == .succeeded, state.archive.isOn {
             state.noteTenures(of: slots, job.revision)
         }
@@ -211,7 +214,7 @@ extension ClusterCommand {
 extension Job {
     private static let recoveryPrefix = "shard-recovery:"
 
-    /// Nil unless the job recovers lost shards.
+    /// The job's request if it recovers lost shards; otherwise nil.
     package var recoveryRequest: ShardRecoveryRequest? {
         if case .shardRecovery(let request) = kind { request } else { nil }
     }
