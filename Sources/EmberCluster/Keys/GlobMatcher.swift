@@ -1,20 +1,22 @@
 /// Matches the patterns of one request, as Redis does for `KEYS` and `SCAN MATCH`: `*`, `?`,
-/// `[abc]`, `[a-z]`, `[^a]`, and `\` before a character that stands for itself. Bytes, not
-/// characters.
+/// `[abc]`, `[a-z]`, `[^a]`, and `\` before a character that stands for itself. It compares bytes,
+/// not characters.
 ///
 /// On a mismatch only the last `*` is tried again, so a match costs at most pattern times text.
 /// That is still hours for a long pattern and long keys. So the matcher counts its steps, and gives
 /// up when they are out of proportion to the texts.
 package struct GlobMatcher {
-    /// Steps that each text adds, and each of its bytes. A usual pattern takes one or two a byte.
+    /// The budget grows by `stepsPerText` for each text, and by `stepsPerByte` for each of its
+    /// bytes. A usual pattern takes one or two steps per byte.
     private static let stepsPerText = 256
     private static let stepsPerByte = 8
 
-    /// Steps that are left, and all that it has had.
+    /// `steps` is what is left of the budget, and `budget` is the total granted so far.
     private var steps: Int
     private var budget: Int
 
-    /// - Parameter steps: The default takes some hundredths of a second.
+    /// - Parameter steps: The initial budget. Using up the default takes some hundredths of a
+    ///   second.
     package init(steps: Int = 1 << 24) {
         self.steps = steps
         budget = steps
@@ -60,7 +62,8 @@ package struct GlobMatcher {
         }
     }
 
-    /// The position behind the element at `position` when it matches the byte.
+    /// Matches one pattern element against the byte. Returns the position after the element, or nil
+    /// on a mismatch.
     private mutating func matchOne(
         _ pattern: UnsafeRawBufferPointer, at position: Int, _ byte: UInt8
     ) -> Int? {

@@ -16,9 +16,10 @@ package protocol Tally: Hashable, Sendable {
 package struct HeavyHitters<Counts: Tally>: Hashable, Sendable {
     package struct Item: Hashable, Sendable {
         package let name: [UInt8]
-        /// Since the name was last dropped.
+        /// The counts since the name last entered the table.
         package var counts: Counts
-        /// The name had at most this weight before. 0 means that the counts are exact.
+        /// An upper bound on the weight that the name had before it entered the table. 0 means that
+        /// the counts are exact.
         package var missed: UInt64
 
         package init(name: [UInt8], counts: Counts, missed: UInt64) {
@@ -39,7 +40,7 @@ package struct HeavyHitters<Counts: Tally>: Hashable, Sendable {
 
     package init() {}
 
-    /// Nil if a name stands twice.
+    /// Restores a table from its items; nil if a name occurs twice.
     package init?(items: [Item], floor: UInt64) {
         self.items = items
         self.floor = floor

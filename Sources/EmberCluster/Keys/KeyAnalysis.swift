@@ -3,7 +3,8 @@
 
 /// The choices of an analysis.
 package struct AnalysisOptions: Hashable, Sendable {
-    /// Each of six types has two lists, and all of them are in the log.
+    /// The valid values of ``topCount``. They are small because each of the six types has two such
+    /// lists, and the log stores all of them.
     package static let topCounts = 1...20
     package static let delimiterByteCounts = 1...8
     package static let depths = 1...8
@@ -21,7 +22,7 @@ package struct AnalysisOptions: Hashable, Sendable {
         self.depth = depth
     }
 
-    /// Nil if all options are within their limits.
+    /// The error for the first option that is out of range; nil if all are valid.
     package var refusal: ClusterError? {
         let checks = [
             ("top_count", topCount, Self.topCounts, ""), ("depth", depth, Self.depths, ""),
@@ -56,7 +57,7 @@ package struct AnalysisOptions: Hashable, Sendable {
 package struct KeyUsage: Tally {
     package var keyCount: UInt64 = 0
     package var memoryBytes: UInt64 = 0
-    /// The same for those of them that have an expiry time.
+    /// The number and the memory of those keys that have an expiry time.
     package var expiringKeyCount: UInt64 = 0
     package var expiringMemoryBytes: UInt64 = 0
 
@@ -88,12 +89,12 @@ package struct KeyUsage: Tally {
 
 /// A key in a list of the largest ones.
 package struct LargeKey: Hashable, Sendable {
-    /// At most ``KeyAnalysis/nameByteLimit`` bytes.
+    /// The key's name, cut to at most ``KeyAnalysis/nameByteLimit`` bytes.
     package let name: [UInt8]
     /// Whether the key's name is longer than ``name``.
     package let isTruncated: Bool
     package let slot: HashSlot
-    /// The bytes of a string, and the elements of any other value.
+    /// The length of the value: bytes for a string, and elements for any other type.
     package let length: UInt64
     package let memoryBytes: UInt64
 
@@ -110,12 +111,12 @@ package struct LargeKey: Hashable, Sendable {
 
 /// The keys of one type of value.
 package struct TypeAnalysis: Hashable, Sendable {
-    /// As `TYPE` names it.
+    /// The name of the type, as the `TYPE` command returns it.
     package let type: String
     package var usage = KeyUsage()
-    /// By memory, the largest first.
+    /// The keys that use the most memory, the largest first.
     package var largest: [LargeKey] = []
-    /// By length, the longest first.
+    /// The keys with the longest values, the longest first.
     package var longest: [LargeKey] = []
 
     package init(type: String) { self.type = type }
@@ -125,7 +126,7 @@ package struct TypeAnalysis: Hashable, Sendable {
 package struct KeyAnalysis: Hashable, Sendable {
     package static let nameByteLimit = 128
     package static let prefixByteLimit = 64
-    /// An entry has three bits for its type.
+    /// The maximum number of types. An entry in the store has three bits for its type.
     package static let typeLimit = 8
 
     package let options: AnalysisOptions
@@ -142,10 +143,10 @@ package struct KeyAnalysis: Hashable, Sendable {
         self.prefixes = prefixes
     }
 
-    /// All keys.
+    /// The usage of all keys together.
     package var total: KeyUsage { types.reduce(into: KeyUsage()) { $0.add($1.usage) } }
 
-    /// The keys that no item of ``prefixes`` counts.
+    /// The usage of the keys that no item of ``prefixes`` counts.
     package var unlisted: KeyUsage { prefixes.items.reduce(into: total) { $0.subtract($1.counts) } }
 
     /// Counts one key. Call ``trim()`` after the last one.
@@ -200,7 +201,8 @@ extension [LargeKey] {
         return size > measure(last)
     }
 
-    /// Keeps the `count` largest. A key that has moved may come twice, and stays once.
+    /// Keeps the `count` largest. A key that has moved between shards may be reported twice, but is
+    /// listed only once.
     fileprivate mutating func rank(
         _ keys: [LargeKey], by measure: (LargeKey) -> UInt64, count: Int
     ) {

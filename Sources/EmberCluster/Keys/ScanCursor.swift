@@ -9,7 +9,8 @@ package struct ScanCursor: Hashable, Sendable {
     package let slot: HashSlot
     /// ``OpenSlot/opening`` while the scan reads the keys at the target. Otherwise 0.
     package let opening: Revision
-    /// Names the store in which ``position`` counts. Any other store begins the slot again.
+    /// Identifies the store to which ``position`` refers. Any other store scans the slot from its
+    /// start.
     package let fingerprint: UInt64
     package let position: UInt32
 
@@ -22,7 +23,7 @@ package struct ScanCursor: Hashable, Sendable {
         self.position = position
     }
 
-    /// Nil if the text is no cursor. As in Valkey, any fingerprint is accepted.
+    /// Parses a cursor; nil if the text is not one. As in Valkey, any fingerprint is accepted.
     package init?(text: UnsafeRawBufferPointer) {
         guard text.count <= Self.byteLimit else { return nil }
         let parts = String(decoding: text, as: UTF8.self)
@@ -36,7 +37,7 @@ package struct ScanCursor: Hashable, Sendable {
             position: isOwn ? UInt32(position) : 0)
     }
 
-    /// A cursor of ours has at most 51 bytes.
+    /// The longest text that is parsed, in bytes. Our own cursors have at most 51 bytes.
     private static let byteLimit = 128
 
     package var text: String {
@@ -55,14 +56,16 @@ extension ClusterState {
 }
 
 extension HashSlot {
-    /// The first of the shortest words of digits and letters that have this slot.
+    /// A hash tag that maps to this slot: the first of the shortest such words of digits and
+    /// letters.
     package var hashTag: String {
         withUnsafeBytes(of: Self.hashTags[index]) {
             String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
         }
     }
 
-    /// Three characters reach every slot. The table takes a millisecond at its first use.
+    /// The hash tag of each slot, packed into a number. Three characters are enough for every slot.
+    /// Building the table takes a millisecond at its first use.
     private static let hashTags: [UInt32] = {
         let alphabet = Array("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz".utf8)
         var tags = [UInt32](repeating: 0, count: HashSlot.count)

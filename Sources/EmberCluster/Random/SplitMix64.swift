@@ -1,10 +1,10 @@
 /// A small deterministic generator (Steele, Lea, Flood: "Fast splittable pseudorandom number
-/// generators", OOPSLA 2014). One seed gives one sequence, on every machine: what simulations
-/// replay by. Not for secrets.
+/// generators", OOPSLA 2014). A seed gives the same sequence on every machine, so that simulations
+/// can be replayed. Do not use it for secrets.
 public struct SplitMix64: RandomNumberGenerator, Hashable, Sendable {
     private var state: UInt64
 
-    /// Every seed is as good as any other, also 0.
+    /// Creates a generator. Any seed works, including 0.
     public init(seed: UInt64) { state = seed }
 
     /// The next 64 bits. The sequence repeats after 2^64 of them.

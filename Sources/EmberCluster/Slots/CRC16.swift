@@ -73,7 +73,8 @@ private func hashTag(of key: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
 }
 
 extension UnsafeRawBufferPointer {
-    /// A plain loop: the generic `firstIndex(of:)` costs half of what hashing a short key does.
+    /// The index of the first such byte from `start` on. This is a plain loop because the generic
+    /// `firstIndex(of:)` costs half as much as hashing a short key.
     @inline(__always)
     fileprivate func position(of byte: UInt8, from start: Int) -> Int? {
         var index = start

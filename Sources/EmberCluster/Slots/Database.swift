@@ -20,7 +20,7 @@ public enum KeyspaceKind: UInt8, Hashable, Sendable, CaseIterable {
 
 /// A database of the keyspace ``KeyspaceKind/databases``. Database n is slot n.
 ///
-/// Where one is optional, nil stands for the keyspace ``KeyspaceKind/slots``.
+/// In an optional `Database`, nil stands for the keyspace ``KeyspaceKind/slots``.
 public struct Database: Hashable, Comparable, Sendable {
     /// The slot that holds all its keys.
     public let slot: HashSlot
@@ -32,7 +32,8 @@ public struct Database: Hashable, Comparable, Sendable {
     @inlinable
     public init(_ slot: HashSlot) { self.slot = slot }
 
-    /// A number from outside. Nil when it is not in 0...16383; a cluster may have fewer.
+    /// Creates a database from an unchecked number; nil when it is not in 0...16383. A cluster may
+    /// have fewer databases than that.
     @inlinable
     public init?(_ number: Int) {
         guard let slot = HashSlot(number) else { return nil }
@@ -57,7 +58,7 @@ public func keySlot(_ key: UnsafeRawBufferPointer, in database: Database?) -> Ha
     database?.slot ?? keySlot(key)
 }
 
-/// The same for a key given as bytes.
+/// The slot of a key given as an array of bytes, in either keyspace.
 public func keySlot(_ key: [UInt8], in database: Database?) -> HashSlot {
     key.withUnsafeBytes { keySlot($0, in: database) }
 }

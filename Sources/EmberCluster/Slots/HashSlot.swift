@@ -5,10 +5,10 @@ public struct HashSlot: RawRepresentable, Hashable, Comparable, Sendable {
     /// Number of slots in every cluster. Fixed by the protocol: clients compute slots themselves.
     public static let count = 16_384
 
-    /// 0...16383.
+    /// The slot number, in 0...16383.
     public let rawValue: UInt16
 
-    /// Nil when `rawValue` is not below ``count``.
+    /// Creates a slot from its number; nil when `rawValue` is not below ``count``.
     @inlinable
     public init?(rawValue: UInt16) {
         guard rawValue < UInt16(HashSlot.count) else { return nil }

@@ -1,4 +1,4 @@
-/// How far a shard's primary is with slots that go to another shard. These values change all the
+/// The progress of a shard's primary in moving slots to another shard. These values change all the
 /// time, so they are not in the log.
 public struct MoveStatus: Hashable, Sendable {
     /// The steps of one batch of slots, in order. They repeat for the next batch.
@@ -15,30 +15,31 @@ public struct MoveStatus: Hashable, Sendable {
         case handingOver
     }
 
-    /// Most statuses in one message. The sender drops the others.
+    /// The maximum number of statuses in one message. The sender drops the others.
     package static let countLimit = 1_000
 
     /// The migration that the move belongs to.
     public let job: JobID
     /// The shard whose primary reports this status.
     public let source: ShardID
-    /// A job has one status for each pair of source and target.
+    /// The shard that gets the slots. A job has one status for each pair of source and target.
     public let target: ShardID
-    /// Of the batch that is under way.
+    /// The phase of the current batch of slots.
     public var phase = Phase.waiting
-    /// Since the source began with this move. What was copied again counts again.
+    /// The bytes copied since the source began this move. Data that was copied twice counts twice.
     public var copiedBytes: UInt64 = 0
     /// Memory of the slots that still have to be copied.
     public var remainingBytes: UInt64 = 0
-    /// Writes of clients that the target has not been sent.
+    /// The bytes of clients' writes that have not been sent to the target yet.
     public var backlogBytes: UInt64 = 0
     /// How often clients had to wait for slots that changed hands.
     public var pauseCount: UInt64 = 0
     /// The sum of these pauses.
     public var pausedMilliseconds: UInt64 = 0
-    /// Connections to the target that have ended too early.
+    /// The number of connections to the target that have ended too early.
     public var retryCount: UInt64 = 0
-    /// Over the last second; nil if nothing is copied, or has been for a shorter time.
+    /// The copy rate over the last second; nil if nothing is being copied, or copying began less
+    /// than a second ago.
     public var bytesPerSecond: UInt64?
 
     /// The status of a move that has not begun.

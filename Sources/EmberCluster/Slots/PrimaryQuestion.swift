@@ -1,8 +1,8 @@
 /// A question that only the primaries of the shards can answer.
 package enum PrimaryQuestion: Hashable, Sendable {
-    /// "What do the slots weigh that you serve?"
+    /// "What is the weight of each slot that you serve?"
     case weights(SlotMeasure)
-    /// "How far are the slots that you give to other shards?"
+    /// "What is the progress of the slots that you are moving to other shards?"
     case moves
     /// "Are keys of this slot left?" The opening is 0 for a slot that is not open.
     case drain(HashSlot, opening: Revision)
@@ -17,7 +17,8 @@ package enum PrimaryQuestion: Hashable, Sendable {
 /// The memory that a shard's primary has left for keys of other shards.
 package struct MemoryRoom: Hashable, Sendable {
     package let shard: ShardID
-    /// Nil without a limit. Keys of running migrations that have not changed hands take none of it.
+    /// The free memory in bytes; nil without a limit. The keys of running migrations do not reduce
+    /// it until their slots have changed owners.
     package let byteCount: UInt64?
 
     package init(of shard: ShardID, byteCount: UInt64?) {
@@ -34,7 +35,7 @@ package enum PrimaryAnswer: Hashable, Sendable {
     case statistics([SlotStatistics])
     case preview(KeyJobPreview)
 
-    /// Before any primary has answered.
+    /// Creates the empty answer to the question, before any primary has replied.
     package init(to question: PrimaryQuestion) {
         switch question {
         case .weights: self = .weights(SlotWeights())
@@ -46,7 +47,7 @@ package enum PrimaryAnswer: Hashable, Sendable {
         }
     }
 
-    /// Adds the answer of another primary. One to another question adds nothing.
+    /// Adds the answer of another primary. An answer to a different question is ignored.
     package mutating func merge(_ other: PrimaryAnswer) {
         switch (self, other) {
         case (.weights(var weights), .weights(let more)):

@@ -1,13 +1,14 @@
 extension ClusterState {
     /// The fewest moves after which each shard has its share of the slots, give or take one.
-    /// Migrations that go on count as done, and their slots stay out of the plan.
+    /// Running migrations count as done, and their slots stay out of the plan.
     ///
     /// - Parameters:
-    ///   - weights: A shard with weight 2 gets twice as many slots as one with 1, which is that of
-    ///     all that are not named.
+    ///   - weights: The relative share of each shard; 1 for a shard that is not listed. A shard
+    ///     with weight 2 gets twice as many slots as a shard with weight 1.
     ///   - excluded: These shards give all their slots away.
     ///   - untouched: These shards keep what they have, and get nothing.
-    ///   - tolerance: No moves while no shard is further from its share than so many percent of it.
+    ///   - tolerance: In percent of a shard's share. Nothing moves if every shard is this close to
+    ///     its share.
     public func balancingPlan(
         weights: [ShardID: Int] = [:], excluding excluded: Set<ShardID> = [],
         leaving untouched: Set<ShardID> = [], tolerance: Int = 0
@@ -16,7 +17,8 @@ extension ClusterState {
         let held = futureHoldings(leaving: untouched, isStaying).map {
             (id: $0.shard, count: $0.slots.count, slots: $0.movable)
         }
-        // Shards with many slots may keep one more, so that less moves.
+        // The shards with the most slots come first and keep any odd slots, so that fewer slots
+        // move.
         let staying = held.filter { isStaying($0.id) }.sorted {
             ($1.count, $0.id) < ($0.count, $1.id)
         }
@@ -48,13 +50,14 @@ extension ClusterState {
         return MigrationPlan(moves)
     }
 
-    /// The slots of each shard when the migrations that go on are through.
+    /// The slots that each shard will have when the running migrations have finished.
     func futureHoldings(
         leaving untouched: Set<ShardID>, _ isStaying: (ShardID) -> Bool
     ) -> [SlotHolding] {
         var future = slots
         var moving = SlotSet()
-        // A shard that has to give everything away cannot leave that to jobs that may be cancelled.
+        // Ignore running moves from a shard that must give all its slots away. The plan cannot rely
+        // on them, because their jobs may be cancelled.
         for move in movesUnderWay where isStaying(move.source) {
             future.assign(move.slots, to: move.target)
             moving = moving.union(move.slots)
@@ -66,7 +69,7 @@ extension ClusterState {
         }
     }
 
-    /// The state when the running migrations and the plan are through.
+    /// The state as it will be when the running migrations and the plan have finished.
     package func projected(after plan: MigrationPlan) -> ClusterState {
         var state = self
         for move in movesUnderWay + plan.moves { state.slots.assign(move.slots, to: move.target) }
@@ -92,7 +95,8 @@ extension ClusterState {
         }
     }
 
-    /// Divides a number by the method of the largest remainder. Of equals the first gets more.
+    /// Divides `count` in proportion to the weights, by the largest remainder method. In a tie, the
+    /// earlier share gets more.
     private func shares(of count: Int, by weights: [Int]) -> [Int] {
         let sum = weights.reduce(0, +)
         var shares = weights.map { count * $0 / sum }
@@ -110,12 +114,12 @@ extension ClusterState {
 struct SlotHolding {
     let shard: ShardID
     let slots: SlotSet
-    /// Without slots on their way.
+    /// The slots that a plan may move: those that no running migration is moving.
     let movable: SlotSet
 }
 
 extension SlotSet {
-    /// The highest slots, at most so many.
+    /// The `count` highest slots, or all of them if there are fewer.
     fileprivate func last(_ count: Int) -> SlotSet {
         var result = SlotSet()
         for slot in Array(slots).suffix(count) { result.insert(slot) }

@@ -5,12 +5,12 @@
 /// generation. If the same shard gets the slot back, the keys are valid again. Keys of an older
 /// generation are never valid again, because another shard has served the slot since.
 public struct SlotGenerations: Hashable, Sendable {
-    /// The current or last shard of each slot. No owner: no shard ever had the slot, or that shard
-    /// is gone.
+    /// The current or last shard of each slot. A slot has no holder if no shard ever had it, or if
+    /// that shard is gone.
     private var holders: SlotMap
     private var numbers: [Revision]
 
-    /// No slot has ever had an owner.
+    /// Creates the generations of a cluster in which no slot has ever had an owner.
     public init() { self.init(of: SlotMap()) }
 
     /// Generations for a state that has none: each slot counts as assigned once, at the start.
@@ -40,7 +40,8 @@ public struct SlotGenerations: Hashable, Sendable {
         set(holders.assign(slots, to: shard), to: index)
     }
 
-    /// A joining shard brings these slots, with keys that were written in another cluster.
+    /// Gives the slots to a shard that brings their keys, by a join or a migration. The slots
+    /// always get a new generation.
     mutating func bring(_ slots: SlotSet, by shard: ShardID, at index: Revision) {
         holders.assign(slots, to: shard)
         set(slots, to: index)
@@ -63,7 +64,7 @@ public struct SlotGenerations: Hashable, Sendable {
     /// The slots that have another generation than in `earlier`.
     func changes(since earlier: SlotGenerations) -> SlotSet {
         var changed = SlotSet()
-        // The same array almost always.
+        // This is fast, because both arrays almost always share their storage.
         guard numbers != earlier.numbers else { return changed }
         for index in numbers.indices where numbers[index] != earlier.numbers[index] {
             changed.insert(HashSlot(unchecked: UInt16(index)))
@@ -112,13 +113,15 @@ package struct OwnedSlots: Sendable {
     /// Index of the entry that made this node a member. It is the generation of the slots that it
     /// brought.
     package let memberSince: Revision
-    /// Nil while the present membership of this node is not in the applied state. The node then
-    /// replays older entries, which say nothing about its keys.
+    /// The slots that the node serves. Nil while the applied state does not yet contain the node's
+    /// current membership: the node is then replaying older entries, which say nothing about its
+    /// keys.
     package let slots: SlotSet?
     package let generations: SlotGenerations
     /// Slots that the log may give to this node at any moment. Their keys are here already.
     package let expected: SlotSet
-    /// Whether a move has left this node's keys of a slot and a generation with another shard.
+    /// Whether, after a migration, another shard holds the keys that this node has for the given
+    /// slot and generation.
     package let isHeldElsewhere: @Sendable (HashSlot, Revision) -> Bool
 
     package init(
@@ -142,7 +145,8 @@ package struct OwnedSlots: Sendable {
     /// without slots.
     package var hasJoined: Bool { memberSince != ClusterState.founderRaftID }
 
-    /// The slots about which this topology says something else than `earlier`; nil for all.
+    /// The slots whose generation, ownership or expected arrival differs from `earlier`; nil if all
+    /// slots must be treated as changed.
     package func changes(since earlier: OwnedSlots) -> SlotSet? {
         guard cluster == earlier.cluster, keyspace == earlier.keyspace,
             memberSince == earlier.memberSince, let slots, let before = earlier.slots

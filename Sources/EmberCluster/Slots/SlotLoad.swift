@@ -8,7 +8,7 @@ package struct SlotLoad: Hashable, Sendable {
     package var receivedBytes: UInt64
     /// Bytes of the replies to them.
     package var sentBytes: UInt64
-    /// Both together, per second, on average over about a minute.
+    /// Received and sent bytes per second, averaged over about a minute.
     package var bytesPerSecond: UInt64
     /// Keys that have an expiry time. The bus does not carry it.
     package var expiringKeyCount: Int
@@ -62,7 +62,8 @@ package enum SlotMeasure: String, Hashable, Sendable, CaseIterable {
     /// Nanoseconds per second that the commands take on the primary.
     case cpu
 
-    /// 0 for ``cpu``, which only ``PrimaryQuestion/weights(_:)`` reports.
+    /// The weight of a slot with this load. It is 0 for ``cpu``, which only
+    /// ``PrimaryQuestion/weights(_:)`` reports.
     package func weight(of load: SlotLoad) -> UInt64 {
         switch self {
         case .keys: UInt64(load.keyCount)
@@ -77,17 +78,17 @@ package enum SlotMeasure: String, Hashable, Sendable, CaseIterable {
 public struct SlotWeights: Hashable, Sendable {
     /// The slots that have a weight, also if it is 0.
     public private(set) var slots = SlotSet()
-    /// Those that weigh more than 0.
+    /// The slots that weigh more than 0.
     package private(set) var loaded = SlotSet()
     private var weights = [UInt64](repeating: 0, count: HashSlot.count)
 
     /// Larger weights are cut to this, so that the sum of all slots cannot overflow.
     public static let limit: UInt64 = 1 << 48
 
-    /// No slot has a weight yet.
+    /// Creates a table in which no slot has a weight.
     public init() {}
 
-    /// 0 for a slot that nobody has weighed.
+    /// The weight of the slot; 0 if it was not measured.
     public subscript(slot: HashSlot) -> UInt64 {
         get { weights[slot.index] }
         set {
@@ -97,10 +98,11 @@ public struct SlotWeights: Hashable, Sendable {
         }
     }
 
-    /// Each of these slots weighs 0.
+    /// Creates a table in which each of these slots weighs 0.
     package init(zeroFor slots: SlotSet) { self.slots = slots }
 
-    /// Takes over what another node has weighed.
+    /// Adds the weights that another node has measured. They replace known weights of the same
+    /// slots.
     public mutating func merge(_ other: SlotWeights) {
         for slot in other.slots.slots { self[slot] = other[slot] }
     }

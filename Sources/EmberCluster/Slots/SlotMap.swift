@@ -8,20 +8,20 @@ public struct SlotMap: Hashable, Sendable {
     /// Number of slots with an owner.
     public private(set) var assignedCount: Int
 
-    /// Every slot unassigned.
+    /// Creates a map in which every slot is unassigned.
     public init() {
         owners = [UInt16](repeating: 0, count: HashSlot.count)
         shards = []
         assignedCount = 0
     }
 
-    /// Every slot owned by one shard.
+    /// Creates a map in which one shard owns every slot.
     public init(allOwnedBy shard: ShardID) {
         self.init()
         assign(.all, to: shard)
     }
 
-    /// The map that ``runs`` describes. Of runs that overlap, the last one stands.
+    /// The map that ``runs`` describes. Where runs overlap, the last one wins.
     public init(runs: some Sequence<(range: SlotRange, shard: ShardID)>) {
         self.init()
         for run in runs {
@@ -33,7 +33,7 @@ public struct SlotMap: Hashable, Sendable {
     /// Whether every slot has an owner.
     public var isComplete: Bool { assignedCount == HashSlot.count }
 
-    /// Nil when the slot is unassigned.
+    /// The shard that owns the slot; nil when the slot is unassigned.
     public func owner(of slot: HashSlot) -> ShardID? {
         let owner = owners[slot.index]
         return owner == 0 ? nil : shards[Int(owner) - 1]
@@ -101,8 +101,8 @@ public struct SlotMap: Hashable, Sendable {
         return result
     }
 
-    /// Every change of the topology asks for runs many times. So four slots at a time are compared,
-    /// without bounds checks.
+    /// Calls `body` for each run of slots with the same owner. This runs many times for every
+    /// change of the topology, so it compares four slots at a time, without bounds checks.
     private func forEachRun(_ body: (SlotRange, UInt16) -> Void) {
         owners.withUnsafeBytes { bytes in
             let owners = bytes.bindMemory(to: UInt16.self)
@@ -135,7 +135,7 @@ public struct SlotMap: Hashable, Sendable {
         if let known = shards.firstIndex(of: shard) { return UInt16(known + 1) }
         var isUsed = [Bool](repeating: false, count: shards.count + 1)
         for owner in owners { isUsed[Int(owner)] = true }
-        // A shard that lost its last slot leaves its index to the next: the list stays bounded.
+        // Reuse the position of a shard that has no slots any more, so that the list stays bounded.
         if let free = shards.indices.first(where: { !isUsed[$0 + 1] }) {
             shards[free] = shard
             return UInt16(free + 1)

@@ -8,13 +8,13 @@ public struct SlotRange: Hashable, Comparable, Sendable {
     /// Every slot there is: `0-16383`.
     public static let all = SlotRange(indexes: 0..<HashSlot.count)
 
-    /// Nil when `end` is before `start`.
+    /// Creates the range from `start` through `end`; nil when `end` is before `start`.
     public init?(_ start: HashSlot, _ end: HashSlot) {
         guard start <= end else { return nil }
         self.init(uncheckedStart: start, end: end)
     }
 
-    /// Numbers from outside. Nil unless 0 <= `start` <= `end` <= 16383.
+    /// Creates a range from unchecked numbers; nil unless 0 <= `start` <= `end` <= 16383.
     public init?(start: Int, end: Int) {
         guard let first = HashSlot(start), let last = HashSlot(end) else { return nil }
         self.init(first, last)
@@ -28,7 +28,7 @@ public struct SlotRange: Hashable, Comparable, Sendable {
     /// Parses `7` or `0-5460`; nil for anything else.
     public init?(_ text: some StringProtocol) {
         let parts = text.split(separator: "-", omittingEmptySubsequences: false)
-        // `Int` would read a sign, too.
+        // Reject a leading `+`, which `Int` would accept.
         guard parts.count <= 2, parts.allSatisfy({ $0.utf8.first != UInt8(ascii: "+") }),
             let start = Int(parts[0]), let end = Int(parts[parts.count - 1])
         else { return nil }
@@ -49,7 +49,7 @@ public struct SlotRange: Hashable, Comparable, Sendable {
     /// Number of slots, at least 1.
     public var count: Int { end.index - start.index + 1 }
 
-    /// Both ends count.
+    /// Whether the slot is in the range, including both ends.
     public func contains(_ slot: HashSlot) -> Bool { start <= slot && slot <= end }
 
     /// The slots in ascending order.

@@ -15,7 +15,7 @@ public struct SlotSet: Hashable, Sendable {
         count = 0
     }
 
-    /// The ranges may overlap, and may come in any order.
+    /// Creates the set of the slots in these ranges. They may overlap, and may come in any order.
     public init(_ ranges: some Sequence<SlotRange>) {
         self.init()
         for range in ranges { insert(range) }
@@ -30,10 +30,10 @@ public struct SlotSet: Hashable, Sendable {
     /// All 16,384 slots.
     public static var all: SlotSet { SlotSet([SlotRange.all]) }
 
-    /// O(1).
+    /// Whether the set has no slots. O(1).
     public var isEmpty: Bool { count == 0 }
 
-    /// O(1): it tests one bit.
+    /// Whether the slot is in the set. O(1).
     @inlinable
     public func contains(_ slot: HashSlot) -> Bool {
         words[slot.index &>> 6] & (1 &<< UInt64(slot.index & 63)) != 0
@@ -82,7 +82,7 @@ public struct SlotSet: Hashable, Sendable {
         combining(other) { $0 | $1 }
     }
 
-    /// The lowest slots, at most so many.
+    /// The `limit` lowest slots, or all of them if there are fewer.
     public func first(_ limit: Int) -> SlotSet {
         guard count > limit else { return self }
         var result = SlotSet()
@@ -112,7 +112,8 @@ public struct SlotSet: Hashable, Sendable {
     /// The slots in ascending order.
     public var slots: Slots { Slots(words: words) }
 
-    /// Walks the words of a set, and in them only the bits that are there: most sets are small.
+    /// Iterates over the slots of a set. It visits only the bits that are set, because most sets
+    /// are small.
     public struct Slots: Sequence, IteratorProtocol, Sendable {
         private let words: [UInt64]
         private var index = 0
@@ -148,8 +149,8 @@ public struct SlotSet: Hashable, Sendable {
         return result
     }
 
-    /// The first slot from `start` on that is in the set, or is not; `HashSlot.count` when there is
-    /// none.
+    /// The first slot from `start` on whose membership in the set equals `isMember`;
+    /// `HashSlot.count` when there is none.
     private func firstIndex(from start: Int, isMember: Bool) -> Int {
         var mask = UInt64.max << UInt64(start & 63)
         for index in (start >> 6)..<Self.wordCount {

@@ -1,5 +1,6 @@
 extension ClusterState {
-    /// Few moves after which each shard has about its share of what the slots weigh together.
+    /// A plan with few moves, after which each shard has about its share of the total weight of all
+    /// slots.
     ///
     /// An empty slot weighs a little, so that slots without keys are spread by their number. A slot
     /// that is heavier than any share gets a shard for itself. The other parameters are those of
@@ -13,7 +14,7 @@ extension ClusterState {
             tolerance: tolerance, rules: BalanceRules())
     }
 
-    /// The same, under further rules.
+    /// Plans a balance by weight under additional constraints.
     package func balancingPlan(
         by load: SlotWeights, weights: [ShardID: Int] = [:], excluding excluded: Set<ShardID> = [],
         leaving untouched: Set<ShardID>, tolerance: Int, rules: BalanceRules
@@ -80,7 +81,8 @@ extension ClusterState {
         let sums = ids.map { slots.slots(of: $0).slots.reduce(0) { $0 + Double(load[$1]) } }
         let total = sums.reduce(0, +)
         let unit = total / Double(ids.reduce(0) { $0 + (weights[$1] ?? 1) })
-        // A plan stops within about a hundredth of the shares, whatever its tolerance.
+        // A plan only gets within about 1 % of the shares, whatever its tolerance. So an excess of
+        // up to 2 % is never reported.
         let factor = 1 + Double(max(tolerance, 2)) / 100
         return zip(ids, sums).compactMap { id, sum in
             let share = unit * Double(weights[id] ?? 1)
@@ -99,10 +101,11 @@ package struct BalanceRules: Sendable {
     package var pinned = SlotSet()
     /// The memory of each slot; nil if it is not known.
     package var bytes: SlotWeights?
-    /// The bytes that a shard may get. What it gives does not count, because its moves may come
-    /// last. A shard that is missing has no limit.
+    /// The bytes that each shard may receive. Slots that a shard gives away do not add to this,
+    /// because those moves may run last. A shard that is not listed has no limit.
     package var rooms: [ShardID: Int] = [:]
-    /// Whether a heavy slot may go to a shard that must give light ones for it. More slots move.
+    /// Whether a heavy slot may go to a shard that must give away light slots to make room for it.
+    /// This moves more slots.
     package var mayDisplace = false
 
     package init() {}
@@ -135,7 +138,7 @@ private struct WeightSpread {
     private struct Shard {
         let id: ShardID
         let share: Double
-        /// Weight beyond its share. Below 0: it lacks so much.
+        /// The shard's weight minus its share; negative if it is below its share.
         var surplus: Double
         /// The slots that it may give.
         var slots: SlotSet
@@ -147,8 +150,8 @@ private struct WeightSpread {
     private let rules: BalanceRules
     /// Slots that have displaced others. They move no further.
     private var placed = SlotSet()
-    /// Shards may stay so far from their shares, in percent. It is less than the tolerance, so that
-    /// the next small change does not make slots move again.
+    /// How far a shard may remain from its share, in percent. It is less than the tolerance, so
+    /// that the next small change does not make slots move again.
     private let rest: Double
     private var shards: [Shard] = []
     /// Position of the shard that gets slots. It stays the same as long as they fit, so that the
@@ -166,7 +169,8 @@ private struct WeightSpread {
         rest = max(1, Double(tolerance) / 2)
     }
 
-    /// Each slot goes from its first shard to its last one.
+    /// The resulting moves. A slot that was reassigned several times moves once, from its original
+    /// shard to its final one.
     var moves: [SlotMove] {
         shards.flatMap { shard in
             let moved = shard.slots.slots.filter { sources[$0] ?? shard.id != shard.id }
@@ -189,7 +193,8 @@ private struct WeightSpread {
         shards.allSatisfy { abs($0.surplus) * 100 <= $0.share * percent }
     }
 
-    /// Each slot goes where most is lacking.
+    /// Gives all movable slots of a leaving shard to the shards that are furthest below their
+    /// shares.
     mutating func giveAll(of holding: SlotHolding) {
         for slot in holding.movable.slots {
             findTaker(for: slot)
@@ -209,11 +214,13 @@ private struct WeightSpread {
         }
     }
 
-    /// A shard may be left with several heavy slots, of which none fits into what others lack. One
-    /// of them goes to the shard that can give the most away for it.
+    /// Handles a shard that is left with several heavy slots, none of which fits into what other
+    /// shards lack. One of those slots goes to the shard that can best make room by giving away
+    /// light slots.
     mutating func displace() {
         for _ in 0..<Self.roundLimit {
-            // What a shard cannot give away in small parts.
+            // A shard's core is the weight that it would still have after giving away all its light
+            // slots.
             var cores = shards.map { shard in
                 shard.slots.slots.reduce(shard.share + shard.surplus) {
                     load[$1] < shard.share / 10 ? $0 - load[$1] : $0
@@ -257,11 +264,11 @@ private struct WeightSpread {
 
     private func slack(of shard: Int) -> Double { shards[shard].share * rest / 100 }
 
-    /// Slots that are so heavy count one by one.
+    /// The weight from which a slot of this shard counts as heavy, and is chosen individually.
     private func heaviness(at giver: Int) -> Double { shards[giver].surplus / 10 }
 
-    /// A few heavy slots may do: always the one that fits best, and none that would only turn
-    /// surplus and lack around.
+    /// Gives away heavy slots, because a few of them may be enough. Each step takes the slot that
+    /// fits best, and never one that would merely swap the giver's surplus and the taker's deficit.
     private mutating func giveHeavySlots(of giver: Int) {
         let limit = heaviness(at: giver)
         var heavy = shards[giver].slots.slots.filter { load[$0] >= limit && !placed.contains($0) }
@@ -283,8 +290,9 @@ private struct WeightSpread {
         }
     }
 
-    /// The highest slots go, next to each other. Empty ones go with their neighbours, but not for
-    /// their own sake.
+    /// Gives away light slots from the highest down, so that the moved slots form few ranges. Empty
+    /// slots move along with their neighbours, but the loop stops when too little weight is left to
+    /// make a difference.
     private mutating func giveLightSlots(of giver: Int) {
         let limit = heaviness(at: giver)
         let slots = shards[giver].slots.slots.filter { load[$0] < limit }
@@ -345,7 +353,7 @@ private struct PositiveWeights {
         lightest = max(1, sum) / Double(HashSlot.count) / 100
     }
 
-    /// Without what is added to each.
+    /// The measured weight of the slot, without the small amount that is added to every slot.
     func known(_ slot: HashSlot) -> Double { Double(load[slot]) }
 
     /// The movable slots that are heavier than the limit, the heaviest first.

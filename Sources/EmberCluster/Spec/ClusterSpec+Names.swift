@@ -32,7 +32,7 @@ extension ClusterSpec.Measure {
 }
 
 extension ClusterSpec.Goal {
-    /// In snake case, such as `failure_domains`.
+    /// The name of the goal in snake case, such as `failure_domains`.
     public var name: String {
         switch self {
         case .copies: "copies"

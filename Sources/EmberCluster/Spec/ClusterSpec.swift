@@ -3,11 +3,11 @@
 public struct ClusterSpec: Hashable, Sendable {
     /// The cluster's response to a difference from its spec.
     public enum Mode: UInt8, Hashable, Sendable, CaseIterable {
-        /// Nothing. The difference is not reported either.
+        /// The cluster neither corrects nor reports the difference.
         case off = 0
-        /// It shows the steps, and takes them when an operator applies the plan.
+        /// The cluster shows the steps, and takes them when an operator applies the plan.
         case advise = 1
-        /// It takes the steps by itself.
+        /// The cluster takes the steps by itself.
         case auto = 2
     }
 
@@ -27,7 +27,8 @@ public struct ClusterSpec: Hashable, Sendable {
         case memory = 1
     }
 
-    /// The aims of the planner, the most important first. None undoes an earlier one.
+    /// The aims of the planner, the most important first. A step towards one goal never undoes a
+    /// more important goal.
     public enum Goal: UInt8, Hashable, Comparable, Sendable, CaseIterable {
         /// Each shard has its replicas, and no member that is lost or leaving.
         case copies = 0
@@ -45,44 +46,45 @@ public struct ClusterSpec: Hashable, Sendable {
 
     /// The number of shards with slots, in ``shardCountRange``. Nil: as many as there are.
     public var shardCount: Int?
-    /// From 0 to ``Shard/replicaLimit``.
+    /// The number of replicas that each shard should have, from 0 to ``Shard/replicaLimit``.
     public var replicasPerShard: Int
-    /// Default: ``FailureDomain/zone``.
+    /// The failure domain that a shard's members should not share. Default: ``FailureDomain/zone``.
     public var failureDomain = FailureDomain.zone
-    /// A shard has its primary in one of these zones if it can. Empty: in any.
+    /// The zones in which each shard should have its primary, if possible. Empty means no
+    /// preference.
     public var preferredZones: [String] = []
     /// How long a node may be down before it is replaced. Default 60 s. Lower: a restart costs a
     /// copy of all keys. Higher: a shard lacks a copy for as much longer.
     public var repairWait = Duration.seconds(60)
     /// How long primaries and slots stay where an operator has moved them. Default 1 h.
     public var holdTime = Duration.seconds(3_600)
-    /// Default: ``Measure/cpu``.
+    /// The measure by which slots are balanced. Default: ``Measure/cpu``.
     public var measure = Measure.cpu
-    /// Slots move when a shard's load is so many percent above the mean. Default 10.
+    /// How far a shard's load must be above the mean before slots move, in percent. Default 10.
     public var thresholdPercent = 10
     /// How long the load is watched before a slot moves. Default 5 min. Lower: bursts move slots.
     public var loadWindow = Duration.seconds(300)
-    /// For copies, failure domains and the number of shards. Default: ``Mode/auto``.
+    /// The mode for copies, failure domains and the number of shards. Default: ``Mode/auto``.
     public var shapeMode = Mode.auto
-    /// Default: ``Mode/auto``.
+    /// The mode for the placement of primaries. Default: ``Mode/auto``.
     public var primariesMode = Mode.auto
-    /// Default: ``Mode/advise``.
+    /// The mode for balancing the load. Default: ``Mode/advise``.
     public var loadMode = Mode.advise
     /// Whether steps may make a node evict keys, or expire them early. The operator accepts that by
     /// an override when setting this spec.
     public var acceptsKeyLoss = false
 
-    /// As many as a bootstrap can make.
+    /// The valid values of ``shardCount``, up to as many shards as a bootstrap can make.
     public static let shardCountRange = 1...BootstrapManifest.nodeLimit
-    /// In milliseconds: a second to a day.
+    /// The valid ``repairWait`` in milliseconds: a second to a day.
     public static let repairWaitRange: ClosedRange<Int64> = 1_000...86_400_000
-    /// In milliseconds: up to a week.
+    /// The valid ``holdTime`` in milliseconds: up to a week.
     public static let holdTimeRange: ClosedRange<Int64> = 0...604_800_000
-    /// In milliseconds: five seconds to a day.
+    /// The valid ``loadWindow`` in milliseconds: five seconds to a day.
     public static let loadWindowRange: ClosedRange<Int64> = 5_000...86_400_000
-    /// A balance is no more exact than the lower end.
+    /// The valid values of ``thresholdPercent``. Balancing cannot be more exact than the lower end.
     public static let thresholdRange = 2...100
-    /// The most ``preferredZones``.
+    /// The maximum number of ``preferredZones``.
     public static let preferredZoneLimit = 16
 
     /// A spec with the defaults. ``AutomationChange/specify(_:)`` checks the ranges.
@@ -140,11 +142,13 @@ public struct ClusterSpec: Hashable, Sendable {
     }
 }
 
-/// The operators' declarations for the cluster's own work.
+/// The state of the cluster's automation: the spec, the pauses, and what the automation must
+/// remember.
 public struct AutomationState: Hashable, Sendable {
     /// The automation that operators have stopped. A pause may have run out.
     public package(set) var pauses: OrderedTable<AutomationPause> = OrderedTable()
-    /// Nil for a cluster that keeps whatever shape operators give it.
+    /// The declared shape of the cluster; nil for a cluster that keeps whatever shape operators
+    /// give it.
     public package(set) var spec: ClusterSpec?
     /// Index of the entry that changed or removed ``spec`` last; 0: none has.
     public package(set) var specRevision: Revision = 0
@@ -167,7 +171,8 @@ extension ClusterState {
         automation.spec.flatMap { $0.shapeMode == .off ? nil : $0 }
     }
 
-    /// The members that a shard should have. With `sync`, one without a replica takes no writes.
+    /// The number of members that a shard should have. It is at least two if writes require a
+    /// replica, because a shard without one would refuse them.
     package func copyCount(by spec: ClusterSpec) -> Int {
         1 + max(spec.replicasPerShard, settings.requiresReplicas ? 1 : 0)
     }

@@ -27,11 +27,12 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
     package var beganAt: Int64 = 0
     /// Nil while the node is failing.
     package var endedAt: Int64?
-    /// The total length of the failures before the last one that only short returns separate.
+    /// The total length of the earlier failures in this series. A series ends when the node stays
+    /// healthy for a whole repair wait.
     package var earlierLength = Duration.zero
-    /// For so long after the end of the failure, the planner makes the node no primary.
+    /// How long after the end of the failure the planner avoids making the node a primary.
     package var probation = Duration.zero
-    /// Nil if the node was only down.
+    /// The impairment behind the failure; nil if the node was only down.
     package var symptom: Symptom?
     /// The node's zone, which the cluster would forget when the planner removes the node.
     package var zone = ""
@@ -39,11 +40,12 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
     package var memberCount = 0
 
     package static let probationRange = Duration.seconds(300)...Duration.seconds(3_600)
-    /// No repair wait is longer.
+    /// The cap on the summed failure time. More is not needed, because no repair wait is longer.
     package static let lengthLimit = Duration.milliseconds(ClusterSpec.repairWaitRange.upperBound)
     /// The probation halves each time that the node has been healthy for so long.
     private static let halvingInterval = Duration.seconds(3_600)
-    /// A failover, gossip and the node's own report notice one fault within this time.
+    /// Reports within this time count as one failure, because a failover, gossip and the node
+    /// itself each notice the same fault.
     private static let repeatGapMin = Duration.seconds(5)
 
     package init(of node: NodeID) { id = node }
@@ -55,7 +57,8 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
 
     package func isOnProbation(at now: Int64) -> Bool { healthyTime(at: now) < probation }
 
-    /// The recent failures, as the probation has counted them by doubling: from 1 to 5.
+    /// The number of recent failures, from 1 to 5. It is derived from the probation, which doubles
+    /// with each failure.
     package var failureCount: Int {
         let shortest = Self.probationRange.lowerBound
         return 1 + (0..<4).count { shortest * (1 << $0) < probation }
@@ -68,7 +71,7 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
             earlierLength + Duration(between: beganAt, and: endedAt ?? now), Self.lengthLimit)
     }
 
-    /// Zero while the node is failing.
+    /// The time since the last failure ended; zero while the node is failing.
     package func healthyTime(at now: Int64) -> Duration {
         endedAt.map { Duration(between: $0, and: now) } ?? .zero
     }
@@ -100,14 +103,15 @@ package struct FailureRecord: Identifiable, Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// The records of the members, and of the nodes that the planner has removed.
+    /// The failure records of the members, and of the nodes that the planner has removed.
     package var failures: OrderedTable<FailureRecord> {
         get { automation.memory.failures }
         set { automation.memory.failures = newValue }
     }
 
     /// The nodes that the planner has removed, and that the cluster still lacks: it has fewer
-    /// members than before, or none in their zone. An operator accepts that by removing them.
+    /// members than before, or none in their zone. An operator accepts the loss by removing those
+    /// nodes explicitly.
     package var missingNodes: [FailureRecord] {
         let count = countedMembers.count
         return failures.filter { record in
@@ -123,13 +127,15 @@ extension ClusterState {
         !zone.isEmpty && !nodes.contains { $0.zone == zone }
     }
 
-    /// The impairment of a node, unless other nodes would do no better.
+    /// The impairment of a node; nil if it has none, or if the fault is so widespread that other
+    /// nodes would do no better.
     package func ownImpairment(of node: NodeID) -> Impairment? {
         if Mutant.widespreadFaultChased.isPlanted { return impairments[node] }
         return impairments[node].flatMap { $0.isWidespread ? nil : $0 }
     }
 
-    /// These members are failing or have stopped cleanly, and all others are well.
+    /// Updates the failure records: the listed members are failing or have stopped cleanly, and all
+    /// others are healthy.
     mutating func noteFailures(
         of failing: [NodeID], stopped: [NodeID], at time: Int64, _ index: Revision
     ) {
@@ -146,7 +152,7 @@ extension ClusterState {
         for node in stopped { noteFailure(of: node, isCleanStop: true, at: time, index) }
     }
 
-    /// A failure of the member begins, unless it is failing already.
+    /// Records the start of a failure of the member, unless it is failing already.
     mutating func noteFailure(
         of id: NodeID, isCleanStop: Bool = false, at time: Int64, _ index: Revision
     ) {
@@ -178,14 +184,15 @@ extension ClusterState {
         failures[id] = record
     }
 
-    /// Forgets the removed nodes that others have made up for. Otherwise they would be missing
-    /// again when the cluster shrinks.
+    /// Forgets the removed nodes that other nodes have replaced. Otherwise they would be reported
+    /// as missing again when the cluster shrinks.
     mutating func forgetReplacedNodes() {
         let missing = missingNodes.map(\.id)
         failures.removeAll { [nodes] in nodes[$0.id] == nil && !missing.contains($0.id) }
     }
 
-    /// Leaves out joins that may still be withdrawn, and nodes whose address another one has taken.
+    /// The members that count for the cluster's size. It leaves out joins that may still be
+    /// withdrawn, and nodes whose address another one has taken.
     private var countedMembers: [ClusterNode] {
         nodes.filter { arrivals[$0.id] == nil && $0.address != .none }
     }

@@ -5,7 +5,7 @@
 
 /// The zone and host of a node, as numbers of a ``SiteTable``, so that they can index arrays.
 package struct Site: Hashable, Sendable {
-    /// Nodes without a zone have the same number.
+    /// The number of the zone. All nodes without a zone share one number.
     package let zone: Int
     /// The number of ``ClusterNode/host``.
     package let host: Int
@@ -28,12 +28,13 @@ package struct SiteTable: Sendable {
     private let failureDomain: ClusterSpec.FailureDomain
     private var numbers: [String: Int] = [:]
 
-    /// The default is that of a spec, and holds for a cluster without one.
+    /// The default failure domain equals a spec's default, and also applies to a cluster without a
+    /// spec.
     package init(failureDomain: ClusterSpec.FailureDomain = .zone) {
         self.failureDomain = failureDomain
     }
 
-    /// No zone, host or domain has this number or a higher one.
+    /// The number of distinct names. Every zone, host and domain has a lower number.
     package var nameCount: Int { numbers.count }
 
     /// The site of a member.
@@ -41,7 +42,7 @@ package struct SiteTable: Sendable {
         site(zone: node.zone, host: node.host)
     }
 
-    /// A node without a zone counts by its host.
+    /// The site for this zone and host. Without a zone, the host is the failure domain.
     package mutating func site(zone: String, host: String) -> Site {
         let zoneNumber = number(of: zone)
         let hostNumber = number(of: host)
@@ -55,8 +56,8 @@ package struct SiteTable: Sendable {
     }
 }
 
-/// Finds the changes of primaries after which no zone, or no host, has two primaries more than one
-/// that could take one.
+/// Finds the handovers that spread primaries evenly. After them, no zone or host has two more
+/// primaries than another one that could take over one of them.
 package struct PrimarySpread {
     /// Primaries are spread over zones first, and then over the hosts of each zone.
     package enum Scope: String, CaseIterable {
@@ -114,7 +115,8 @@ package struct PrimarySpread {
     private func name(of site: Site) -> Int { scope == .zones ? site.zone : site.host }
 
     /// A breadth-first search for handovers that take a primary from a crowded zone or host, and
-    /// leave one where there are at least two fewer. No single handover may do that.
+    /// leave one where there are at least two fewer. It searches for chains, because there may be
+    /// no single handover that achieves this.
     ///
     /// - Returns: The last handover first, so that what is left of the chain is a shorter chain.
     private func shortestChain() -> [Handover]? {

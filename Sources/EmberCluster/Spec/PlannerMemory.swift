@@ -1,4 +1,5 @@
-/// The past that the planner must know (see "Planner and impact" in ClusterEngine/DESIGN.md).
+/// What the planner must remember about past jobs (see "Planner and impact" in
+/// ClusterEngine/DESIGN.md).
 ///
 /// The table of jobs cannot serve for this, because it forgets its oldest records. `redis-cli`
 /// makes one job for each slot, so one resharding would end every hold and every back-off.
@@ -26,7 +27,7 @@ package struct PlannerMemory: Hashable, Sendable {
         package let failureCount: Int
 
         package static let countLimit = 16
-        /// A step that goes on failing is tried once in this time.
+        /// The longest back-off: a step that keeps failing is retried once in this time.
         package static let backoffLimit = Duration.seconds(3_600)
 
         package init(_ end: Ending, error: ClusterError?, failureCount: Int) {
@@ -39,7 +40,7 @@ package struct PlannerMemory: Hashable, Sendable {
     /// The last handovers of one shard.
     package struct Handovers: Identifiable, Hashable, Sendable {
         package let id: ShardID
-        /// The last one by which an operator has chosen the primary.
+        /// The last handover by which an operator has chosen the primary.
         package var choice: Ending?
         package var setback: Setback?
 
@@ -97,13 +98,15 @@ package struct PlannerMemory: Hashable, Sendable {
 }
 
 extension ClusterSpec {
-    /// A slot that has moved for the load stays for so long: by default for half an hour.
+    /// How long a slot stays on its shard after it was moved to balance the load; half an hour by
+    /// default.
     package var cooldown: Duration { loadWindow * 6 }
 }
 
 extension ClusterState {
-    /// The last failed or cancelled handover of the shard. One from before the impairment of its
-    /// primary says nothing about that, so it does not count.
+    /// The last failed or cancelled handover of the shard. A handover that ended before the primary
+    /// became impaired does not count, so that its back-off cannot delay the response to the
+    /// impairment.
     package func handoverSetback(of shard: Shard) -> PlannerMemory.Setback? {
         guard let setback = automation.memory.handovers[shard.id]?.setback else { return nil }
         return setback.end.time < impairments[shard.primary]?.noticedAt ?? .min ? nil : setback
@@ -152,7 +155,7 @@ extension ClusterState {
 }
 
 extension Job {
-    /// Nil if the job has succeeded.
+    /// The setback that this ended job represents; nil if the job has succeeded.
     fileprivate func setback(
         _ end: PlannerMemory.Ending, after last: PlannerMemory.Setback?
     ) -> PlannerMemory.Setback? {

@@ -1,7 +1,8 @@
 extension RandomAccessCollection where Index == Int {
     /// The first index at which the condition holds, or the end. O(log n).
     ///
-    /// - Parameter holds: It must hold for all elements behind one for which it holds.
+    /// - Parameter holds: The condition. Once it is true for an element, it must be true for all
+    ///   later elements.
     @inlinable @inline(__always)
     package func partitioningIndex(where holds: (Element) -> Bool) -> Int {
         var low = startIndex

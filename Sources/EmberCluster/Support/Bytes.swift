@@ -35,7 +35,7 @@ extension FixedWidthInteger {
 }
 
 extension UInt8 {
-    /// The small letter of a capital in ASCII; any other byte stays as it is.
+    /// The lower-case form of an ASCII capital letter; any other byte stays as it is.
     @inlinable package var lowercased: UInt8 { self &- 0x41 < 26 ? self | 0x20 : self }
 }
 

@@ -1,11 +1,12 @@
 /// The writes that a node's key disk has room for (see "What is on disk" in KeyStorage/DESIGN.md).
 package struct DiskAdmission: RawRepresentable, Hashable, Sendable {
-    /// One word, so that I/O threads read it atomically: two limits above three flags.
+    /// All fields packed into one word, so that I/O threads can read them atomically: two limits in
+    /// the high bits, and three flags in the low bits.
     package let rawValue: Int
 
     /// The disk has room, or the keys are in memory only.
     package static let unlimited = DiskAdmission(requestByteLimit: .max, admitsDeletions: true)
-    /// The kernel has refused effects of writes that are executed.
+    /// The kernel has refused to store the effects of writes that were already executed.
     package static let stalled = DiskAdmission(rawValue: 4)
 
     package init(rawValue: Int) { self.rawValue = rawValue }
@@ -24,7 +25,8 @@ package struct DiskAdmission: RawRepresentable, Hashable, Sendable {
 
     /// Bytes of the largest write that fits; 0 if none does. It does not apply to deletions.
     package var requestByteLimit: Int { rawValue >> 9 }
-    /// The same for consumers of queues, if it is larger. It is rounded down to a power of two.
+    /// The limit in bytes for commands that consume from queues. It applies if it is larger than
+    /// ``requestByteLimit``, and is rounded down to a power of two.
     package var consumerByteLimit: Int { 1 << (((rawValue >> 3) & 63) - 1) }
     package var admitsDeletions: Bool { rawValue & 1 != 0 }
     /// Whether a rewrite of the log is about to free space. A write that does not fit waits for it.

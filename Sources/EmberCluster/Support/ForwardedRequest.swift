@@ -3,14 +3,14 @@
 ///
 /// The first node has checked the client's credentials. They do not cross the bus.
 package struct ForwardedRequest: Hashable, Sendable {
-    /// Parameters or header fields of one message.
+    /// The maximum number of parameters or header fields in one message.
     package static let fieldLimit = 32
-    /// Bytes of one name or value. The HTTP server takes no longer header.
+    /// The maximum size in bytes of one name or value. The HTTP server takes no longer header.
     package static let textByteLimit = 16 << 10
 
-    /// The node that is meant. Another node may use its address now.
+    /// The intended receiver. It is named because another node may use its address by now.
     package let node: NodeID
-    /// The `operationId` of the contract.
+    /// The `operationId` in the OpenAPI contract.
     package let operation: String
     package let path: String
     /// The parameters of the path.
@@ -33,8 +33,9 @@ package struct ForwardedRequest: Hashable, Sendable {
 
 /// The answer to a ``ForwardedRequest``, as the client gets it.
 package struct ForwardedReply: Hashable, Sendable {
-    /// A page of slot keys holds 1 MiB, and base64 takes a third more. Raft's messages wait behind
-    /// a reply in the same stream.
+    /// The maximum size of a body in bytes. It must fit a page of slot keys, which is 1 MiB plus a
+    /// third for base64. It is no larger because Raft's messages wait behind a reply in the same
+    /// stream.
     package static let bodyByteLimit = 2 << 20
 
     /// The HTTP status, 200 to 599.

@@ -6,10 +6,11 @@ package enum ServiceRequest: Hashable, Sendable {
     /// A `NodeQuestion` in its wire form. It is decoded by the service, off the control thread.
     case question([UInt8], to: NodeID)
 
-    /// The largest question is the dry run of a restore, which names a position for each shard.
+    /// The maximum size of a question in bytes. The largest question is the dry run of a restore,
+    /// which names a position for each shard.
     package static let questionByteLimit = 512 << 10
 
-    /// The node that is meant. Another node may use its address now.
+    /// The intended receiver. It is named because another node may use its address by now.
     package var node: NodeID {
         switch self {
         case .client(let request): request.node

@@ -17,7 +17,8 @@ extension String {
     fileprivate var significantLetters: [Character] { lowercased().filter { !"-_".contains($0) } }
 }
 
-/// The letters to insert, remove, replace or swap with a neighbour (optimal string alignment).
+/// The number of letters to insert, remove, replace or swap with a neighbour to turn one word into
+/// the other (optimal string alignment distance).
 private func editDistance(_ left: [Character], _ right: [Character]) -> Int {
     var rows = [Array(0...right.count)]
     for i in left.indices {

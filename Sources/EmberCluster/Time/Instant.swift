@@ -3,7 +3,7 @@
 /// The engines never read a clock: every input carries the instant at which it happened. The node
 /// runtime passes `CLOCK_BOOTTIME` (which counts suspend), the simulator its virtual clock.
 public struct Instant: InstantProtocol, Hashable, Sendable {
-    /// Since the origin of the caller's clock. It means nothing on another machine.
+    /// Nanoseconds since the origin of the caller's clock. It means nothing on another machine.
     public let nanoseconds: Int64
 
     /// Wraps a reading of the caller's clock.
@@ -18,14 +18,14 @@ public struct Instant: InstantProtocol, Hashable, Sendable {
     /// Later than every instant a clock returns.
     public static let distantFuture = Instant(nanoseconds: .max)
 
-    /// Cuts the duration to whole nanoseconds. An overflow wraps, so do not advance
-    /// ``distantFuture``.
+    /// The instant that is `duration` later, truncated to whole nanoseconds. An overflow wraps, so
+    /// do not advance ``distantFuture``.
     @inlinable
     public func advanced(by duration: Duration) -> Instant {
         Instant(nanoseconds: nanoseconds &+ duration.wholeNanoseconds)
     }
 
-    /// Negative if `other` is earlier.
+    /// The time from this instant to `other`; negative if `other` is earlier.
     @inlinable
     public func duration(to other: Instant) -> Duration {
         .nanoseconds(other.nanoseconds - nanoseconds)

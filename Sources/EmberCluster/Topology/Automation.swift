@@ -1,4 +1,4 @@
-/// Operators have stopped something that the leader does by itself, for a time.
+/// A temporary stop, requested by an operator, of something that the leader does automatically.
 public struct AutomationPause: Identifiable, Hashable, Sendable {
     /// The kind of automatic action that a pause stops.
     public enum Scope: UInt8, Hashable, Comparable, Sendable, CaseIterable {
@@ -7,7 +7,7 @@ public struct AutomationPause: Identifiable, Hashable, Sendable {
         /// The planner starts no step. Those under way go on.
         case autopilot = 1
 
-        /// As documents and paths name it.
+        /// The name of the scope in the API's documents and paths.
         public var name: String {
             switch self {
             case .failover: "failover"
@@ -26,17 +26,20 @@ public struct AutomationPause: Identifiable, Hashable, Sendable {
     public let reason: String
     /// The client that asked, as in ``Job/createdBy``.
     public let createdBy: String
-    /// Wall-clock milliseconds since 1970.
+    /// When the pause was created, in wall-clock milliseconds since 1970.
     public let createdAt: Int64
-    /// Wall-clock milliseconds since 1970; after ``createdAt``, by at most ``lengthLimit``.
+    /// When the pause ends, in wall-clock milliseconds since 1970. It is after ``createdAt`` by at
+    /// most ``lengthLimit``.
     public let expiresAt: Int64
 
     /// The longest ``reason``, in bytes of UTF-8.
     public static let reasonByteLimit = 256
-    /// A week, in milliseconds. A pause that everybody has forgotten must end by itself.
+    /// The longest pause: a week, in milliseconds. A pause that everybody has forgotten must end by
+    /// itself.
     public static let lengthLimit: Int64 = 7 * 86_400_000
 
-    /// Checks nothing. ``AutomationChange/pause(_:)`` is refused if a field is out of its range.
+    /// Creates a pause without validating it. ``AutomationChange/pause(_:)`` is refused if a field
+    /// is out of its range.
     public init(
         _ scope: Scope, reason: String, createdBy: String, createdAt: Int64, expiresAt: Int64
     ) {
@@ -75,14 +78,14 @@ public struct SkippedFailover: Identifiable, Hashable, Sendable {
     public let reason: Reason
     /// Why the shard needs another primary.
     public let cause: FailoverAccount.Cause
-    /// The replicas with what speaks against each, best first.
+    /// The replicas, best first, each with the reason why it was not promoted.
     public let candidates: [FailoverCandidate]
-    /// Wall-clock milliseconds since 1970, as the leader read them.
+    /// When the failover was skipped, in milliseconds since 1970 on the leader's wall clock.
     public let at: Int64
     /// Whether an operator has seen it. That lifts a block of the shard's failovers.
     public var isAcknowledged = false
 
-    /// The same is recorded again after this time, in milliseconds.
+    /// The time in milliseconds after which the same skipped failover is recorded again.
     static let repetitionInterval: Int64 = 600_000
 
     /// Creates the record for ``AutomationChange/skip(_:)``. The log assigns its ``id``.
@@ -105,7 +108,8 @@ public struct SkippedFailover: Identifiable, Hashable, Sendable {
     }
 }
 
-/// A step in what the leader does by itself.
+/// An entry of the log that controls the leader's automatic actions, or records what they have
+/// found.
 public enum AutomationChange: Hashable, Sendable {
     /// Starts a pause, or replaces the one of the same scope.
     case pause(AutomationPause)
@@ -113,8 +117,8 @@ public enum AutomationChange: Hashable, Sendable {
     case resume(AutomationPause.Scope)
     /// The leader has left a shard without a primary.
     case skip(SkippedFailover)
-    /// An operator has seen this failover, or that it was skipped. Failovers of its shard up to
-    /// then block no others.
+    /// An operator has seen this failover, or that it was skipped. The shard's failovers up to that
+    /// one no longer count towards a ``FailoverBlock``.
     case acknowledge(Revision)
     /// Replaces the list of outages.
     case report([Outage])
@@ -123,8 +127,8 @@ public enum AutomationChange: Hashable, Sendable {
         [Impairment], clocks: [ClockSkew], links: [CutLink] = [], clients: [ClientProblem] = [])
     /// Replaces the spec; nil removes it.
     case specify(ClusterSpec?)
-    /// These members are down or impaired, and no others. The `stopped` ones show no sign of a
-    /// fault. The time is in wall-clock milliseconds since 1970.
+    /// Reports all members that are down or impaired. Those in `stopped` have shut down without a
+    /// sign of a fault. The time is in wall-clock milliseconds since 1970.
     case noteFailures([NodeID], stopped: [NodeID], at: Int64)
     /// Leases last this long from now on, within the limits ``ClusterSettings/leaseLength`` and
     /// ``ClusterSettings/leaseLengthMax``.
@@ -188,7 +192,8 @@ extension ClusterState {
         return .changed
     }
 
-    /// Whether the log has the same for the shard's primary already, from some minutes ago at most.
+    /// Whether the log has recently recorded a skipped failover for the same primary and the same
+    /// reason.
     package func hasRecorded(_ skipped: SkippedFailover) -> Bool {
         skippedFailovers.contains(where: skipped.repeats)
     }
@@ -211,7 +216,8 @@ extension AutomationPause {
 }
 
 extension Int64 {
-    /// Wall-clock times come from other nodes, and may be anything.
+    /// Adds milliseconds without overflowing, because wall-clock times come from other nodes and
+    /// may have any value.
     func later(by milliseconds: Int64) -> Int64 {
         let (sum, overflows) = addingReportingOverflow(milliseconds)
         return overflows ? .max : sum

@@ -14,7 +14,8 @@ public struct Boot: Hashable, Comparable, Sendable {
     /// No process is known.
     public static let none = Boot(rawValue: 0)
 
-    /// Stands for a process that may have served, and that every real one succeeds.
+    /// A placeholder for an unknown process that may have served. Every real process counts as its
+    /// successor.
     package static let replaced = Boot(epoch: 0, nonce: 1)
 
     /// Restores a boot from ``rawValue``. Every number is valid.
@@ -25,7 +26,8 @@ public struct Boot: Hashable, Comparable, Sendable {
         rawValue = epoch << 32 | UInt64(nonce)
     }
 
-    /// 1 at the first start of a node; 0 only if this names no real process.
+    /// The number of the start: 1 at the first start of a node, and 0 only if this names no real
+    /// process.
     public var epoch: BootEpoch { rawValue >> 32 }
     /// Distinguishes processes that started from copies of one disk.
     public var nonce: UInt32 { UInt32(truncatingIfNeeded: rawValue) }

@@ -9,7 +9,7 @@ public struct ClientProblem: Identifiable, Hashable, Sendable {
         /// One bit for each symptom.
         public let rawValue: UInt8
 
-        /// Checks nothing.
+        /// Creates a set from its bits. Unknown bits are not rejected.
         public init(rawValue: UInt8) { self.rawValue = rawValue }
 
         /// Requests keep waiting longer than ``ClusterSettings/slowLatency``.
@@ -21,10 +21,10 @@ public struct ClientProblem: Identifiable, Hashable, Sendable {
 
     /// The member.
     public let id: NodeID
-    /// Never empty.
+    /// The ways in which the member fails its clients; never empty.
     public let symptoms: Symptoms
 
-    /// Checks nothing.
+    /// Creates the record of a member's symptoms, without validating them.
     public init(of node: NodeID, _ symptoms: Symptoms) {
         id = node
         self.symptoms = symptoms

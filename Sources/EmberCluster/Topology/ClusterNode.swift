@@ -4,22 +4,25 @@ public typealias Revision = UInt64
 
 /// A member of the cluster, as the log records it.
 public struct ClusterNode: Identifiable, Hashable, Sendable {
-    /// Stays the same across restarts and changes of address.
+    /// The node's id. It stays the same across restarts and changes of address.
     public let id: NodeID
     /// Where peers reach it, and clients too unless it has a ``clientAddress``;
     /// ``NodeAddress/none`` after another node has taken its address over.
     public var address: NodeAddress
-    /// Nil if it speaks no TLS. The node reports them at each start.
+    /// The node's TLS ports; nil if it does not use TLS. The node reports them at each start.
     public var tls: TLSPorts?
-    /// The node reports them at each start, in the keyspace `databases` only.
+    /// The ports for Redis Sentinel clients. The node reports them at each start, in the keyspace
+    /// `databases` only.
     public var sentinelPorts = SentinelPorts.closed
-    /// The node reports it at each start.
+    /// The address for Redis clients, where it differs from ``address``. The node reports it at
+    /// each start.
     public var clientAddress = ClientAddress.same
     /// The shard it serves as primary or replica.
     public var shard: ShardID
     /// Its identity in the Raft group: the index of the entry that added it, so never used twice.
     public var raftID: UInt64
-    /// Which join brought it in; a repeated join with the same nonce changes nothing.
+    /// The nonce of the join that added the node; a repeated join with the same nonce changes
+    /// nothing.
     public var joinNonce: UInt64
     /// Its failure domain: a rack, a room, an availability zone. Voters are spread over zones.
     /// Empty when unknown; at most ``zoneByteLimit`` bytes.
@@ -29,7 +32,8 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     /// The machine that it runs on, if its address does not say that; else empty. At most
     /// ``zoneByteLimit`` bytes. The node reports it at each start.
     public var hostLabel = ""
-    /// Whether the planner empties it, and gives it nothing.
+    /// Whether the node is being retired: the planner moves its data away, and gives it no new
+    /// work.
     public var isLeaving = false
     /// Whether its operator wants it to vote.
     public var voting: VotingPreference
@@ -85,8 +89,8 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
         return node
     }
 
-    /// Its address for a client that speaks TLS, or for one that does not. A node that has only the
-    /// other kind of port is named by that one.
+    /// The node's address for a client with or without TLS. If the node has only the other kind of
+    /// port, the address has that port.
     public func address(forTLS isTLS: Bool) -> NodeAddress {
         guard isTLS, let tls, address != .none else { return address }
         return NodeAddress(
@@ -121,7 +125,7 @@ package struct NodePreferences: Hashable, Sendable {
         fixedZone = node.hasFixedZone ? node.zone : ""
     }
 
-    /// Gives them to the new record of a node.
+    /// Copies these preferences to the new record of a returning node.
     func restore(to node: inout ClusterNode) {
         node.isLeaving = isLeaving
         node.promotion = promotion
@@ -134,14 +138,14 @@ package struct NodePreferences: Hashable, Sendable {
 /// Whether a node should be one of the Raft group's voters (see "One Raft group" in
 /// ClusterEngine/DESIGN.md).
 public enum VotingPreference: UInt8, Hashable, Sendable, CaseIterable {
-    /// As the autopilot sees fit.
+    /// The leader decides whether the node votes.
     case auto = 0
-    /// Before others, when it is well.
+    /// The node is chosen as a voter before others, as long as it is healthy.
     case prefer = 1
     /// Neither a voter nor a standby.
     case never = 2
 
-    /// As documents and logs name it.
+    /// The name of the preference in the API's documents and in logs.
     public var name: String {
         switch self {
         case .auto: "auto"

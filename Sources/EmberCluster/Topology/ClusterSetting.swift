@@ -22,19 +22,20 @@ package struct ClusterSetting: Sendable {
         let set: @Sendable (inout ClusterSettings, Int64) -> Void
     }
 
-    /// Its number in the log. 7 is that of ``ClusterSettings/parameters``.
+    /// The setting's number in the log. The tag 7 is reserved for ``ClusterSettings/parameters``.
     package let tag: UInt8
-    /// In JSON and in the audit.
+    /// The setting's name in JSON and in the audit.
     package let name: String
     /// The lowest role that may change it. There is no default, so that each new row must decide.
     package let role: AccessRole
-    /// In `CONFIG GET`; nil if Redis has no such parameter.
+    /// The setting's name in `CONFIG GET`; nil if Redis has no such parameter.
     package let redisName: StaticString?
     /// The lowest level of a cluster that has the setting.
     package let level: FeatureLevel
     /// Whether a restore takes it over from a backup.
     package let isRestored: Bool
-    /// Whether a replacement of all settings that leaves it out gives it its default.
+    /// Whether the setting returns to its default when a request replaces all settings and omits
+    /// this one.
     package let isResettable: Bool
     fileprivate let field: Field
 
@@ -83,7 +84,8 @@ extension ClusterSetting.Field {
         Self(path, .flag, get: { $0 ? 1 : 0 }, set: { $0 != 0 })
     }
 
-    /// The descriptions of the cases are their names in the API. Their raw values count from 0.
+    /// A field with an enum value. The descriptions of the cases are their names in the API. Their
+    /// raw values count from 0.
     static func choice<Choice: CaseIterable & RawRepresentable<UInt8> & Sendable>(
         _ path: any Path<Choice>
     ) -> Self {
@@ -116,10 +118,10 @@ extension ClusterSetting.Field {
 }
 
 extension ClusterSettings {
-    /// Nil for a setting without a value.
+    /// The value of the setting as a number; nil if it has no value.
     package subscript(setting: ClusterSetting) -> Int64? { setting.field.get(self) }
 
-    /// - Parameter value: Within the range of the setting.
+    /// Sets the setting to a value, which must be within its range.
     package mutating func set(_ setting: ClusterSetting, to value: Int64) {
         setting.field.set(&self, value)
     }
@@ -129,10 +131,10 @@ extension ClusterSettings {
 public struct SettingsChange: Hashable, Sendable {
     /// See ``ClusterSettings/parameters``. A nil value removes the parameter.
     public var parameters: [String: String?]
-    /// By the tags of their settings.
+    /// The new values, by the tags of their settings.
     private var values: [UInt8: Int64] = [:]
 
-    /// A change of parameters, or of nothing yet.
+    /// Creates a change of these parameters; by default an empty change.
     public init(parameters: [String: String?] = [:]) {
         self.parameters = parameters
     }
@@ -143,7 +145,7 @@ public struct SettingsChange: Hashable, Sendable {
         set(field, to: value)
     }
 
-    /// Names one more setting. Durations count in whole milliseconds.
+    /// Adds a setting to the change. Durations count in whole milliseconds.
     ///
     /// ``ClusterCommand/configure(_:)`` is refused if a value is out of its range.
     public mutating func set<Value>(
@@ -156,7 +158,7 @@ public struct SettingsChange: Hashable, Sendable {
         self[setting] = settings[setting]
     }
 
-    /// Nil for a setting that stays as it is.
+    /// The new value of the setting; nil if the change leaves it as it is.
     package subscript(setting: ClusterSetting) -> Int64? {
         get { values[setting.tag] }
         set { values[setting.tag] = newValue }

@@ -2,7 +2,7 @@
 ///
 /// A setting is a field here and a row of the table below.
 public struct ClusterSettings: Hashable, Sendable {
-    /// When a client hears that its write is done (see "Replicas and failover" in
+    /// When a write is acknowledged to the client (see "Replicas and failover" in
     /// ShardReplication/DESIGN.md).
     public enum Durability: UInt8, Hashable, Sendable, CaseIterable {
         /// When the primary has it, as in Redis. A failover may lose the last writes.
@@ -39,25 +39,28 @@ public struct ClusterSettings: Hashable, Sendable {
         public var description: String { self == .auto ? "auto" : "\(2 * Int(rawValue) + 1)" }
     }
 
-    /// Default: ``KeyspaceKind/slots``. It is chosen when the cluster is formed.
+    /// How the slot of a key is decided. Default: ``KeyspaceKind/slots``. It is chosen when the
+    /// cluster is formed.
     public var keyspace = KeyspaceKind.slots
-    /// The databases that clients can select in ``KeyspaceKind/databases``. Default 16. An empty
-    /// one costs nothing. Once the cluster is formed it can only rise.
+    /// The number of databases that clients can select in ``KeyspaceKind/databases``. Default 16.
+    /// An empty one costs nothing. Once the cluster is formed it can only rise.
     public var databaseCount = 16
-    /// Default: ``Durability/async``.
+    /// When a write is acknowledged. Default: ``Durability/async``.
     public var durability = Durability.async
-    /// Default: ``WithoutReplicas/refuse``. It matters only in ``Durability/sync``.
+    /// What a primary does when no replica is in sync. Default: ``WithoutReplicas/refuse``. It
+    /// matters only in ``Durability/sync``.
     public var withoutReplicas = WithoutReplicas.refuse
-    /// Whether the leader replaces a primary that is gone without being asked.
+    /// Whether the leader replaces a lost primary automatically.
     public var failsOver = true
-    /// In ``Durability/async``: a replica whose data was older when its primary was last heard does
-    /// not take over by itself. Default 10 s. Higher: more writes can be lost. Lower: a slow
-    /// replica leaves its shard without a successor.
+    /// The maximum replication lag for an automatic failover in ``Durability/async``. A replica
+    /// that lagged more than this when its primary was last heard is not promoted automatically.
+    /// Default 10 s. Higher: more writes can be lost. Lower: a slow replica leaves its shard
+    /// without a successor.
     public var lagMax = Duration.seconds(10)
     /// How long a primary serves after it has asked for its lease, while no machines stall (see
-    /// "Leases" in ClusterEngine/DESIGN.md). Higher: a failover without proof of death waits as
-    /// much longer. Lower than three election timeouts: the loss of the leader stops writes. Nil
-    /// before the first entry of the log.
+    /// "Leases" in ClusterEngine/DESIGN.md). Higher: a failover without proof of death waits longer
+    /// by the same amount. Lower than three election timeouts: the loss of the leader stops writes.
+    /// Nil before the first entry of the log.
     public var leaseLength: Duration?
     /// The leader raises the lease up to this length while machines stall, and a primary holds
     /// commands for at most this long while it waits for a lease. Default 10 s. Higher: longer
@@ -67,19 +70,20 @@ public struct ClusterSettings: Hashable, Sendable {
     /// The length to which the leader has raised the lease; nil while ``leaseLength`` is in force.
     /// It is not a setting, so a change leaves ``revision`` alone.
     package var raisedLease: Duration?
-    /// Set from a lowering of ``effectiveLease`` until the longer leases have ended.
+    /// The former, longer lease length after ``effectiveLease`` was lowered; nil once those leases
+    /// have ended.
     package var formerLease: FormerLease?
-    /// Default: ``Voters/auto``. Higher: each commit waits for more nodes. Lower: fewer
-    /// simultaneous failures stop all shards.
+    /// How many nodes vote in Raft. Default: ``Voters/auto``. Higher: each commit waits for more
+    /// nodes. Lower: fewer simultaneous failures stop all shards.
     public var voters = Voters.auto
-    /// Whether effects follow the backups into the archive, so that any moment can be restored. It
-    /// matters only if the nodes have a location.
+    /// Whether all writes are archived in addition to backups, for point-in-time recovery. It
+    /// matters only if the nodes have an archive location.
     public var archivesContinuously = true
-    /// How far back any moment can be restored. Default 7 days. Higher: the location keeps as many
-    /// more effects, and one backup for each day.
+    /// How far back any moment can be restored. Default 7 days. Higher: the location stores more
+    /// writes, and one backup for each day.
     public var archiveWindow = Duration.seconds(7 * 86_400)
-    /// Between two segments of a shard that takes writes. Default 1 s. Higher: fewer requests to
-    /// the location, and the loss of a whole shard loses the writes of as much more time.
+    /// The time between two archive segments of a shard that takes writes. Default 1 s. Higher:
+    /// fewer requests to the location, but more writes are lost if a whole shard is lost.
     public var archiveInterval = ClusterSettings.defaultArchiveInterval
     /// A node is slow while more than 1 % of the requests keep waiting longer than this (see
     /// "Health is what clients experience" in RESPAdapter/DESIGN.md); zero means never. Default 100
@@ -92,15 +96,17 @@ public struct ClusterSettings: Hashable, Sendable {
     /// Index of the entry that changed them last; 0: none has.
     public var revision: Revision = 0
 
-    /// In milliseconds. The lower end is a few round trips and a flush.
+    /// The valid lease lengths in milliseconds. The lower end is a few round trips and a flush.
     public static let leaseLengthRange: ClosedRange<Int64> = 200...120_000
-    /// It outlasts an election, so the loss of the leader alone refuses no write.
+    /// The default ``leaseLength``. It outlasts an election, so that losing only the leader does
+    /// not stop writes.
     public static let defaultLeaseLength = Duration.milliseconds(1_500)
-    /// The pace at which the archive also does its other work.
+    /// The default ``archiveInterval``. The archive also does its other work at this pace.
     package static let defaultArchiveInterval = Duration.seconds(1)
-    /// Redis has about 190 parameters, and only some of them can change here.
+    /// The maximum number of ``parameters``. Redis has about 190 parameters, and only some of them
+    /// can change here.
     public static let parameterLimit = 256
-    /// For the name and for the value of a parameter, in bytes of UTF-8.
+    /// The maximum length of a parameter's name, and of its value, in bytes of UTF-8.
     public static let parameterByteLimit = 256
 
     /// The defaults of a new cluster.
@@ -116,8 +122,9 @@ public struct ClusterSettings: Hashable, Sendable {
 }
 
 extension ClusterSetting {
-    /// In the order in which the API and the audit show them. A new row takes the next tag, and a
-    /// level that no release has yet. Its default is the behaviour of older versions.
+    /// The table of all settings, in the order in which the API and the audit show them. A new row
+    /// takes the next tag, and a level that no release has yet. Its default is the behaviour of
+    /// older versions.
     package static let all = [
         ClusterSetting(1, "durability", .choice(\.durability), role: .operator),
         ClusterSetting(2, "sync_without_replicas", .choice(\.withoutReplicas), role: .operator),
@@ -125,7 +132,8 @@ extension ClusterSetting {
         // Replicas report ten times a second, and lag by that much without any fault.
         ClusterSetting(
             6, "max_lag_ms", .milliseconds(\.lagMax, 1_000...3_600_000), role: .operator),
-        // Its length belongs to the network of a cluster, not to its data.
+        // The lease lengths are not restored from a backup, because they depend on the cluster's
+        // network and not on its data.
         ClusterSetting(
             8, "lease_ms", .milliseconds(\.leaseLength, ClusterSettings.leaseLengthRange),
             role: .operator,
@@ -136,7 +144,8 @@ extension ClusterSetting {
         ClusterSetting(
             16, "slow_latency_ms", .milliseconds(\.slowLatency, 0...60_000), role: .operator),
         // The archive is the remedy for an operator's mistakes, so only an admin changes it, and
-        // never by omission. Its settings belong to the location of a cluster, not to its data.
+        // never by omission. Its settings are not restored from a backup, because they depend on
+        // the cluster's archive location and not on its data.
         ClusterSetting(
             9, "continuous_archive", .flag(\.archivesContinuously), role: .admin, isRestored: false,
             isResettable: false),
@@ -149,7 +158,8 @@ extension ClusterSetting {
         ClusterSetting(
             13, "archive_interval_ms", .milliseconds(\.archiveInterval, 2...300_000), role: .admin,
             isRestored: false, isResettable: false),
-        // A restore goes into a cluster of either keyspace.
+        // The keyspace is not restored, because a backup can be restored into a cluster of either
+        // keyspace.
         ClusterSetting(
             11, "keyspace", .choice(\.keyspace), role: .operator, isRestored: false,
             isResettable: false),
@@ -157,7 +167,8 @@ extension ClusterSetting {
             12, "databases", .number(\.databaseCount, 1...1_024), role: .operator,
             isRestored: false,
             isResettable: false),
-        // Their number belongs to the machines of a cluster, not to its data.
+        // The number of voters is not restored, because it depends on the cluster's machines and
+        // not on its data.
         ClusterSetting(14, "voters", .choice(\.voters), role: .operator, isRestored: false),
     ]
 }

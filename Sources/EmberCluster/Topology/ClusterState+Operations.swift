@@ -4,7 +4,7 @@ extension ClusterState {
     /// The jobs, and an ended job for each failover on record that has none. In no order.
     package var operations: [Job] { Array(jobs) + failoversWithoutJob }
 
-    /// One of ``operations``.
+    /// The element of ``operations`` with this id; nil if there is none.
     package func operation(_ id: JobID) -> Job? {
         jobs[id] ?? failoversWithoutJob.first { $0.id == id }
     }

@@ -3,15 +3,16 @@
 ///
 /// Whether a member is alive is not here: that is observed (by gossip), never decided.
 public struct ClusterState: Hashable, Sendable {
-    /// Chosen when the cluster is founded. It never changes.
+    /// The cluster's id, chosen when the cluster is founded. It never changes.
     public internal(set) var id: ClusterID
     /// Index of the last entry that changed nodes, shards or slots: Redis' `currentEpoch`.
     public internal(set) var revision: Revision = 0
-    /// Nothing above this level is in the log, in snapshots or on the bus.
+    /// The cluster's feature level. Nothing above this level is in the log, in snapshots or on the
+    /// bus.
     public internal(set) var featureLevel = FeatureLevel.oldest
     /// All members, primaries and replicas; at most ``nodeLimit``.
     public internal(set) var nodes = OrderedTable<ClusterNode>()
-    /// Each node is in exactly one of them. A shard may have no slots.
+    /// All shards. Each node is in exactly one of them. A shard may have no slots.
     public internal(set) var shards = OrderedTable<Shard>()
     /// The owner of each slot. ``primary(of:)`` leads from a slot to its node.
     public internal(set) var slots: SlotMap
@@ -42,13 +43,14 @@ public struct ClusterState: Hashable, Sendable {
     public package(set) var automation = AutomationState()
     /// The latest failovers that did not happen, by the index of their entries.
     public package(set) var skippedFailovers: OrderedTable<SkippedFailover> = OrderedTable()
-    /// For those of ``failovers`` that have one. No decision depends on them.
+    /// The estimated data loss of those ``failovers`` that have an estimate. No decision depends on
+    /// these values.
     public package(set) var failoverEstimates: OrderedTable<FailoverEstimate> = OrderedTable()
     /// ``outages``, ``impairments``, ``clockSkews``, ``cutLinks`` and ``clientProblems``.
     var observations = LeaderObservations()
     /// Slots that are changing hands, by the index of their entries.
     public package(set) var pausedSlots: OrderedTable<SlotPause> = OrderedTable()
-    /// What the kinds of ``jobs`` keep about them.
+    /// The additional state that some kinds of ``jobs`` keep.
     public package(set) var jobRecords = JobRecords()
     /// Slots whose keys move one by one.
     public package(set) var openSlots: OrderedTable<OpenSlot> = OrderedTable()
@@ -58,21 +60,23 @@ public struct ClusterState: Hashable, Sendable {
     public package(set) var functions = FunctionTable()
     /// What clients have changed, and what they were refused.
     public package(set) var audit = AuditLog()
-    /// For the latest requests with an idempotency key; see ``receiptLimit``.
+    /// The results of the latest requests with an idempotency key; see ``receiptLimit``.
     public package(set) var receipts: OrderedTable<Receipt> = OrderedTable()
-    /// Outcomes of changes that may be handed in again.
+    /// Outcomes of changes that may be proposed again.
     package internal(set) var proposals = ProposalTable()
     /// Parts of a snapshot that only a newer version understands. They are kept as they are.
     package var unknownSections: [UnknownSection] = []
 
-    /// Ended jobs kept. Beyond this number the most frequent kind loses its oldest. A record is
-    /// some hundred bytes, and each snapshot carries all of them.
+    /// The maximum number of ended jobs kept. Beyond this number the most frequent kind loses its
+    /// oldest. A record is some hundred bytes, and each snapshot carries all of them.
     public static let endedJobLimit = 1_000
-    /// Jobs under way at a time. One leader drives them all, a few joins at once; and what it may
-    /// leave ended at a stroke must fit into a snapshot with the ended ones.
+    /// The maximum number of running jobs. One leader drives them all, and only a few joins at
+    /// once. They may all end at once, and must then fit into a snapshot together with the other
+    /// ended jobs.
     public static let runningJobLimit = 1_000
-    /// Tombstones kept, oldest forgotten first: 4,096 of 50 bytes cost nothing, and a node that was
-    /// away while 4,096 others were removed is better met by hand.
+    /// The maximum number of tombstones; the oldest is forgotten first. 4,096 tombstones of 50
+    /// bytes cost little, and a node that was away while 4,096 others were removed is better
+    /// handled by an operator.
     public static let tombstoneLimit = 4_096
 
     /// A cluster without nodes, before its first entry.
@@ -142,7 +146,7 @@ public struct ClusterState: Hashable, Sendable {
         return slots.slots(of: shard.id)
     }
 
-    /// Nil for a node that is no member.
+    /// The node's role in its shard; nil if the node is not a member.
     public func role(of node: NodeID) -> NodeRole? {
         guard let shard = nodes[node].flatMap({ shards[$0.shard] }) else { return nil }
         return shard.primary == node ? .primary : .replica
@@ -160,7 +164,8 @@ public struct ClusterState: Hashable, Sendable {
 public struct SlotQuarantine: Hashable, Sendable {
     /// The former owner.
     public let shard: ShardID
-    /// Never empty: the quarantine is dropped when the former owner has taken all slots back.
+    /// The quarantined slots. The set is never empty, because the quarantine is dropped when the
+    /// former owner has taken all slots back.
     public var slots: SlotSet
     /// Revision of the entry that took the slots away.
     public let revision: Revision
@@ -182,9 +187,11 @@ public struct Tombstone: Identifiable, Hashable, Sendable {
     /// The shard that was removed with its primary. Some of its slots may still be quarantined. Nil
     /// for a replica.
     public let shard: ShardID?
-    /// Whether the planner has removed it, and no operator. It then comes back as a spare.
+    /// Whether the node may come back as a spare. That holds if the planner, and not an operator,
+    /// has removed it.
     public var mayReturn = false
-    /// The node gets these back when it returns. Only the defaults unless ``mayReturn`` is set.
+    /// The operator's settings for the node, which it gets back when it returns. They are the
+    /// defaults unless ``mayReturn`` is set.
     package var preferences = NodePreferences()
 
     /// Restores a tombstone. ``ClusterCommand/removeNode(_:)`` makes new ones.

@@ -6,7 +6,7 @@ public struct CutLink: Identifiable, Hashable, Comparable, Sendable {
     /// The member with the higher id.
     public let second: NodeID
 
-    /// The log lists at most so many. A cut between two large zones has far more.
+    /// The maximum number of cut links in the log. A cut between two large zones has far more.
     package static let countLimit = 1_024
 
     /// The order of the two members does not matter.

@@ -1,13 +1,14 @@
-/// The data that the cluster is known to hold when a node changes its shard (see "What is on disk"
-/// in KeyStorage/DESIGN.md). The node deletes the keys of its former shard only as far as this
-/// proves that others have them.
+/// Decides which of a node's keys other nodes are known to hold when the node leaves its shard (see
+/// "What is on disk" in KeyStorage/DESIGN.md). The node deletes the keys of its former shard only
+/// as far as this proves that others have them.
 ///
 /// The proof does not depend on why the node has left, or on how many steps it has missed.
 package struct Departure: Hashable, Sendable {
     private let state: ClusterState
     private let downShards: Set<ShardID>
 
-    /// - Parameter downShards: Those whose primary does not serve. Their disks may be lost.
+    /// - Parameter downShards: The shards whose primary does not serve. Their disks may be lost, so
+    ///   they do not count as holding keys.
     package init(in state: ClusterState, downShards: Set<ShardID> = []) {
         self.state = state
         self.downShards = downShards
@@ -39,7 +40,8 @@ package struct Departure: Hashable, Sendable {
         return since == history.since ? end : nil
     }
 
-    /// A shard that has given all its slots away may be gone, and only its failovers are on record.
+    /// The ``Shard/primarySince`` of the shard's last primary; nil if it is unknown. A shard that
+    /// has given all its slots away may be gone, and then only its failover records are left.
     private func lastPrimarySince(after history: History) -> Revision? {
         if let shard = state.shards[history.shard] { return shard.primarySince }
         if let last = state.failovers.last(where: { $0.shard == history.shard }) {

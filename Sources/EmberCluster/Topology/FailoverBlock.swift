@@ -1,24 +1,26 @@
 /// Stops unplanned failovers of a shard that has had too many (see "Replicas and failover" in
 /// ShardReplication/DESIGN.md, "Flapping").
 ///
-/// Such a shard loses its last writes with each of them, and something else than its primary is
-/// broken. It follows from the failovers on record, so every leader decides the same.
+/// Such a shard loses its last writes with each failover, and the fault is probably not in its
+/// primary. The block is computed from the failovers on record, so every leader decides the same.
 package struct FailoverBlock: Hashable, Sendable {
     package let shard: ShardID
-    /// The last of them. Its acknowledgement lifts the block, as that of a later record does.
+    /// The last failover that counts towards the block. Acknowledging it, or a later record, lifts
+    /// the block.
     package let failover: Revision
-    /// Wall-clock milliseconds since 1970.
+    /// When the block ends, in wall-clock milliseconds since 1970.
     package let until: Int64
 
-    /// So many within ``window`` are too many.
+    /// The number of unplanned failovers within ``window`` that starts a block.
     package static let countLimit = 5
-    /// In milliseconds.
+    /// The time over which failovers are counted, in milliseconds. `length` is how long a block
+    /// lasts, in the same unit.
     static let window: Int64 = 300_000
     static let length: Int64 = 60_000
 }
 
 extension ClusterState {
-    /// Nil if nothing blocks unplanned failovers of the shard.
+    /// The block on unplanned failovers of the shard; nil if there is none.
     package func failoverBlock(of shard: ShardID, at now: Int64) -> FailoverBlock? {
         let own = failovers.filter { $0.shard == shard }
         let skipped = skippedFailovers.last { $0.shard == shard && $0.isAcknowledged }
@@ -32,7 +34,7 @@ extension ClusterState {
         return until > now ? FailoverBlock(shard: shard, failover: last.id, until: until) : nil
     }
 
-    /// Why the leader would give the shard no other primary by itself; nil if it would.
+    /// Why the leader would not fail the shard over automatically; nil if it would.
     package func restraint(on shard: ShardID, at now: Int64) -> SkippedFailover.Reason? {
         if !settings.failsOver { return .turnedOff }
         if pause(of: .failover, at: now) != nil { return .paused }
@@ -41,7 +43,8 @@ extension ClusterState {
 }
 
 extension FailoverRecord {
-    /// Nobody asked for it, and the primary may have lived.
+    /// Whether the failover was caused only by an expired lease, so that the primary may still have
+    /// been alive.
     fileprivate var isUnproven: Bool { account.cause == .leaseExpired && account.fence == .expired }
 
     fileprivate var endedAt: Int64 {

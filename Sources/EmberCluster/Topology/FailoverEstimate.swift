@@ -4,7 +4,8 @@
 public struct FailoverEstimate: Identifiable, Hashable, Sendable {
     /// ``FailoverRecord/id``; 0 in the entry itself.
     public var id: Revision
-    /// From the last report, or from the notice of the primary's death, until the failover began.
+    /// The time from the last report, or from the notice of the primary's death, until the failover
+    /// began.
     public let silenceMilliseconds: UInt64
     /// Bytes that the successor lacks, if clients went on at their last rate for as long as the old
     /// primary could serve. Nil if the successor's data shows that they have become much faster.

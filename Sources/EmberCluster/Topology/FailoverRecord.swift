@@ -1,18 +1,21 @@
 /// A shard gets another primary, or another process of the same one (see "Replicas and failover" in
 /// ShardReplication/DESIGN.md).
 public struct Failover: Hashable, Sendable {
-    /// The entry is refused with ``ClusterError/unknownShard(_:)`` if this shard is gone.
+    /// The shard that gets a new primary. The entry is refused with
+    /// ``ClusterError/unknownShard(_:)`` if this shard is gone.
     public let shard: ShardID
     /// ``Shard/primarySince`` of the primary that is replaced. If the shard has another one by now,
     /// the entry does nothing.
     public let primarySince: Revision
     /// The new primary.
     public let successor: NodeProcess
-    /// The members whose data is complete in the successor's history, ascending. It is one of them.
+    /// The members whose data is complete in the successor's history, ascending. The successor is
+    /// one of them.
     public let inSync: [InSyncMember]
-    /// Copied into the ``FailoverRecord``, for operators.
+    /// The reasons and the candidates, which are copied into the ``FailoverRecord`` for operators.
     public let account: FailoverAccount
-    /// Nil if the old primary has handed over, or this leader has never heard it.
+    /// The estimated data loss; nil if the old primary has handed over, or if this leader has never
+    /// heard from it.
     public var estimate: FailoverEstimate?
 
     /// Creates the entry without an ``estimate``. The caller must have fenced the old primary.
@@ -30,7 +33,7 @@ public struct Failover: Hashable, Sendable {
 
 /// Why a shard got another primary, and how it was chosen.
 public struct FailoverAccount: Hashable, Sendable {
-    /// How much the operator asks for. Unplanned failovers are ``forced``.
+    /// How much risk a failover may take. Unplanned failovers are ``forced``.
     public enum Mode: UInt8, Hashable, Sendable, CaseIterable {
         /// The primary hands over: nothing is lost, and it may refuse.
         case graceful = 0
@@ -49,7 +52,7 @@ public struct FailoverAccount: Hashable, Sendable {
         /// The primary came back as another process.
         case restarted = 2
         /// The primary's process has ended: it has said goodbye, or its death was reported. An
-        /// account stores this as ``leaseExpired`` behind the fence ``Fence/ended``; see
+        /// account stores this as ``leaseExpired`` together with the fence ``Fence/ended``; see
         /// ``FailoverRecord/cause``.
         case processEnded = 3
     }
@@ -66,20 +69,22 @@ public struct FailoverAccount: Hashable, Sendable {
 
     /// How much loss of data was allowed.
     public let mode: Mode
-    /// As stored. Read ``FailoverRecord/cause``, which also recognises a process that has ended.
+    /// The cause as it is stored. Prefer ``FailoverRecord/cause``, which also recognises a process
+    /// that has ended.
     public let cause: Cause
     /// The proof that two primaries never served at the same time.
     public let fence: Fence
     /// The operation that asked for it.
     public let job: JobID?
-    /// Best first. The first one became the primary. The former primary is the last, if it did not
-    /// answer; its position is the end of its data when the leader last heard it.
+    /// The members that the leader considered, best first. The first one became the primary. The
+    /// former primary is the last, if it did not answer; its position is the end of its data when
+    /// the leader last heard it.
     public let candidates: [FailoverCandidate]
     /// When the leader's first attempt began, in wall-clock milliseconds since 1970.
     public let beganAt: Int64
-    /// Until the old primary served nothing any more.
+    /// The time from ``beganAt`` until the old primary had certainly stopped serving.
     public let fencingMilliseconds: UInt64
-    /// From then until the successor was chosen, over all attempts.
+    /// The time from the end of fencing until the successor was chosen, over all attempts.
     public let collectingMilliseconds: UInt64
     /// Bytes of the old primary's effects that the new one lacks; nil when nobody knows.
     public let lostBytes: UInt64?
@@ -150,7 +155,7 @@ public struct FailoverCandidate: Hashable, Sendable {
 public struct StreamPosition: Hashable, Sendable {
     /// ``Shard/primarySince`` of the primary whose effects these are.
     public let history: Revision
-    /// In bytes; Redis calls it the replication offset.
+    /// The offset in the stream, in bytes. Redis calls it the replication offset.
     public let offset: UInt64
 
     /// Creates a position. Compare positions with ``contains(_:)``, never by their offsets alone.
@@ -159,7 +164,7 @@ public struct StreamPosition: Hashable, Sendable {
         self.offset = offset
     }
 
-    /// Whether data that goes up to here has everything that data up to `other` has.
+    /// Whether a member at this position has all data of a member at `other`.
     public func contains(_ other: StreamPosition) -> Bool {
         history == other.history && offset >= other.offset
     }
@@ -169,9 +174,9 @@ public struct StreamPosition: Hashable, Sendable {
 public struct FailoverRecord: Identifiable, Hashable, Sendable {
     /// Index of its entry.
     public let id: Revision
-    /// The shard may have been removed since.
+    /// The shard that has failed over. It may have been removed since.
     public let shard: ShardID
-    /// Equal to ``primary`` if a new process of the same node took over.
+    /// The old primary. It equals ``primary`` if a new process of the same node took over.
     public let formerPrimary: NodeID
     /// The successor.
     public let primary: NodeID

@@ -6,13 +6,14 @@
 /// member's binary knows the next one. It never rises by itself, and never falls. Until it rises,
 /// each member can return to its older binary.
 public struct FeatureLevel: Hashable, Comparable, Sendable {
-    /// Levels are ordered by it. Those below ``oldest`` were never released.
+    /// The number of the level, by which levels are ordered. Those below ``oldest`` were never
+    /// released.
     public let number: Int
     /// The first release that knows this level, as `ember-node --version` prints it.
     public let release: String
 
     package static let numberLimit = Int(UInt16.max)
-    /// In bytes of UTF-8.
+    /// The maximum length of ``release``, in bytes of UTF-8.
     package static let releaseByteLimit = 32
 
     /// Names a level, also one that this version does not know. Known levels are in ``all``.

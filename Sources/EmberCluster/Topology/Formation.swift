@@ -1,14 +1,14 @@
-// The durable part of forming by itself (see "Forming by itself" in ClusterEngine/DESIGN.md).
-// `ClusterEngine+Forming` describes the protocol.
+// What the log stores when nodes form a cluster without an operator (see "Forming by itself" in
+// ClusterEngine/DESIGN.md). `ClusterEngine+Forming` describes the protocol.
 
 /// One attempt of a coordinator to found a cluster. Attempts are ordered like ballots in Paxos.
 public struct FoundingAttempt: Hashable, Comparable, Sendable {
-    /// Higher than each round that the coordinator has heard of.
+    /// The number of the attempt. It is higher than every round that the coordinator has heard of.
     public let round: UInt64
     /// The coordinator's cluster of one, which the other founders are to join.
     public let cluster: ClusterID
 
-    /// Checks nothing.
+    /// Creates an attempt without validating it.
     public init(round: UInt64, cluster: ClusterID) {
         self.round = round
         self.cluster = cluster
@@ -22,21 +22,24 @@ public struct FoundingAttempt: Hashable, Comparable, Sendable {
 
 /// A blank node that joins by itself, from its first request until it has its role.
 public struct Newcomer: Identifiable, Hashable, Sendable {
-    /// It may not be a member yet.
+    /// The node's id. The node may not be a member yet.
     public let id: NodeID
     /// The address that it announces.
     public let address: NodeAddress
-    /// It becomes a replica of a shard that has fewer replicas than this.
+    /// The wanted number of replicas per shard. The node becomes a replica of a shard that has
+    /// fewer than this.
     public let replicasPerShard: Int
     /// The dead members that had its address, oldest first; at most ``predecessorLimit``.
     public var predecessors: [NodeID]
 
-    /// A node has several predecessors only if it loses its disk again before it has its role.
+    /// The maximum number of ``predecessors``. A node has several predecessors only if it loses its
+    /// disk again before it has its role.
     public static let predecessorLimit = 16
-    /// Newcomers at a time. Beyond this number, those that have not joined are forgotten.
+    /// The maximum number of newcomers at a time. Beyond this number, those that have not joined
+    /// are forgotten.
     public static let countLimit = 1_024
 
-    /// Checks nothing.
+    /// Creates a newcomer without validating it.
     public init(
         id: NodeID, address: NodeAddress, replicasPerShard: Int, predecessors: [NodeID] = []
     ) {
@@ -49,7 +52,7 @@ public struct Newcomer: Identifiable, Hashable, Sendable {
 
 /// An entry of the log by which nodes form or join their cluster without an operator.
 public enum FormationStep: Hashable, Sendable {
-    /// This blank founder takes part in no earlier attempt.
+    /// This blank founder promises to take part in no attempt earlier than this one.
     case promise(FoundingAttempt)
     /// Every founder has promised this node's attempt, so they may join it.
     case decide(FoundingAttempt)
@@ -64,14 +67,15 @@ public enum FormationStep: Hashable, Sendable {
     /// The newcomer has its role.
     case finish(NodeID)
 
-    /// The most founders. Each one polls all others until the cluster is formed.
+    /// The maximum number of founders. Each one polls all others until the cluster is formed.
     public static let founderLimit = 128
 }
 
 /// Holds the decisions of ``FormationStep``s.
 package struct Formation: Hashable, Sendable {
     package var promise: FoundingAttempt?
-    /// Nil until the first decision. A later promise does not undo that founders may be joining.
+    /// The last attempt that was decided; nil until the first decision. A later promise does not
+    /// clear it, because founders may already be joining.
     package var decision: FoundingAttempt?
     package var isLaidOut = false
     package var newcomers = OrderedTable<Newcomer>()

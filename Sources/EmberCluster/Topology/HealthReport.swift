@@ -13,9 +13,11 @@ package struct HealthReport: Hashable, Sendable {
         }
     }
 
-    /// Two links show which end loses the packets. A third still does if two peers are at fault.
+    /// The maximum number of ``links``. Two links are enough to show which end loses the packets,
+    /// and a third covers the case that two peers are at fault.
     package static let linkLimit = 3
-    /// Enough for the leader and the other members of a shard. A node keeps probing these links.
+    /// The maximum number of ``cutPeers``, enough for the leader and the other members of a shard.
+    /// A node keeps probing these links.
     package static let cutPeerLimit = 16
 
     package var diskFullShare = 0
@@ -23,20 +25,21 @@ package struct HealthReport: Hashable, Sendable {
     package var fsyncAge = 0
     package var slowWriteShare = 0
     package var starvedShare = 0
-    /// At most ``linkLimit``.
+    /// The packet loss on the measured links; at most ``linkLimit`` of them.
     package var links: [Link] = []
     /// The share in which a replica's link to its primary made no progress.
     package var stalledShare = 0
-    /// Whether that primary refuses the replica, because the replica has keys that it has lost.
+    /// Whether the replica's primary refuses it, because the replica has keys that the primary has
+    /// lost.
     package var hasPrimaryLostKeys = false
-    /// ``Shard/primarySince`` of that primary; 0 if the node is no replica.
+    /// ``Shard/primarySince`` of the replica's primary; 0 if the node is no replica.
     package var primarySince: Revision = 0
     /// Members that the node reaches only through another one; at most ``cutPeerLimit``.
     package var cutPeers: [NodeID] = []
     /// The lease that would outlast the node's recent stalls, in milliseconds; 0 if the cluster's
     /// shortest lease does.
     package var neededLease = 0
-    /// Whether the last of these stalls was only seconds ago.
+    /// Whether the node's last stall was only seconds ago.
     package var isStalling = false
     /// Empty unless the node is slow or locks clients out.
     package var clientSymptoms: ClientProblem.Symptoms = []
@@ -57,6 +60,6 @@ package struct HealthReport: Hashable, Sendable {
         }
     }
 
-    /// 0 if the link is not measured.
+    /// The packet loss to the peer in percent; 0 if the link is not measured.
     package func loss(to peer: NodeID) -> Int { links.first { $0.peer == peer }?.loss ?? 0 }
 }

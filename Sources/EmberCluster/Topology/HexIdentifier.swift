@@ -14,7 +14,7 @@ public struct HexIdentifier<Subject>: Hashable, Comparable, Sendable {
     /// Digits 33 to 40.
     public let low: UInt32
 
-    /// Every combination of bits is a valid identifier.
+    /// Creates an identifier from its three words. Every combination of bits is a valid identifier.
     public init(high: UInt64, middle: UInt64, low: UInt32) {
         self.high = high
         self.middle = middle
@@ -52,7 +52,7 @@ public struct HexIdentifier<Subject>: Hashable, Comparable, Sendable {
         self.init(high: words.0, middle: words.1, low: UInt32(words.2))
     }
 
-    /// The order of the text forms.
+    /// Orders identifiers as their text forms are ordered.
     public static func < (left: Self, right: Self) -> Bool {
         (left.high, left.middle, left.low) < (right.high, right.middle, right.low)
     }
@@ -86,7 +86,7 @@ extension HexIdentifier: CustomStringConvertible, LosslessStringConvertible {
 
 /// Identifies a node across restarts. It is kept on disk and never reused.
 public typealias NodeID = HexIdentifier<ClusterNode>
-/// A shard: a primary, its replicas, and the slots they serve.
+/// Identifies a shard: a primary, its replicas, and the slots they serve.
 public typealias ShardID = HexIdentifier<Shard>
-/// A cluster. Travels in every bus message, so that two clusters never mix.
+/// Identifies a cluster. It is sent in every bus message, so that two clusters never mix.
 public typealias ClusterID = HexIdentifier<ClusterState>

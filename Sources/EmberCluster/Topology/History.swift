@@ -3,7 +3,8 @@ package struct History: Hashable, Sendable {
     package let shard: ShardID
     /// Revision at which the shard got this primary.
     package let since: Revision
-    /// The primary's process. One that comes back without its keys cannot go on with a history.
+    /// The primary's process. It is part of the identity because a primary that restarts without
+    /// its keys cannot continue the same history.
     package let boot: Boot
 
     package init(shard: ShardID, since: Revision, boot: Boot) {
@@ -14,7 +15,7 @@ package struct History: Hashable, Sendable {
 
     /// Redis' replication id: 40 hexadecimal digits.
     package var replicationID: String {
-        // An odd factor keeps different revisions different.
+        // Multiplying by an odd factor is one-to-one, so different revisions give different ids.
         let factor: UInt64 = 0x9E37_79B9_7F4A_7C15
         return ShardID(
             high: shard.high ^ (since &+ 1) &* factor,

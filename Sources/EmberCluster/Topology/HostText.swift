@@ -23,10 +23,11 @@ extension NodeAddress {
     /// ``resp`` with an IPv6 address in brackets, for REST, metrics and logs.
     public var respAuthority: String { Self.authority(host, respPort) }
 
-    /// The same for the bus.
+    /// ``bus`` with an IPv6 address in brackets.
     package var busAuthority: String { Self.authority(host, busPort) }
 
-    /// RFC 4291, section 2.2, with the zone of a link-local address (RFC 4007, section 11).
+    /// Whether the text is an IPv6 address (RFC 4291, section 2.2), optionally with the zone of a
+    /// link-local address (RFC 4007, section 11).
     private static func isIPv6(_ text: Substring) -> Bool {
         let parts = text.split(separator: "%", maxSplits: 1, omittingEmptySubsequences: false)
         if parts.count == 2, parts[1].isEmpty || !parts[1].utf8.allSatisfy(isNameByte) {

@@ -20,7 +20,7 @@ public struct Impairment: Identifiable, Hashable, Sendable {
         /// It is a replica that is not in sync, and does not catch up.
         case outOfSync = 5
 
-        /// As documents, metrics and logs name it.
+        /// The name of the cause in the API's documents, metrics and logs.
         public var name: String {
             switch self {
             case .primaryLostKeys: "primary_lost_keys"
@@ -33,7 +33,7 @@ public struct Impairment: Identifiable, Hashable, Sendable {
             }
         }
 
-        /// The rest of a clause that begins with the node.
+        /// The cause as the predicate of a sentence about the node, such as "has a full disk".
         package var predicate: String {
             switch self {
             case .primaryLostKeys: "has keys that its primary has lost"
@@ -49,9 +49,9 @@ public struct Impairment: Identifiable, Hashable, Sendable {
 
     /// The member. If it has several impairments, the log has the first of ``Cause``.
     public let id: NodeID
-    /// A new report may replace it.
+    /// The kind of fault. A later report may replace it.
     public let cause: Cause
-    /// Wall-clock milliseconds since 1970, as the leader read them.
+    /// When the leader noticed the fault, in milliseconds since 1970 on its wall clock.
     public let noticedAt: Int64
     /// Whether the other nodes are not clearly better off, so that moving its work would not help.
     public var isWidespread = false
@@ -78,7 +78,7 @@ public struct Impairment: Identifiable, Hashable, Sendable {
         return "\(cause.predicate): \(detail)"
     }
 
-    /// Checks nothing.
+    /// Creates the record of a member's impairment, without a measurement.
     public init(of node: NodeID, _ cause: Cause, noticedAt: Int64) {
         id = node
         self.cause = cause
@@ -93,10 +93,11 @@ public struct ClockSkew: Identifiable, Hashable, Sendable {
     /// How far its clock is ahead; negative if it is behind.
     public let milliseconds: Int64
 
-    /// A clock may be off by so many milliseconds. NTP keeps clocks a hundred times closer.
+    /// The largest offset that is not reported, in milliseconds. NTP keeps clocks a hundred times
+    /// closer.
     package static let tolerance: Int64 = 1_000
 
-    /// Checks nothing.
+    /// Creates the record of a member's clock offset.
     public init(of node: NodeID, milliseconds: Int64) {
         id = node
         self.milliseconds = milliseconds

@@ -13,7 +13,7 @@ public struct KeyOriginReport: Hashable, Sendable {
     public let origin: Revision
     /// Whether the store has keys now.
     public let hasKeys: Bool
-    /// Wall-clock milliseconds since 1970, as the primary read them.
+    /// The time of the report, in milliseconds since 1970 on the primary's wall clock.
     public let time: Int64
 
     /// Creates the report for ``AutomationChange/reportKeys(_:)``.
@@ -28,7 +28,7 @@ public struct KeyOriginReport: Hashable, Sendable {
     }
 }
 
-/// A shard has had keys.
+/// Records that a shard has had keys.
 package struct KeyOrigin: Identifiable, Hashable, Sendable {
     package let id: ShardID
     /// See ``KeyOriginReport/origin``.
@@ -40,7 +40,7 @@ package struct KeyOrigin: Identifiable, Hashable, Sendable {
     }
 }
 
-/// A shard that had keys has got a primary without them.
+/// Records that a shard which had keys got a primary without them.
 package struct EmptyRestart: Identifiable, Hashable, Sendable {
     /// The origin of the new data. It is also the id of the failover, if there was one.
     package let id: Revision

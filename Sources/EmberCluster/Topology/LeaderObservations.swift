@@ -67,7 +67,8 @@ extension ClusterState {
         impairments[node]?.cause == .primaryLostKeys
     }
 
-    /// Forgets removed members, and that a node could not follow a primary which it no longer has.
+    /// Drops the observations about removed members, and a replica's impairments that concern a
+    /// primary which it no longer follows.
     mutating func dropOutdatedObservations() {
         guard hasDiagnoses else { return }
         clientProblems = OrderedTable(clientProblems.filter { nodes[$0.id] != nil })

@@ -1,17 +1,20 @@
 /// Delays of one node that are too long for the lease (see "Leases" in ClusterEngine/DESIGN.md).
 package struct LeaseRisk: Hashable, Sendable {
-    /// Fewer delays are accidents, such as a machine that was frozen once.
+    /// The number of delays that make a risk. Fewer count as accidents, such as a machine that was
+    /// frozen once.
     package static let delayCountMin = 3
-    /// For so long a delay counts.
+    /// How long a delay is remembered.
     package static let window = Duration.seconds(600)
     /// A lease fits if it is this many times as long as the delays.
     package static let margin: Int64 = 3
 
     /// The length that the delays were compared with.
     package let lease: Duration
-    /// ``delayCountMin`` stalls were at least this long. Nil if they fit the lease.
+    /// The length that at least ``delayCountMin`` of the node's stalls have reached; nil if the
+    /// stalls fit the lease.
     package let stall: Duration?
-    /// The same for the time from a request for the lease to its grant.
+    /// The length that at least ``delayCountMin`` round trips from a lease request to its grant
+    /// have reached; nil if they fit the lease.
     package let roundTrip: Duration?
 
     package init(lease: Duration, stall: Duration?, roundTrip: Duration?) {
@@ -20,7 +23,8 @@ package struct LeaseRisk: Hashable, Sendable {
         self.roundTrip = roundTrip
     }
 
-    /// Three times the longer delay, rounded up to 50 ms. So a somewhat longer one fits, too.
+    /// The lease length to recommend: three times the longer delay, rounded up to 50 ms so that a
+    /// slightly longer delay fits too.
     package var fittingLease: Duration {
         let needed = max(stall ?? .zero, roundTrip ?? .zero).wholeMilliseconds * Self.margin
         let rounded = (needed + 49) / 50 * 50

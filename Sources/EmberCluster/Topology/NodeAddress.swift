@@ -2,17 +2,18 @@
 public struct NodeAddress: Hashable, Sendable {
     /// IPv4 or IPv6 address, or a host name; no brackets, at most ``hostByteLimit`` bytes.
     public let host: String
-    /// Redis clients.
+    /// The port for Redis clients.
     public let respPort: UInt16
-    /// REST; by convention `respPort + 1000`.
+    /// The port of the REST API; by convention `respPort + 1000`.
     public let httpPort: UInt16
-    /// Gossip over UDP, Raft over TCP; by convention `respPort + 10000`.
+    /// The port of the cluster bus, for gossip over UDP and Raft over TCP; by convention
+    /// `respPort + 10000`.
     public let busPort: UInt16
 
     /// The longest host name of the DNS (RFC 1035, 2.3.4).
     public static let hostByteLimit = 253
 
-    /// Checks nothing. Use ``host(_:)`` on a host that a user has typed.
+    /// Creates an address without validating it. Use ``host(_:)`` on a host that a user has typed.
     public init(host: String, respPort: UInt16, httpPort: UInt16, busPort: UInt16) {
         self.host = host
         self.respPort = respPort
@@ -33,14 +34,15 @@ extension NodeAddress: CustomStringConvertible {
 
 /// The ports at which a node speaks TLS.
 ///
-/// Its ``NodeAddress`` has the plain ports. Where it has no plain port, both name the one with TLS.
+/// The node's ``NodeAddress`` has its plaintext ports. If the node has no plaintext port for a
+/// protocol, its address has the TLS port instead.
 public struct TLSPorts: Hashable, Sendable {
-    /// Redis clients.
+    /// The TLS port for Redis clients.
     public let resp: UInt16
-    /// REST.
+    /// The TLS port of the REST API.
     public let http: UInt16
 
-    /// Checks nothing.
+    /// Creates the pair of ports without validating them.
     public init(resp: UInt16, http: UInt16) {
         self.resp = resp
         self.http = http
@@ -50,17 +52,17 @@ public struct TLSPorts: Hashable, Sendable {
 /// Where Redis clients reach a node, if that differs from where its peers do, for example behind
 /// NAT. A nil field is the same as for the peers.
 public struct ClientAddress: Hashable, Sendable {
-    /// As ``NodeAddress/host``.
+    /// The host that clients use instead of ``NodeAddress/host``.
     public var host: String?
-    /// In place of ``NodeAddress/respPort``.
+    /// The port that clients use instead of ``NodeAddress/respPort``.
     public var port: UInt16?
-    /// In place of ``TLSPorts/resp``.
+    /// The TLS port that clients use instead of ``TLSPorts/resp``.
     public var tlsPort: UInt16?
 
     /// Clients use the same address as the peers.
     public static let same = ClientAddress()
 
-    /// Takes an empty host and the port 0 for nil.
+    /// Creates an address. An empty host and the port 0 are stored as nil.
     public init(host: String? = nil, port: UInt16? = nil, tlsPort: UInt16? = nil) {
         self.host = host == "" ? nil : host
         self.port = port == 0 ? nil : port
@@ -70,15 +72,15 @@ public struct ClientAddress: Hashable, Sendable {
 
 /// The ports at which a node answers the clients of Redis Sentinel.
 public struct SentinelPorts: Hashable, Sendable {
-    /// Nil if it has no such port without TLS.
+    /// The Sentinel port without TLS; nil if there is none.
     public let plain: UInt16?
-    /// Nil if it has no such port with TLS.
+    /// The Sentinel port with TLS; nil if there is none.
     public let tls: UInt16?
 
-    /// Those of a node without `--sentinel-port`.
+    /// No Sentinel ports, as for a node without `--sentinel-port`.
     public static let closed = SentinelPorts(plain: nil, tls: nil)
 
-    /// Takes 0 for no port.
+    /// Creates the pair of ports. The port 0 is stored as nil.
     public init(plain: UInt16?, tls: UInt16?) {
         self.plain = plain == 0 ? nil : plain
         self.tls = tls == 0 ? nil : tls

@@ -6,7 +6,8 @@ public struct NodeProcess: Identifiable, Hashable, Sendable {
     public let id: NodeID
     /// Which start of the node this is.
     public let boot: Boot
-    /// Lets a later process at the same place prove that this one has ended.
+    /// The kernel and the data directory of the process. They let a later process at the same place
+    /// prove that this one has ended.
     public let place: BootPlace
 
     /// Names a process for ``ClusterCommand/admitProcess(_:after:)``.

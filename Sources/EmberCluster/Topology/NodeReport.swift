@@ -5,7 +5,7 @@ package struct NodeReport: Hashable, Sendable {
         /// Its name in `/readyz`.
         package let check: String
         package let message: String
-        /// Milliseconds since 1970, on the clock of that node.
+        /// When the check began to fail, in milliseconds since 1970 on the node's clock.
         package let since: Int64
 
         /// Cuts a message that is too long.
@@ -18,19 +18,20 @@ package struct NodeReport: Hashable, Sendable {
         }
     }
 
-    /// As `ember-node --version` prints it; empty just after the start.
+    /// The node's release, as `ember-node --version` prints it; empty just after the start.
     package var release = ""
     /// The value of `--zone`.
     package var zone = ""
     /// The node's clock when it answered, in milliseconds since 1970.
     package var wallTime: Int64 = 0
     package var failures: [Failure] = []
-    /// Nil while the node's stalls and round trips fit the lease.
+    /// The delays that are too long for the lease; nil while the node's stalls and round trips fit
+    /// the lease.
     package var leaseRisk: LeaseRisk?
 
-    /// A node has about 20 checks.
+    /// The maximum number of ``failures``. A node has about 20 checks.
     package static let failureLimit = 64
-    /// A message is one sentence.
+    /// The maximum length of a text in bytes. A message is only one sentence.
     package static let textByteLimit = 1_024
 
     package init() {}

@@ -5,15 +5,17 @@
 ///     migrating ──▶ closed, moved       SETSLOT NODE, or a migration of the slot
 ///         └──▶ returning ──▶ closed     SETSLOT STABLE, or the job is cancelled
 public struct OpenSlot: Identifiable, Hashable, Sendable {
-    /// A slot is open for one pair of shards at a time.
+    /// The slot. It can be open for only one pair of shards at a time.
     public let slot: HashSlot
     /// Index of the entry that opened the slot. Keys at the target have it as their generation.
     public let opening: Revision
     /// A migration of this slot alone. It runs until the slot closes.
     public let job: JobID
-    /// Redis shows the slot there as `MIGRATING`. It answers `ASK` for keys that it does not have.
+    /// The shard that the keys leave. Redis shows the slot there as `MIGRATING`. It answers `ASK`
+    /// for keys that it does not have.
     public let source: ShardID
-    /// Redis shows the slot there as `IMPORTING`. It serves commands that follow `ASKING`.
+    /// The shard that gets the keys. Redis shows the slot there as `IMPORTING`. It serves commands
+    /// that follow `ASKING`.
     public let target: ShardID
     /// Whether the keys at the target go back to the source.
     public var isReturning: Bool
@@ -54,14 +56,15 @@ public struct SlotClosing: Hashable, Sendable {
         case targetLost
     }
 
-    /// The entry is refused with ``ClusterError/notReady(_:)`` unless this slot is open.
+    /// The slot to close. The entry is refused with ``ClusterError/notReady(_:)`` unless this slot
+    /// is open.
     public let slot: HashSlot
-    /// ``OpenSlot/opening``.
+    /// The ``OpenSlot/opening`` of the slot, so that a late entry cannot close a later migration.
     public let opening: Revision
-    /// ``Outcome/returned(sourceSince:)`` needs a returning slot; ``Outcome/moved(sourceSince:)``
-    /// needs one that is not.
+    /// How the migration ends. ``Outcome/returned(sourceSince:)`` needs a returning slot;
+    /// ``Outcome/moved(sourceSince:)`` needs one that is not.
     public let outcome: Outcome
-    /// Wall-clock milliseconds since 1970.
+    /// When the slot was closed, in wall-clock milliseconds since 1970.
     public let time: Int64
 
     /// Creates the entry for ``ClusterCommand/closeSlot(_:)``.

@@ -1,11 +1,11 @@
 /// Records with a unique, ordered id, kept sorted by it.
 ///
-/// Stands where a dictionary would, wherever the order of a walk can be seen: in replies, in hashes
+/// Use it instead of a dictionary wherever the order of iteration is visible: in replies, in hashes
 /// of the state, in a machine's actions. Lookup O(log n); insertion O(n), which suits tables of
 /// some thousands.
 public struct OrderedTable<Element: Identifiable & Sendable>: Sendable
 where Element.ID: Comparable & Sendable {
-    /// Ascending by id, each id once.
+    /// The elements in ascending order of their ids, each id once.
     public private(set) var elements: [Element] = []
 
     /// An empty table.
@@ -16,7 +16,7 @@ where Element.ID: Comparable & Sendable {
         for element in elements { self[element.id] = element }
     }
 
-    /// Setting nil removes. A value set under an id must carry that id.
+    /// The element with this id. Setting nil removes it, and any other new value must have this id.
     public subscript(id: Element.ID) -> Element? {
         get { element(withID: id) }
         set { set(newValue, forID: id) }
@@ -28,7 +28,8 @@ where Element.ID: Comparable & Sendable {
         elements.removeFirst(Swift.max(0, elements.count - limit))
     }
 
-    /// Changes an element in its place, without a copy of what it holds; nil when there is none.
+    /// Changes the element with this id in place, without copying it. Returns nil if there is no
+    /// such element.
     @discardableResult
     public mutating func update<Result>(
         _ id: Element.ID, _ body: (inout Element) throws -> Result
@@ -85,7 +86,8 @@ where Element.ID: Comparable & Sendable {
 }
 
 extension OrderedTable where Element.ID == String {
-    /// The same for names, which are ASCII. Only a text with the same bytes finds one.
+    /// The element with this name. Names are ASCII, and only a string with exactly the same bytes
+    /// matches.
     public subscript(id: String) -> Element? {
         get { element(withID: id).flatMap { $0.id.hasSameBytes(as: id) ? $0 : nil } }
         set { if newValue != nil || self[id] != nil { set(newValue, forID: id) } }

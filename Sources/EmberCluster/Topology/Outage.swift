@@ -10,7 +10,7 @@ public struct Outage: Identifiable, Hashable, Sendable {
         /// The keys fill the memory of the primary, so it refuses writes that need more.
         case memoryFull = 2
 
-        /// Nil if clients cannot even read.
+        /// Why writes are refused while reads still work; nil if clients cannot even read.
         package var writeRefusal: WriteRefusal? {
             switch self {
             case .unserved: nil
@@ -22,11 +22,12 @@ public struct Outage: Identifiable, Hashable, Sendable {
 
     /// The shard. It has at most one outage.
     public let id: ShardID
-    /// ``Shard/primarySince`` of that primary. The next one has no outage.
+    /// ``Shard/primarySince`` of the affected primary. The outage does not carry over to its
+    /// successor.
     public let primarySince: Revision
-    /// A new report may replace it.
+    /// What clients experience. A later report may replace it.
     public let kind: Kind
-    /// Wall-clock milliseconds since 1970, as the leader read them.
+    /// When the leader noticed the outage, in milliseconds since 1970 on its wall clock.
     public let noticedAt: Int64
 
     /// Creates an entry for ``AutomationChange/report(_:)``.
@@ -59,7 +60,7 @@ extension ClusterState {
         settings.requiresReplicas && !shard.hasOtherInSync
     }
 
-    /// Nil if the shard takes writes.
+    /// Why clients can only read from the shard; nil if nothing refuses just its writes.
     package func writeRefusal(of shard: Shard) -> WriteRefusal? {
         if lacksReplicas(shard) { return .noReplica }
         return outage(of: shard)?.kind.writeRefusal

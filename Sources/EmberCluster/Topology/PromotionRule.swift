@@ -6,12 +6,12 @@ public enum PromotionRule: UInt8, Hashable, Sendable, CaseIterable {
     case neutral = 0
     /// Wins among replicas with equal data.
     case prefer = 1
-    /// Only if nobody else has as much data.
+    /// The node is promoted only if no other replica has as much data.
     case preferNot = 2
-    /// Only by a failover that the operator calls unsafe.
+    /// The node is promoted only by a failover that an operator requests as unsafe.
     case mustNot = 3
 
-    /// As documents name it.
+    /// The name of the rule in the API's documents.
     public var name: String {
         switch self {
         case .neutral: "neutral"
@@ -21,7 +21,7 @@ public enum PromotionRule: UInt8, Hashable, Sendable, CaseIterable {
         }
     }
 
-    /// The lowest comes first.
+    /// The order of preference: the lowest rank is promoted first.
     package var rank: Int {
         switch self {
         case .prefer: 0
@@ -36,8 +36,8 @@ public enum PromotionRule: UInt8, Hashable, Sendable, CaseIterable {
 public struct NodeDescription: Hashable, Sendable {
     /// The new ``ClusterNode/promotion``.
     public var promotion: PromotionRule?
-    /// At most ``ClusterNode/zoneByteLimit`` bytes. Empty: from now on the node reports its zone
-    /// itself.
+    /// The new zone, of at most ``ClusterNode/zoneByteLimit`` bytes. An empty string lets the node
+    /// report its zone itself from now on.
     public var zone: String?
     /// The new ``ClusterNode/hostLabel``.
     public var host: String?
@@ -48,7 +48,7 @@ public struct NodeDescription: Hashable, Sendable {
     /// The new ``ClusterNode/clientAddress``.
     public var clientAddress: ClientAddress?
 
-    /// Whether it has a field of the optional end of its wire form.
+    /// Whether any field is set that belongs to the optional last part of the wire format.
     package var hasExtraFields: Bool {
         host != nil || isLeaving != nil || sentinelPorts != nil || clientAddress != nil
     }

@@ -1,10 +1,11 @@
-/// The results of changes whose clients may still hand them in again. The table is part of the
+/// The results of changes whose clients may still propose them again. The table is part of the
 /// state, the same on every node and in every snapshot.
 ///
-/// Why a change is made at most once: its record stays until its client has been answered or
-/// ``window`` entries have passed since it was applied. After the former, `answeredBelow` refuses a
-/// copy; after the latter, the copy's own `since`, which is older still. Why the table is bounded:
-/// no record outlives the window by more than ``sweepInterval``.
+/// A change is applied at most once. Its record stays until its client has been answered, or until
+/// ``window`` entries have passed since it was applied. In the first case, `answeredBelow` rejects
+/// a duplicate. In the second, the duplicate's own `since` is too old, so it is refused.
+///
+/// The table is bounded, because no record outlives the window by more than ``sweepInterval``.
 package struct ProposalTable: Hashable, Sendable {
     package struct Record: Hashable, Sendable {
         package let sequence: UInt64
@@ -35,7 +36,7 @@ package struct ProposalTable: Hashable, Sendable {
             self.records = records
         }
 
-        /// Where the record stands, or would.
+        /// The index of the record with this sequence number, or the index at which to insert it.
         fileprivate func position(of sequence: UInt64) -> Int {
             records.partitioningIndex { $0.sequence >= sequence }
         }
@@ -49,11 +50,12 @@ package struct ProposalTable: Hashable, Sendable {
         }
     }
 
-    /// Entries after which a copy is refused as too old. 65,536 are some seconds at the highest
-    /// rate that the log takes, as long as a call waits; and bound the table to a few megabytes.
+    /// The number of log entries after which a duplicate is refused as too old. At the log's
+    /// highest rate, 65,536 entries take some seconds, which is as long as a call waits. They also
+    /// bound the table to a few megabytes.
     package static let window: Revision = 65_536
 
-    /// Old sessions are swept at every index that this divides.
+    /// Old sessions are removed at every log index that is a multiple of this number.
     package static let sweepInterval: Revision = 1_024
 
     package private(set) var sessions: OrderedTable<Session>
@@ -67,18 +69,19 @@ package struct ProposalTable: Hashable, Sendable {
         sessions[stamp.client]?.record(of: stamp.sequence)
     }
 
-    /// Why the change with this stamp must not be made at `index`; nil when it must.
+    /// The outcome to return instead of applying the change at `index`, because it is a duplicate
+    /// or too old; nil if the change must be applied.
     func verdict(on stamp: ProposalStamp, at index: Revision) -> ApplyOutcome? {
         if Mutant.copyApplied.isPlanted { return nil }
         if let session = sessions[stamp.client] {
             if let record = session.record(of: stamp.sequence) { return record.outcome }
-            // Answered long ago: nobody waits for this copy.
+            // The client already has its answer, so nobody waits for this duplicate.
             if stamp.sequence < session.answeredBelow { return .unchanged }
         }
         return stamp.since + Self.window < index ? .refused(.outcomeUnknown) : nil
     }
 
-    /// The change with this stamp was made at `index`, for the first time.
+    /// Records the outcome of a change that was applied for the first time at `index`.
     mutating func note(_ stamp: ProposalStamp, _ outcome: ApplyOutcome, at index: Revision) {
         if sessions[stamp.client] == nil {
             sessions[stamp.client] = Session(
@@ -87,7 +90,8 @@ package struct ProposalTable: Hashable, Sendable {
         sessions.update(stamp.client) { $0.note(stamp, outcome, at: index) }
     }
 
-    /// Forgets what only copies older than the window could ask for.
+    /// Removes the sessions and records that are older than the window. A duplicate that needs them
+    /// is refused as too old anyway.
     mutating func sweep(at index: Revision) {
         guard index.isMultiple(of: Self.sweepInterval), index > Self.window else { return }
         let oldest = index - Self.window
@@ -102,7 +106,8 @@ extension ProposalTable.Session {
     ) {
         lastUse = index
         answeredBelow = max(answeredBelow, stamp.answeredBelow)
-        // Only when they are the greater part, so that each is moved once on average.
+        // Remove answered records only when they are the majority, so that each record is moved
+        // once on average.
         let answered = position(of: answeredBelow)
         if answered > records.count / 2 { records.removeFirst(answered) }
         let record = ProposalTable.Record(

@@ -1,6 +1,6 @@
 /// Counts changes of a shard's primary or membership; slot moves do not raise it.
 public struct ShardEpoch: RawRepresentable, Hashable, Comparable, Sendable {
-    /// 1 for a new shard.
+    /// The number of the epoch; 1 for a new shard.
     public let rawValue: UInt64
 
     /// Takes a number that was read earlier, for example from a client's request.
@@ -16,25 +16,26 @@ public struct ShardEpoch: RawRepresentable, Hashable, Comparable, Sendable {
 
 /// A primary, its replicas, and (in the ``SlotMap``) the slots they serve.
 public struct Shard: Identifiable, Hashable, Sendable {
-    /// Stays the same when the primary changes.
+    /// The shard's id. It stays the same when the primary changes.
     public let id: ShardID
-    /// Commands can name it, to be refused if the members have changed meanwhile.
+    /// The shard's current epoch. A command can include it, so that it is refused if the members
+    /// have changed meanwhile.
     public var epoch: ShardEpoch
     /// The node that takes writes. It is not in ``replicas``.
     public var primary: NodeID
     /// Revision at which the present primary and its process were set (see "Shards, epochs, slots"
     /// in EmberCluster/DESIGN.md). Leases name it.
     public var primarySince: Revision
-    /// Ascending.
+    /// The shard's replicas, in ascending order.
     public var replicas: [NodeID]
     /// The members whose data is complete, ascending. It always contains the primary.
     public var inSync: [InSyncMember]
     /// Redis' `configEpoch`: the revision at which the primary was set, or a later one by `CLUSTER
     /// BUMPEPOCH`.
     public var configEpoch: Revision
-    /// Revision of the last change to this record, or of an assignment of its slots.
-    /// ``primarySince`` and ``inSync`` change without it, because clients do not see them, and so
-    /// do slots that migrate.
+    /// Revision of the last change to this record, or of an assignment of its slots. It does not
+    /// move when only ``primarySince`` or ``inSync`` changes, because clients do not see them, nor
+    /// when slots migrate.
     public var revision: Revision
 
     /// Creates a record as it is, for example from a snapshot. A nil `primarySince` stands for
@@ -54,7 +55,7 @@ public struct Shard: Identifiable, Hashable, Sendable {
         self.revision = revision
     }
 
-    /// The log names another process of the primary.
+    /// Records a new process of the primary, which begins a new history.
     mutating func setPrimary(boot: Boot, at index: Revision) {
         primarySince = index
         inSync.removeAll { $0.node == primary }
@@ -67,7 +68,7 @@ public struct Shard: Identifiable, Hashable, Sendable {
 public struct InSyncMember: Hashable, Comparable, Sendable {
     /// The primary, or a replica.
     public let node: NodeID
-    /// ``Boot/none`` until the log names a process.
+    /// The process that has the data; ``Boot/none`` until the log names a process for the node.
     public let boot: Boot
 
     /// Names a process. After a restart the node is not in sync until it is listed with its new
@@ -99,7 +100,7 @@ extension ShardID {
 }
 
 extension [ShardID] {
-    /// The first few of them, as the subject of a clause.
+    /// The first few shards for a message, such as `shards a, b, c and 2 more`.
     package var names: String {
         (count == 1 ? "shard " : "shards ") + prefix(3).map(\.short).joined(separator: ", ")
             + (count > 3 ? " and \(count - 3) more" : "")

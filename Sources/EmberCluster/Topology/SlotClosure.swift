@@ -19,7 +19,7 @@ package struct SlotClosure: Identifiable, Hashable, Sendable {
 
     /// The job that has closed the slots.
     package let id: JobID
-    /// Never empty.
+    /// The closed slots; never empty.
     package var slots: SlotSet
     package let mode: Mode
     /// The index of the entry that has closed the slots.
@@ -84,7 +84,8 @@ extension ClusterState {
     ///
     /// - Parameter closes: Whether the job closes the slots itself, and so may take them over.
     func refusal(ofFilling slots: SlotSet, closes: Bool) -> ClusterError? {
-        // The recovery of a lost shard keeps its slots closed for just such a job.
+        // A shard recovery keeps its slots closed precisely so that such a job can take them over,
+        // so these closures are no conflict.
         let offered = closures.filter { closes && jobs[$0.id]?.awaitsRestores == true }
         let others = offered.reduce(slots) { $0.subtracting($1.slots) }
         if let refusal = refusal(ofTakingOver: others) { return refusal }
@@ -164,7 +165,8 @@ extension ClusterState {
         return .changed
     }
 
-    /// The new revision makes every node publish another routing.
+    /// Removes the slots from all closures. The new revision makes every node publish its routing
+    /// again.
     private mutating func removeFromClosures(_ slots: SlotSet, _ index: Revision) {
         closures.updateAll { $0.slots = $0.slots.subtracting(slots) }
         closures.removeAll(where: \.slots.isEmpty)

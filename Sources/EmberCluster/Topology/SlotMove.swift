@@ -1,15 +1,15 @@
 /// Slots that go from one shard to another, with their keys (see "Migration" in
 /// SlotMigration/DESIGN.md).
 public struct SlotMove: Hashable, Sendable {
-    /// All must belong to ``source`` when the job is created.
+    /// The slots to move. All must belong to ``source`` when the job is created.
     public let slots: SlotSet
-    /// Serves each slot until the log gives it to the target.
+    /// The current owner. It serves each slot until the log gives it to the target.
     public let source: ShardID
-    /// Another shard than the source. It may have no slots yet.
+    /// The shard that gets the slots, which must differ from the source. It may have no slots yet.
     public let target: ShardID
 
-    /// Checks nothing. ``ClusterCommand/createJob(_:)`` refuses a move that does not fit the
-    /// topology.
+    /// Creates a move without validating it. ``ClusterCommand/createJob(_:)`` refuses a move that
+    /// does not fit the topology.
     public init(_ slots: SlotSet, from source: ShardID, to target: ShardID) {
         self.slots = slots
         self.source = source

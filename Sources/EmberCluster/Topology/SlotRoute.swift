@@ -83,7 +83,7 @@ package enum OpenSlotVerdict: Hashable, Sendable {
     case moved
     /// `TRYAGAIN`: some of the keys may be on the other side.
     case mixed
-    /// The answer is known within milliseconds.
+    /// Hold the request, because the answer will be known within milliseconds.
     case wait
     /// `TRYAGAIN`: the answer needs the other shard, or the disk or replicas of this one.
     case stalled

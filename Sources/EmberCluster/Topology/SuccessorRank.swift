@@ -3,16 +3,17 @@
 /// Failovers, handovers, maintenances and the planner share this ranking. The criteria stand in the
 /// order of their weight.
 package struct SuccessorRank: Comparable, Sendable {
-    /// A client may stop it at any moment.
+    /// The node is under maintenance, so a client may stop it at any moment.
     package var isUnderMaintenance = false
-    /// It would serve clients badly (see "Impaired members" in ClusterEngine/DESIGN.md).
+    /// The node is impaired, so it would serve clients badly (see "Impaired members" in
+    /// ClusterEngine/DESIGN.md).
     package var isImpaired = false
     /// New clients could not connect to it (see "Health is what clients experience" in
     /// RESPAdapter/DESIGN.md).
     package var locksClientsOut = false
-    /// Keys would expire at the wrong time.
+    /// The node's clock is wrong, so keys would expire at the wrong time.
     package var hasWrongClock = false
-    /// It would soon have to hand the shard over again.
+    /// The node is leaving the cluster, so it would soon have to hand the shard over again.
     package var isLeaving = false
     /// What the operator wants for this node.
     package var promotion = PromotionRule.neutral
@@ -25,7 +26,7 @@ package struct SuccessorRank: Comparable, Sendable {
     /// The rank of a member of which only the operator's rule is known.
     package init(promotion: PromotionRule) { self.promotion = promotion }
 
-    /// A node that is no member counts as leaving.
+    /// The rank of a node in this state. A node that is not a member counts as leaving.
     package init(of id: NodeID, in state: ClusterState) {
         let node = state.nodes[id]
         let zones = state.automation.spec?.preferredZones ?? []

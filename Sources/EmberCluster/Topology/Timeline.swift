@@ -5,17 +5,17 @@
 /// because the lost nodes may have decided things that the survivors never learn. Nodes of
 /// different timelines must not take part in one Raft group.
 package struct Timeline: Hashable, Sendable {
-    /// Higher than the number of each ancestor.
+    /// The timeline's number, which is higher than that of each ancestor.
     package let number: UInt64
-    /// Random; 0 only in ``original``.
+    /// A random id; 0 only in ``original``.
     package let id: UInt64
     /// The timelines that this one replaces. The first is the one whose log it continues. The
     /// others are older ones, and attempts that some survivor had promised.
     package let ancestors: [UInt64]
 
     package static let original = Timeline(number: 0, id: 0, ancestors: [])
-    /// Each greeting on the bus carries the ancestors. A node that has missed more recoveries than
-    /// this counts as unrelated.
+    /// The maximum number of ``ancestors``, limited because each greeting on the bus carries them.
+    /// A node that has missed more recoveries than this counts as unrelated.
     package static let ancestorLimit = 32
 
     package init(number: UInt64, id: UInt64, ancestors: [UInt64]) {
@@ -48,7 +48,8 @@ package struct Timeline: Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// Only a forced snapshot changes it, and no entry.
+    /// The timeline of this state. No log entry changes it; only the forced snapshot of a quorum
+    /// recovery does.
     package var timeline: Timeline {
         get { automation.timeline }
         set { automation.timeline = newValue }
@@ -57,19 +58,20 @@ extension ClusterState {
     /// Prepares the state for a leader that no majority has elected, so that entries may be lost.
     ///
     /// - Parameters:
-    ///   - index: Of the forced snapshot.
+    ///   - index: The log index of the forced snapshot.
     ///   - lost: The nodes that may have applied such entries, and may return without a restart.
     package mutating func assumeLostEntries(before index: Revision, on lost: [NodeID] = []) {
         revision = index
         // Lost entries may have moved slots. So the archive begins anew, after a gap.
         archive.writers = []
-        // They may have raised the lease too, which a primary that is cut off would still hold.
+        // Lost entries may also have raised the lease, which a primary that is cut off would still
+        // hold.
         let longest = max(settings.leaseLengthMax, settings.longestLease ?? .zero)
         if longest > settings.effectiveLease ?? longest {
             settings.formerLease = FormerLease(length: longest, revision: index)
         }
-        // And they may have made a replica of a lost primary. So such a node serves again only if
-        // its shard chooses it by the data of all members, as after a restart.
+        // Lost entries may also have demoted a lost primary to a replica. So such a node serves
+        // again only if a failover chooses it by the data of all members, as after a restart.
         for shard in shards where lost.contains(shard.primary) {
             processes[shard.primary] = NodeProcess(
                 id: shard.primary, boot: .replaced,
