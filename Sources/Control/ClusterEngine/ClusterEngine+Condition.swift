@@ -8,11 +8,11 @@ import RaftConsensus
 extension ClusterEngine {
     // MARK: Disk
 
-    /// How this node keeps its keys.
+    /// Reports the state of the disk writes that persist this node's keys.
     ///
     /// - Parameters:
-    ///   - start: When the write began that is under way; nil if none is.
-    ///   - isFull: Whether the disk has no room for them.
+    ///   - start: When the write in progress began; nil if there is none.
+    ///   - isFull: Whether the disk has no room for the keys.
     package mutating func keysAreWritten(since start: Instant?, isFull: Bool = false) {
         disk.keys(writingSince: start, isFull: isFull)
     }
@@ -20,7 +20,8 @@ extension ClusterEngine {
     /// Says whether the store refuses writes for lack of memory.
     package mutating func memory(isFull: Bool) { dataPath.memory(isFull: isFull) }
 
-    /// Call this when time has passed or a write has ended.
+    /// Checks whether the disk hangs, and passes the result to Raft. Call this when time has passed
+    /// or a write has ended.
     mutating func watchDisk(at now: Instant) {
         if let event = disk.check(timeout: settings.diskTimeout, at: now) { outbox.log(event) }
         raft.storage(isHanging: disk.isHanging, at: now)
@@ -34,10 +35,12 @@ extension ClusterEngine {
         dataPath.takeProbes(at: now)
     }
 
-    /// Needs no turn: the next tick draws the consequences.
+    /// Records that a thread has answered its probe. No turn needs to follow, because the next tick
+    /// evaluates the answer.
     package mutating func threadAnswered(_ thread: WatchedThread) { dataPath.answered(by: thread) }
 
-    /// Call this before each tick. It calls `read` only while a probe has no answer.
+    /// Samples the progress of the watched threads. Call this before each tick. It calls `read`
+    /// only while a probe has no answer.
     package mutating func sampleThreads(at now: Instant, _ read: () -> [ThreadSample]) {
         dataPath.sampleThreads(timeout: settings.threadTimeout, at: now, read)
     }
@@ -88,8 +91,9 @@ extension ClusterEngine {
             timeout: leaderTimeout, at: now)
     }
 
-    /// Whether the silent voters could form a majority. If all of them have ended, they cannot. If
-    /// only some have, this node may be cut off, and then it would not hear of their restarts.
+    /// Whether the voters that this node does not hear could form a majority without it. They
+    /// cannot if all of them are known to have exited. If only some have exited, this node may be
+    /// cut off, and then it would not hear of their restarts.
     private var mayHaveQuorumElsewhere: Bool {
         let voters = raft.configuration.voters
         let silent = voters.filter { $0 != local.raftID && !guide.isolation.isLeaderless($0) }

@@ -1,4 +1,5 @@
-// Raft's actions: writes, messages, entries to apply; and what follows from an applied entry.
+// Carries out Raft's actions (log writes, messages, committed entries, snapshots), and reacts to
+// the entries that it has applied.
 
 package import EmberCluster
 import GossipProtocol
@@ -6,7 +7,7 @@ package import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// Whether there was anything to do.
+    /// Carries out Raft's pending actions, and returns whether there were any.
     mutating func drainRaft(at now: Instant) -> Bool {
         guard raft.mayHaveActions else { return false }
         let batch = raft.takeActions()
@@ -37,8 +38,8 @@ extension ClusterEngine {
         return true
     }
 
-    /// A message that Raft has released: sent now, or dropped when nobody knows where the member
-    /// is.
+    /// Sends a message that Raft has released. The message is dropped if the receiver's address is
+    /// unknown.
     mutating func post(_ envelope: RaftEnvelope<ClusterCommand>, at now: Instant) {
         precondition(!local.isAdopting, "a message of the old cluster for \(envelope.to)")
         let member = envelope.to
@@ -64,7 +65,8 @@ extension ClusterEngine {
 
     private mutating func apply(_ entry: RaftEntry<ClusterCommand>, at now: Instant) {
         granter.applied(through: entry.index)
-        // An entry without a time may be old, unless this node has caught up since its start.
+        // An entry that carries no time is dated now only if this node has caught up since its
+        // start. Before that, the entry may be an old one that is being replayed.
         let time = recovery.isComplete ? clock.wallTime(at: now) : nil
         switch entry.payload {
         case .noOp:
@@ -90,7 +92,8 @@ extension ClusterEngine {
             stateMachine.advance(to: entry, time: time)
             return leave(over: level)
         }
-        // A node that was removed and is back replays its former membership, which is not its own.
+        // Compare the Raft id too: a node that was removed and has rejoined replays the entries of
+        // its former membership, and must not take them for its present one.
         let wasMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
         let wasRejoining = isRejoining
         let paused = state.pausedSlots
@@ -111,7 +114,7 @@ extension ClusterEngine {
             informOfEnds(of: paused, at: now)
             informOfChanges(to: open, at: now)
         }
-        // A repeat has the outcome of the entry that made the change.
+        // A repeated proposal gets the outcome and index of the first entry, which made the change.
         let maker =
             command.stamp.flatMap { state.proposals.record(of: $0)?.index } ?? entry.index.rawValue
         if outcome != .unchanged, maker == entry.index.rawValue {
@@ -144,7 +147,8 @@ extension ClusterEngine {
         if !wasMember, leaseKey != nil { participant.expectLease(at: now) }
     }
 
-    /// The next step of the planner may follow at once, so the nodes of this one should know of it.
+    /// Propagates a change of a shard's members to the nodes involved without delay, because the
+    /// planner's next step may follow at once.
     private mutating func memberChanged(_ change: MemberChange, at now: Instant) {
         if raft.isLeader {
             if let shard = state.shards[change.shard] { inform(shard.primary, at: now) }
@@ -155,7 +159,8 @@ extension ClusterEngine {
         renewLeaseSoon(at: now)
     }
 
-    /// The members by their node ids. Members that the state does not list yet are left out.
+    /// The log event for a new Raft configuration, with node ids instead of Raft ids. Members that
+    /// the state does not list yet are left out.
     private func event(for configuration: RaftConfiguration) -> EngineEvent {
         func nodes(_ members: [RaftID]) -> [NodeID] {
             members.compactMap { member in
@@ -168,7 +173,8 @@ extension ClusterEngine {
                 configuration.outgoingVoters.filter { !configuration.voters.contains($0) }))
     }
 
-    /// Gossip probes whom the log lists, and carries the revision that this node stands at.
+    /// Passes the applied topology on to the other machines. Gossip then probes the members that
+    /// the log lists, and announces this node's revision.
     mutating func shareMembership(at now: Instant) {
         // The members do not list a removed node, so it would suspect all of them.
         let listed = isRejoining ? [] : Array(state.nodes)
@@ -201,7 +207,7 @@ extension ClusterEngine {
         }
     }
 
-    /// The founder's first act is to write itself into its log.
+    /// Proposes the first entry of a new cluster, which makes the founder its first member.
     private mutating func foundIfNew(at now: Instant) {
         // After a restart the entry may be on disk and not applied yet.
         guard local.identity.isFounder, state.nodes.isEmpty, !addresses.hasMembersOnDisk else {
@@ -223,13 +229,14 @@ extension ClusterEngine {
         do {
             stateMachine.install(try ClusterState(wireBytes: snapshot.bytes), at: end)
         } catch {
-            // It was read once before Raft was given the last piece of it.
+            // This cannot happen: `isReadable` decoded the snapshot before Raft got its last chunk.
             preconditionFailure("snapshot at \(snapshot.point.index) is unreadable: \(error)")
         }
         granter.applied(through: applied)
         shareMembership(at: now)
         followLease(at: now)
-        // Removed while it was away: the entry that did it is behind the snapshot.
+        // This node was removed while it was away. It never applies the entry of the removal,
+        // because the snapshot covers that entry.
         if state.nodes[local.id] == nil, let tombstone = state.tombstones[local.id], !isRejoining {
             removalHeard(at: tombstone.revision)
         }
@@ -239,8 +246,8 @@ extension ClusterEngine {
         if state.timeline != timeline { timelineChanged(wasMember: wasMember, at: now) }
     }
 
-    /// A snapshot of a version that this node does not speak, or of nothing at all, is not taken:
-    /// it would replace what can be read.
+    /// Whether the message may be passed to Raft. False if it completes a snapshot that this node
+    /// cannot decode, because installing that snapshot would replace a readable state.
     mutating func isReadable(
         _ message: RaftMessage<ClusterCommand>, from peer: PeerIdentity
     ) -> Bool {
@@ -250,7 +257,8 @@ extension ClusterEngine {
         return decodeState(bytes, from: peer) != nil
     }
 
-    /// Nil, with a line in the log, unless the bytes are a state of this cluster.
+    /// Decodes a state that a peer has sent. Logs an event and returns nil if the bytes are
+    /// unreadable or belong to another cluster.
     mutating func decodeState(_ bytes: [UInt8], from peer: PeerIdentity) -> ClusterState? {
         if let whole = try? ClusterState(wireBytes: bytes), whole.id == local.cluster {
             return whole
@@ -263,7 +271,8 @@ extension ClusterEngine {
         applied.rawValue - raft.snapshotPoint.index.rawValue
     }
 
-    /// Few entries can fill memory and disk if they have function libraries.
+    /// Whether the entries since the last snapshot have enough bytes to justify a new one. A few
+    /// entries with function libraries can fill memory and disk.
     private var isLogLarge: Bool {
         stateMachine.snapshots.newByteCount >= settings.snapshotByteThreshold
     }
@@ -292,8 +301,9 @@ extension ClusterEngine {
         clock.markDirty(at: now)
     }
 
-    /// A peer whose entries are compacted gets the state as it is when the sending begins. Peers
-    /// that need one at the same time get the same, as long as the log goes on from it.
+    /// Sends a snapshot chunk to a peer that needs entries which are compacted already. The
+    /// snapshot is the state at the start of the transfer. Concurrent transfers share one snapshot,
+    /// as long as the log still has the entries after it.
     private mutating func sendSnapshot(for request: SnapshotRequest) {
         guard let state = outgoingState(for: request) else { return }
         raft.sendSnapshotChunk(state.chunk(for: request), to: request.peer)

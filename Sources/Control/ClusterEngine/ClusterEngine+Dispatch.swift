@@ -26,8 +26,8 @@ extension ClusterEngine {
                 return dispatchOfRejoining(message, from: peer, at: now)
             }
             if Mutant.tombstoneNotSent.isPlanted { return }
-            // A member that has taken the address over may get this. It ignores a revision that is
-            // not after its own admission.
+            // The notice may reach another member that has taken over the address. Cap the revision
+            // at that member's admission (its Raft id), so that it ignores the notice.
             let successor = state.holder(of: peer.address, but: peer.node)
             let revision = min(removal, successor?.raftID ?? removal)
             return outbox.send(.removed(revision), to: peer.address)
@@ -118,7 +118,7 @@ extension ClusterEngine {
         case .readIndex: self.request(.read, for: origin, at: now)
         case .lease(let lease): leaseAsked(lease, as: id, by: peer, at: now)
         case .join(let admission, _):
-            // It is in already: its first request was answered, but the answer got lost.
+            // The sender is a member already. It repeats its request because the answer got lost.
             self.request(.admission(admission.by(peer)), for: origin, at: now)
         case .standing: standingAsked(as: id, by: peer, at: now)
         case .topology(let request): topologyAsked(request, id: id, by: peer, at: now)
@@ -141,7 +141,8 @@ extension ClusterEngine {
         }
     }
 
-    /// From another cluster only the steps of forming and joining, and reports, are heard.
+    /// Handles a message from a node of another cluster. Only messages about forming, joining and
+    /// node reports are accepted.
     private mutating func dispatchForeign(
         _ message: BusMessage, from peer: PeerIdentity, at now: Instant
     ) {
@@ -188,7 +189,7 @@ extension BusMessage {
         if case .request(_, .findClone) = self { true } else { false }
     }
 
-    /// Whether most messages of this kind lead to nothing.
+    /// Whether a message of this kind usually causes no action, so that the turn may be skipped.
     var isOftenIdle: Bool {
         switch self {
         case .raft(_, _, let message):
@@ -200,7 +201,8 @@ extension BusMessage {
         }
     }
 
-    /// Whether only the process that the others take for the node may send this.
+    /// Whether this message is accepted only from the node's current process, and not from an
+    /// outdated or dead one.
     fileprivate var isOfMember: Bool {
         switch self {
         case .raft, .request(_, .lease), .request(_, .health), .streamPong: true

@@ -1,4 +1,5 @@
-// Gossip's actions: packets, syncs, and what changed about the health of members.
+// Carries out gossip's actions: it sends packets and syncs, and reacts to changes of members'
+// health.
 
 import EmberCluster
 import GossipProtocol

@@ -24,7 +24,7 @@ extension ClusterEngine {
         checkLease()
     }
 
-    /// `applied` is the index that `state` stands at.
+    /// Checks that the state agrees with the applied index and with this node's identity.
     private func checkState() {
         precondition(
             applied <= raft.commitIndex, "applied \(applied), committed \(raft.commitIndex)")
@@ -81,7 +81,7 @@ extension ClusterState {
         }
     }
 
-    /// A pause can always lead to a move, and so can an open slot.
+    /// Checks that the move of each paused or open slot can still complete.
     private func checkPauses() {
         var paused = SlotSet()
         for pause in pausedSlots {
@@ -101,7 +101,8 @@ extension ClusterState {
         }
     }
 
-    /// The records stay few, and are removed with their subjects.
+    /// Checks that the lists of records stay within their limits, and that no record outlives its
+    /// job or node.
     private func checkRecords() {
         precondition(failovers.count <= Self.failoverLimit, "\(failovers.count) failovers")
         precondition(

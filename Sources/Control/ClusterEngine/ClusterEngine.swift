@@ -7,11 +7,13 @@ package import GossipProtocol
 package import RaftConsensus
 package import WireCodec
 
-/// The engine passes inputs to machines, and what they return into one batch of actions. Each
-/// machine owns its state, and none of them knows another one. The extensions connect them.
+/// The control plane of one node. The engine passes inputs to its machines, and collects what they
+/// return in one batch of actions. Each machine owns its state, and none of them knows another one.
+/// The extensions connect them.
 ///
-/// Invariants (`checkInvariants()`): `applied` is the index that `state` stands at; every call gets
-/// one answer; nothing is sent for a cluster other than `local.cluster`, except to join it.
+/// Invariants (`checkInvariants()`): `state` is the result of all entries up to `applied`; every
+/// call gets one answer; nothing is sent for a cluster other than `local.cluster`, except to join
+/// it.
 package struct ClusterEngine: Sendable {
     var timedSettings: TimedSettings
     var local: LocalNode
@@ -62,7 +64,8 @@ package struct ClusterEngine: Sendable {
     ///   - stored: The identity on disk, with this process recorded in it.
     ///   - place: Where this process runs.
     ///   - recovered: Log and votes on disk for this identity; empty when there are none.
-    ///   - hasForgotten: The disk does not hold all that this member has promised.
+    ///   - hasForgotten: Whether the disk has lost votes or entries that this member had
+    ///     acknowledged.
     ///   - isForced: An operator has made this node the only voter.
     ///   - snapshotBytes: The state that `recovered.snapshot` stands for; nil when there is none.
     /// - Throws: `WireError` when the snapshot is not one of this version.
@@ -105,11 +108,12 @@ package struct ClusterEngine: Sendable {
         if hasForgotten || isMissing { missingLog(at: now) }
         followRemoval(wasRejoining: false, at: now)
         if isFenced { fence(at: now) }
-        // An entry shows that it has led since.
+        // Delay the election only while the log has no entries after its snapshot. An entry shows
+        // that there has been a leader since the snapshot.
         if recovered.entries.isEmpty { delayElection(at: now) }
     }
 
-    /// Those in force: their timings follow the cluster's lease.
+    /// The settings in force. Their timings are derived from the length of the cluster's lease.
     package var settings: EngineSettings {
         _read { yield timedSettings.inForce }
     }
@@ -124,10 +128,11 @@ package struct ClusterEngine: Sendable {
 
     // MARK: Inputs
 
-    /// The host says who may log in at this node.
+    /// Records who may log in at this node, which the node reports to its peers.
     package mutating func setPosture(_ posture: AccessPosture) { local.posture = posture }
 
-    /// Time has passed; to be called at ``nextDeadline`` or soon after.
+    /// Advances time, and runs the timers that are due. Call this at ``nextDeadline`` or soon
+    /// after.
     package mutating func tick(at now: Instant, wallClock milliseconds: Int64) {
         clock.set(wallClock: milliseconds, at: now)
         guard !local.isAdopting else { return }
@@ -154,8 +159,8 @@ package struct ClusterEngine: Sendable {
         clock.markDirty(at: now)
     }
 
-    /// - Returns: Whether a turn must follow. A leader's peers mostly say that they are there, and
-    ///   ask for leases that can wait for the next heartbeat.
+    /// - Returns: Whether a turn must follow. Most messages to a leader need none: they are replies
+    ///   to heartbeats, or lease requests that can wait for the next heartbeat.
     @discardableResult
     package mutating func receive(
         _ message: BusMessage, from peer: PeerIdentity, at now: Instant
@@ -170,7 +175,8 @@ package struct ClusterEngine: Sendable {
 
     private var hasNews: Bool { raft.mayHaveActions || gossip.hasActions || !outbox.isEmpty }
 
-    /// A write, and every one before it, is durable: what waited for it may leave.
+    /// Reports that a log write and all earlier ones are durable, and sends the messages that
+    /// waited for them.
     package mutating func persisted(
         _ token: WriteToken, releasing messages: [RaftEnvelope<ClusterCommand>], at now: Instant
     ) {
@@ -182,8 +188,8 @@ package struct ClusterEngine: Sendable {
         clock.markDirty(at: now)
     }
 
-    /// - Parameter cluster: The one that the call is meant for, which this node may have left
-    ///   since; nil for any.
+    /// - Parameter cluster: The cluster that the call is meant for. The call fails if this node has
+    ///   left that cluster since. Nil accepts any cluster.
     package mutating func call(
         _ id: CallID, _ call: EngineCall, in cluster: ClusterID? = nil, at now: Instant
     ) {
@@ -235,9 +241,11 @@ package struct ClusterEngine: Sendable {
         clock.markDirty(at: now)
     }
 
-    /// The topology that the slowest I/O thread of this node uses. Slots that were taken from this
-    /// node are free when every thread has seen it, and closed slots count as closed then. So the
-    /// leader hears of that at once.
+    /// Reports the topology version that the slowest I/O thread of this node uses.
+    ///
+    /// Slots that were taken from this node become free, and closed slots count as closed, only
+    /// when every thread has seen the change. So the node renews its lease early, which reports the
+    /// progress to the leader.
     package mutating func threadsUse(_ version: TopologyVersion, at now: Instant) {
         let before = seenRevision
         dataPath.threadsUse(version)
@@ -249,14 +257,15 @@ package struct ClusterEngine: Sendable {
         if awaited.contains(where: { $0 > before && $0 <= seen }) { renewLeaseSoon(at: now) }
     }
 
-    /// The stream of this node's shard has come this far, in bytes.
+    /// Reports the current offset of the replication stream of this node's shard, in bytes.
     package mutating func streamCame(to offset: UInt64) { dataPath.streamCame(to: offset) }
 
     /// The revision that every I/O thread of this node has seen.
     var seenRevision: Revision { dataPath.seenRevision(of: state, applied: applied.rawValue) }
 
-    /// Announces that this node is going, so that the others need not suspect it first, and hands
-    /// leadership on, so that nobody waits for an election time-out.
+    /// Begins a clean shutdown. The node announces that it leaves, so that the others need not
+    /// suspect it first. It also transfers leadership, so that nobody waits for an election
+    /// timeout.
     package mutating func leave(at now: Instant) {
         local.leave()
         if let heir = raft.bestHeir(at: now) { try? raft.transferLeadership(to: heir, at: now) }
@@ -277,9 +286,8 @@ package struct ClusterEngine: Sendable {
             outbox.routes.deadline, meter.nextSample)
     }
 
-    /// Everything that the inputs since the last call have led to. Calls, messages and finished
-    /// writes that come between two calls share one write, one message to each peer and one round
-    /// of heartbeats.
+    /// Returns the actions that result from all inputs since the last call. These inputs are
+    /// batched: they share one log write, one message to each peer and one round of heartbeats.
     package mutating func takeActions() -> [EngineAction] {
         if let now = clock.takeDirty() {
             noteStall(at: now)
@@ -305,7 +313,8 @@ package struct ClusterEngine: Sendable {
         } while drainRaft(at: now)
     }
 
-    /// Does the work that follows no input. The order of the steps is that of their actions.
+    /// Does the work that is driven by time and not by an input. The order of the steps determines
+    /// the order of their actions.
     private mutating func runPeriodicTasks(at now: Instant) {
         // 1) This node's health. The steps below depend on it.
         watchDisk(at: now)
@@ -330,7 +339,7 @@ package struct ClusterEngine: Sendable {
         pullTopology(at: now)
         previewTopology(at: now)
         seekClone(at: now)
-        // 4) What this node owes to the applied state, or to a timeout.
+        // 4) Work that follows from the applied state or from a timeout.
         recordLevel()
         endLateWaits(at: now)
         requestReadmission(at: now)
@@ -357,14 +366,15 @@ package struct ClusterEngine: Sendable {
         if holder.nextRequest > now { clock.wake(by: holder.nextRequest) }
     }
 
-    /// Whether something waits that only the periodic tasks move on.
+    /// Whether some work is pending that only the periodic tasks advance, so that they must run
+    /// more often.
     private func isBusy(at now: Instant) -> Bool {
         !calls.isEmpty || !meetings.isEmpty || !transfers.isEmpty || state.seal != nil
             || controllers.jobs.isBusy || controllers.failovers.isBusy || isSeeking(at: now)
             || !isFed(at: now) && holder.unansweredSince != nil || lacksLease(at: now)
     }
 
-    /// Whether this node could serve if the leader answered.
+    /// Whether this node is a primary without a valid lease, although a leader is known.
     private func lacksLease(at now: Instant) -> Bool {
         leader != nil && leaseKey.map { holder.deadline(for: $0) <= now } ?? false
     }
@@ -381,7 +391,7 @@ package struct ClusterEngine: Sendable {
 }
 
 extension RecoveredState {
-    /// Whether the disk holds nothing that a member has ever promised.
+    /// Whether the disk has no entries, no snapshot, no term and no vote.
     fileprivate var isEmpty: Bool {
         entries.isEmpty && snapshot.index == .zero && hardState == HardState()
     }

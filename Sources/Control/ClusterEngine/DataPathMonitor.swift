@@ -1,15 +1,15 @@
 // The watchdog over the threads of the data path (see "Leases" in ClusterEngine/DESIGN.md). The
-// control thread renews the lease, so without it a primary that answers no client would keep its
-// shard for ever. A handover needs the stuck thread. So the primary lets its lease run out, and the
-// leader chooses a replica.
+// control thread renews the lease, so without the watchdog a primary whose other threads are stuck
+// would keep its shard for ever. A handover is impossible, because it needs the stuck thread. So
+// the primary lets its lease expire, and the leader promotes a replica.
 
 @_spi(Mutants) import EmberCluster
 
 /// The threads that a node needs to serve its shard.
 package enum WatchedThread: String, CaseIterable, Hashable, Sendable {
-    /// Those that serve clients. They answer a probe together.
+    /// The threads that serve clients. They answer a probe together.
     case io = "an I/O thread"
-    /// The one that serves replicas and migrations.
+    /// The thread that serves replicas and migrations.
     case data = "the data thread"
 }
 
@@ -18,7 +18,7 @@ package enum WatchedThread: String, CaseIterable, Hashable, Sendable {
 ///
 /// A thread has at most one probe, so nothing piles up behind a stuck one.
 struct DataPathMonitor: Sendable {
-    /// Between two probes. A stuck thread is found at most this much after the timeout.
+    /// The time between two probes. A stuck thread is found at most this long after the timeout.
     private static let probeInterval = Duration.seconds(1)
     /// A longer gap between two checks means that the whole process was paused. It is more than
     /// twice the interval of the checks.
@@ -39,7 +39,7 @@ struct DataPathMonitor: Sendable {
     private var progress = ThreadProgress()
     private var nextProbe = Instant.zero
     private var checkedAt = Instant.zero
-    /// As of the last check.
+    /// The thread that was stuck at the last check, if any.
     private(set) var stuck: WatchedThread?
 
     // MARK: Progress
@@ -56,7 +56,7 @@ struct DataPathMonitor: Sendable {
 
     /// The revision that every I/O thread has seen.
     ///
-    /// - Parameter applied: The index that `state` stands at.
+    /// - Parameter applied: The index of the last entry that `state` includes.
     func seenRevision(of state: ClusterState, applied: Revision) -> Revision {
         guard let version = topologyInUse, version.cluster == state.id else { return 0 }
         // Entries after the last change of the topology mean nothing to the threads.
@@ -68,7 +68,8 @@ struct DataPathMonitor: Sendable {
     mutating func takeProbes(at now: Instant) -> [WatchedThread] {
         guard now >= nextProbe else { return [] }
         nextProbe = now.advanced(by: Self.probeInterval)
-        // The data thread reads the keys of a former process in one go.
+        // Do not probe the data thread while it loads keys from disk: it cannot answer until it has
+        // read them all.
         let due = (isLoading ? [.io] : WatchedThread.allCases).filter { waits[$0] == nil }
         // The next check adds all the time since the last one.
         for thread in due { waits[thread] = .zero - checkedAt.duration(to: now) }
@@ -77,7 +78,9 @@ struct DataPathMonitor: Sendable {
 
     mutating func answered(by thread: WatchedThread) { waits[thread] = nil }
 
-    /// A probe's wait counts only for as long as some thread has made no progress.
+    /// Samples the threads while a probe has no answer. A probe's waiting time is capped at the
+    /// time for which some thread has made no progress, so that a long command is not taken for a
+    /// hang.
     mutating func sampleThreads(timeout: Duration, at now: Instant, _ read: () -> [ThreadSample]) {
         guard !waits.isEmpty, progress.isSampleDue(at: now),
             let stall = progress.add(read(), timeout: timeout, at: now)

@@ -10,8 +10,8 @@ struct DiskWatch: Sendable {
     /// Start time of the write that made the disk hang; nil while the disk does not hang.
     private var hangsSince: Instant?
     private var checkedAt = Instant.zero
-    /// When this process last resumed from a pause. It does not know yet which writes have ended
-    /// meanwhile, so their age counts from here.
+    /// When this process last resumed from a pause. Writes may have ended during the pause without
+    /// being reported yet, so the age of a write counts from this instant at the earliest.
     private var ranSince = Instant.zero
     /// Whether the disk has no room for the log.
     private(set) var isFull = false
@@ -23,7 +23,7 @@ struct DiskWatch: Sendable {
     /// Start time of the oldest write that is under way.
     var writingSince: Instant? { [underWay.first?.since, keysSince].compactMap(\.self).min() }
 
-    /// The same, including an fsync that no client waits for.
+    /// Like ``writingSince``, but it also counts an fsync that no client waits for.
     var pendingSince: Instant? {
         let never = Instant.distantFuture
         let oldest = min(
@@ -34,7 +34,7 @@ struct DiskWatch: Sendable {
     var isFlushLate: Bool {
         activity.flushingSince.map { $0.duration(to: checkedAt) >= .seconds(1) } ?? false
     }
-    /// As of the last check.
+    /// Whether the disk was hanging at the last check.
     var isHanging: Bool { hangsSince != nil }
 
     mutating func began(_ token: WriteToken, at now: Instant) { underWay.append((token, now)) }

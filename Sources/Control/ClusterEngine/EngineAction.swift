@@ -6,8 +6,8 @@ package import WireCodec
 /// An action that the engine requests. `NodeDriver` carries out the actions and defines their
 /// order.
 package enum EngineAction: Sendable {
-    /// Make durable in order, then report ``ClusterEngine/persisted(_:releasing:at:)`` with the
-    /// messages that ride with the write.
+    /// Make the write durable, in the order of the actions. Then call
+    /// ``ClusterEngine/persisted(_:releasing:at:)`` with the messages that wait for the write.
     case persist(RaftWrite<ClusterCommand>)
     case message(BusMessage, to: NodeAddress)
     case datagram(GossipPacket, to: NodeAddress)
@@ -17,8 +17,9 @@ package enum EngineAction: Sendable {
     /// Save the state as a snapshot, drop the log through the index, then report
     /// ``ClusterEngine/snapshotSaved(_:dropThrough:at:)``.
     case saveSnapshot(SnapshotToInstall, dropThrough: LogIndex)
-    /// Record that the log of this generation does not hold all that this member has promised: no
-    /// later process may believe it either. Nothing is reported.
+    /// Record on disk that the present log has lost votes or entries which this member had
+    /// acknowledged, so that later processes do not trust the log either. The driver reports
+    /// nothing back.
     case distrustLog
     /// Record the identity and keep the log, then report ``ClusterEngine/recorded(_:)``.
     case record(StoredIdentity)
@@ -53,27 +54,30 @@ package enum EngineEvent: Equatable, Sendable {
     case datagramsLost(NodeID, at: NodeAddress)
     /// Requests and replies for the member go through this relay now; directly if it is nil.
     case routeChanged(to: NodeID, relay: NodeAddress?)
-    /// Same revision, other content: a fault of ours.
+    /// The node has a different topology at the same revision. This indicates a bug.
     case topologyDiffers(NodeID, TopologyHint)
     /// This node's topology was wrong, and is the leader's again.
     case topologyRepaired(revision: Revision)
     /// Others have seen a later boot of this node than its disk remembers. It asks to be
     /// readmitted.
     case bootSuperseded(by: Boot)
-    /// The log is missing, or parts of it are, where a member of a cluster must have one; it asks
-    /// to be readmitted.
+    /// This node is a member of a cluster, but its log is missing or incomplete. It asks to be
+    /// readmitted.
     case logMissing
-    /// The state that this node sent cannot be read, so it is not taken; is it of another version?
+    /// The snapshot from the given node was ignored, because it cannot be decoded or belongs to
+    /// another cluster. The sender may run another version.
     case snapshotRefused(from: NodeID)
-    /// A process with an earlier boot of the node speaks; it is not heard as a member of the group.
+    /// A message came from an earlier boot of the node. Its messages as a member are ignored.
     case outdatedPeer(NodeID, boot: Boot, known: Boot)
     /// Another running process has this node's identity, so this process must end.
     case cloneFound(Boot, at: NodeAddress)
     /// Another process has used this node's identity. This node has ordered it to end.
     case cloneRefused(Boot, at: NodeAddress)
-    /// This node was forced to lead, and the other one leads, too, with a log of its own.
+    /// An operator has forced this node to lead, but the given node leads too, with a different
+    /// log.
     case secondLeaderFound(NodeID)
-    /// This node was forced to lead, and the other one leads already. So this process must end.
+    /// An operator has forced this node to lead, but the given node leads already. So this process
+    /// must end.
     case otherLeaderWasFirst(NodeID)
     /// This node has stopped voting and serving for the recovery of a lost quorum.
     case recoveryPromised(attempt: UInt64)
@@ -85,9 +89,9 @@ package enum EngineEvent: Equatable, Sendable {
     case handingOver(to: NodeID)
     case leaveFinished
     case applied(ClusterCommand, ApplyOutcome, index: LogIndex)
-    /// The same for an entry that is no news: it was in the log before this process began.
+    /// An entry was applied again at startup: it was in the log before this process began.
     case replayed(ClusterCommand, ApplyOutcome, index: LogIndex)
-    /// The entry of a client's change has entered the audit.
+    /// A client's change was recorded in the audit log.
     case audited(AuditRecord)
     /// The new members of the Raft group. Nodes in `leaving` vote until the change is complete.
     case configurationChange(voters: [NodeID], learners: [NodeID], leaving: [NodeID])
@@ -105,7 +109,7 @@ package enum EngineEvent: Equatable, Sendable {
     case leaseEnded(after: Duration, why: String)
     /// No leader has been known for a lease length. This node has asked these addresses for one.
     case leaderMissing(asked: [NodeAddress])
-    /// No room for more log entries, or room again.
+    /// The disk has no room for more log entries (true), or has room again (false).
     case storageFull(Bool)
     /// A write has been under way for so long that this node should not lead.
     case diskHangs(for: Duration)

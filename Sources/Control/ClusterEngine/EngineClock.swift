@@ -5,7 +5,7 @@ struct EngineClock: Sendable {
     /// Time between two runs of the periodic tasks while nothing waits. They run after the lower
     /// bound if the node is awake anyway.
     static let idleInterval = Duration.milliseconds(200)...Duration.milliseconds(300)
-    /// The same while a call, a job or a failover waits.
+    /// Time between two runs of the periodic tasks while a call, a job or a failover is pending.
     static let busyInterval = Duration.milliseconds(50)
 
     /// When the periodic tasks must run at the latest.
@@ -13,7 +13,7 @@ struct EngineClock: Sendable {
     private var lastRun = Instant.zero
     /// The latest reading of both clocks, to date jobs.
     private var wallClock: (milliseconds: Int64, at: Instant)
-    /// Time of the last input, until the engine has drawn its consequences.
+    /// Time of the last input; nil once the engine has processed that input.
     private var dirtySince: Instant?
 
     /// - Parameter wallClock: Milliseconds since 1970.
@@ -34,7 +34,7 @@ struct EngineClock: Sendable {
 
     // MARK: Inputs
 
-    /// Every input that may lead to actions ends with this.
+    /// Notes that an input has arrived. Every input that may lead to actions must call this.
     mutating func markDirty(at now: Instant) { dirtySince = now }
 
     /// The time of the last input; nil if none has come since the last call.
@@ -52,9 +52,9 @@ struct EngineClock: Sendable {
         deadline = .distantFuture
     }
 
-    /// The periodic tasks run right after the present input.
+    /// Makes the periodic tasks run right after the present input.
     mutating func wake(at now: Instant) { deadline = now }
 
-    /// They run at this instant, or before.
+    /// Makes the periodic tasks run at this instant at the latest.
     mutating func wake(by instant: Instant) { deadline = min(deadline, instant) }
 }

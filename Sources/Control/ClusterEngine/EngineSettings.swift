@@ -9,11 +9,12 @@ package struct EngineSettings: Sendable {
     package var gossip = GossipSettings.lan
     package var voterControl = VoterSettings()
 
-    /// The timings in ``raft`` and ``gossip`` that do not follow the lease. A timing of Raft that
-    /// differs from its default counts as listed. Default: none.
+    /// The timings in ``raft`` and ``gossip`` that are fixed, instead of being derived from the
+    /// lease length. A Raft timing that differs from its default is fixed even if it is not listed
+    /// here. Default: none.
     package var overrides: Set<TimingOverride> = []
 
-    /// Where this node stands; voters are spread over zones. Default empty: no label.
+    /// The availability zone of this node. Voters are spread over zones. Default empty: no zone.
     package var zone = ""
 
     /// The machine that this node runs on, for the planner.
@@ -29,7 +30,7 @@ package struct EngineSettings: Sendable {
     /// The ports at which clients of Sentinel reach this node. Default: none.
     package var sentinelPorts = SentinelPorts.closed
 
-    /// Where Redis clients reach this node. Default: where its peers do.
+    /// The address at which Redis clients reach this node. Default: the address that its peers use.
     package var clientAddress = ClientAddress.same
 
     /// How long a call waits for its outcome. Default 5 s: some ten elections. Lower gives up
@@ -46,16 +47,16 @@ package struct EngineSettings: Sendable {
     /// lost. Lower: joins are given up that would have succeeded.
     package var sealTimeout: Duration = .seconds(10)
 
-    /// How long a meeting continues while the address refuses connections, or while its name is
-    /// unknown. Default 2 s: enough for a node that is just starting. Other failures may last more
-    /// than twice as long, because a route may come back.
+    /// How long a meeting (such as `CLUSTER MEET`) is retried while the address refuses connections
+    /// or its name does not resolve. Default 2 s: enough for a node that is just starting. Other
+    /// failures are retried more than twice as long, because a route may come back.
     package var refusalTimeout: Duration = .seconds(2)
 
     /// Pause between repetitions of a request to a peer that has not answered. Default 300 ms.
     package var retryInterval: Duration = .milliseconds(300)
 
-    /// The first ``ClusterSettings/leaseLength`` of a cluster that this node founds.
-    /// ``ClusterEngine/leaseLength`` is the one in force.
+    /// The initial ``ClusterSettings/leaseLength`` of a cluster that this node founds. The length
+    /// in force is ``ClusterEngine/leaseLength``.
     package var leaseLength = ClusterSettings.defaultLeaseLength
 
     /// ε: the largest difference in rate between two clocks, in thousandths. It is 10 (1 %), far
@@ -65,17 +66,20 @@ package struct EngineSettings: Sendable {
     /// Applied entries kept in the log before a snapshot replaces them. Default 8,192: a restart
     /// replays them in milliseconds.
     package var snapshotThreshold: UInt64 = 8_192
-    /// Bytes of applied entries that cause a snapshot too, which then keeps no tail. Default
-    /// 32 MiB: eight times all function libraries, which each snapshot writes again.
+    /// Size of the applied entries that also triggers a snapshot, in bytes. Such a snapshot ignores
+    /// ``snapshotTail`` and keeps no entries. Default 32 MiB: eight times the size of all function
+    /// libraries, which each snapshot writes again.
     package var snapshotByteThreshold = 32 << 20
 
     /// Entries kept behind a snapshot for followers that lag a little. Default 1,024.
     package var snapshotTail: UInt64 = 1_024
 
-    /// How long the leader tries to bring a job to its end. Default 60 s, from when it took it up.
+    /// How long the leader tries to complete a job, counted from when it starts to work on the job.
+    /// Default 60 s.
     package var jobTimeout: Duration = .seconds(60)
 
-    /// Nodes that one job takes in at a time. Default 8: each join is two commits at the leader.
+    /// The number of nodes that one job joins to the cluster at a time. Default 8: each join is two
+    /// commits at the leader.
     package var concurrentJoinLimit = 8
 
     /// How long a thread of the data path may be stuck before a primary leaves its shard to a
@@ -92,11 +96,11 @@ package struct EngineSettings: Sendable {
     /// older or a later version.
     package var featureLevels = FeatureLevel.all
 
-    /// After all nodes of a shard have stopped: how long those that are back wait for the others of
-    /// their in-sync set, which may have more data. In `sync` they wait until an operator decides.
-    /// Default 10 s. Lower: the last writes of a machine that boots slowly are lost. Higher: a
-    /// machine that is gone for good keeps the shard down for as long. The longest of the leader
-    /// and the shard's members counts.
+    /// How long the restarted nodes of a shard wait for the rest of its in-sync set, which may have
+    /// more data, after all nodes of the shard have stopped. With `sync` durability they wait until
+    /// an operator decides. Default 10 s. Lower: the last writes of a machine that boots slowly are
+    /// lost. Higher: a machine that is gone for good keeps the shard down for as long. The longest
+    /// value among the leader and the shard's members applies.
     package var restartWait: Duration = .seconds(10)
 
     /// Calls waiting at one node, beyond which new ones are refused. Default 10,000.
@@ -106,7 +110,7 @@ package struct EngineSettings: Sendable {
     /// only a node with an API needs it. Default false.
     package var keepsEvents = false
 
-    /// Whether the bus accepts messages in clear. Such a node joins no cluster that has users.
+    /// Whether the bus accepts unencrypted messages. Such a node joins no cluster that has users.
     /// Default false.
     package var acceptsClearMessages = false
 
@@ -135,7 +139,7 @@ package struct EngineSettings: Sendable {
             result.raft.electionTimeout = max(
                 rule.electionTimeout, result.raft.heartbeatInterval * 3)
         }
-        // A profile that probes more slowly keeps its values.
+        // If the configured probes are slower than those for the lease, keep the configured ones.
         if let probes = rule.probes, !overrides.contains(.probes) {
             result.gossip.probeInterval = max(gossip.probeInterval, probes.interval)
             result.gossip.probeTimeout = max(gossip.probeTimeout, probes.timeout)
@@ -151,7 +155,7 @@ package struct EngineSettings: Sendable {
     var drift: ClockDrift { ClockDrift(permille: clockDriftPermille) }
 }
 
-/// A timing that one node has for itself, in place of that of ``LeaseTiming``.
+/// A timing that is set for one node, instead of being derived from the lease by ``LeaseTiming``.
 package enum TimingOverride: CaseIterable, Hashable, Sendable {
     case election
     case heartbeat
@@ -163,10 +167,11 @@ package enum TimingOverride: CaseIterable, Hashable, Sendable {
 struct ClockDrift: Sendable {
     let permille: Int64
 
-    /// When a holder must stop: L·(1 − ε) after it *sent* the request.
+    /// How long the holder may use a lease: L·(1 − ε), counted from when it *sent* the request.
     func shortened(_ length: Duration) -> Duration { length * Int(1_000 - permille) / 1_000 }
 
-    /// When the granting side may count on that: L·(1 + ε) after it received the request.
+    /// How long the leader must wait until a lease has certainly expired: L·(1 + ε), counted from
+    /// when it received the request.
     func lengthened(_ length: Duration) -> Duration { length * Int(1_000 + permille) / 1_000 }
 }
 
@@ -184,8 +189,8 @@ package struct VoterSettings: Hashable, Sendable {
     /// by then, and moving a vote costs two commits.
     package var deadVoterTimeout: Duration = .seconds(5)
 
-    /// Entries that a learner may lack and still count as caught up. Default 250: what a busy
-    /// leader has on its way at any moment.
+    /// Entries that a learner may lack and still count as caught up. Default 250: about as many as
+    /// a busy leader has in flight.
     package var trailingEntryLimit: UInt64 = 250
 
     package init() {}

@@ -1,7 +1,8 @@
 import EmberCluster
 import RaftConsensus
 
-/// The node and the process that this engine speaks for. It numbers their requests.
+/// The identity of the node and the process in which this engine runs. It also numbers their
+/// requests.
 ///
 ///     member ───────────────beginAdoption──────────────▶ adopting ──adopted──▶ member, under
 ///        └─beginReadmission─▶ awaiting readmission ──────────▲                 the new identity
@@ -24,10 +25,11 @@ struct LocalNode: Sendable {
     private(set) var isAdopting = false
     /// This process is about to end, and serves nothing any more.
     private(set) var hasLeft = false
-    /// Drawn by each process, so that it differs from all others of this node.
+    /// A random number that distinguishes this process from all others of this node.
     private let processNumber: UInt64
-    /// Requests to other nodes and calls share their numbers. They begin somewhere else in each
-    /// process: a late answer to an earlier process must not be taken for one to this one.
+    /// The last number given to a call or to a request to another node. Each process starts at a
+    /// random number, so that a late answer to an earlier process is not taken for an answer to
+    /// this one.
     private var lastRequestID: UInt64
     private var lastReadToken: UInt64 = 0
 
@@ -41,7 +43,7 @@ struct LocalNode: Sendable {
         survivor = Survivor(promise: stored.promise)
         self.place = place
         self.address = address
-        // Short enough to be sent in seven bytes, and counted up from for ever.
+        // 48 bits fit into seven bytes on the wire, and leave room to count up without overflow.
         processNumber = random.next() >> 16
         lastRequestID = processNumber
     }

@@ -1,10 +1,11 @@
 import EmberCluster
 import RaftConsensus
 
-/// Describes the log from before the start of this process, while that log is applied again. A
-/// node that has taken a new identity begins with nothing.
+/// Tracks the replay of the log that existed before this process started. It starts empty for a
+/// node that has taken a new identity.
 struct LogRecovery: Sendable {
-    /// A read index proves that this process has applied all that was decided before it began.
+    /// The progress of the first Raft read (ReadIndex) of this process. When that read succeeds,
+    /// the process has applied everything that was committed before it started.
     private enum Barrier { case due, asked, passed }
 
     /// Entries up to here were logged before this process, or this membership, had its first
@@ -32,7 +33,8 @@ struct LogRecovery: Sendable {
 
     // MARK: Replayed entries
 
-    /// Whether the entry is no news. Operators get no events for such entries.
+    /// Whether the entry predates this process or this membership. Operators get no events for such
+    /// entries.
     func isReplayed(_ index: LogIndex) -> Bool { index <= lastOld }
 
     /// Another node says that entries up to here are committed.
@@ -45,7 +47,8 @@ struct LogRecovery: Sendable {
 
     // MARK: Read barrier
 
-    /// Until then the state may lack entries that a former process of this node has followed.
+    /// Whether this process has applied everything that was committed before it started. Until
+    /// then, the state may lack entries that a former process of this node has acted on.
     var isComplete: Bool { barrier == .passed }
 
     var needsRead: Bool { barrier == .due }

@@ -7,10 +7,11 @@ package struct NodeIdentity: Hashable, Sendable {
     package let cluster: ClusterID
     /// Its member id in the cluster's Raft group; the founder's is 1.
     package let raftID: RaftID
-    /// Counts the clusters this node has been in; names the directory of the log, so that moving to
-    /// another cluster is one atomic change of this record.
+    /// The number of clusters that this node has been in. It names the directory of the log, so
+    /// that moving to another cluster is one atomic change of this record.
     package let generation: UInt64
-    /// A node of the cluster when this one was taken in: whom to ask while its log names nobody.
+    /// The address of a node that was a member when this node joined. This node asks there while
+    /// its own log lists no members.
     package let contact: NodeAddress?
 
     package init(
@@ -36,8 +37,8 @@ package struct NodeIdentity: Hashable, Sendable {
     /// Whether this node has begun its cluster, and has not been readmitted since.
     package var isFounder: Bool { raftID.rawValue == ClusterState.founderRaftID }
 
-    /// The beginning of a log without a snapshot: the founder alone is a voter, a joiner knows
-    /// nobody until the leader sends entries.
+    /// The starting point of a log that has no snapshot. A founder starts as the only voter. A
+    /// joiner starts with no members, and learns them from the leader's entries.
     package var origin: SnapshotPoint {
         guard isFounder else { return .origin }
         return SnapshotPoint(

@@ -50,7 +50,7 @@ struct Outbox: Sendable {
         send(.request(id: id, request), to: address)
     }
 
-    /// - Parameter id: Of the peer's request; 0 if the peer has not asked.
+    /// - Parameter id: The id of the peer's request; 0 for a reply that the peer has not asked for.
     mutating func reply(_ reply: BusReply, as id: UInt64, to peer: PeerIdentity) {
         send(.reply(id: id, reply), to: peer.address)
     }

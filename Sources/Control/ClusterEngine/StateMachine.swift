@@ -8,7 +8,8 @@ import WireCodec
 ///
 /// Invariant: ``state`` is the result of all entries up to ``applied``, and ``history`` ends there.
 struct StateMachine: Sendable {
-    /// The request of another node, until a view of this one shows the entry at `index`.
+    /// A peer's request to confirm the entry at `index`. It waits until this node has published a
+    /// view that includes the entry.
     struct Waiter: Sendable {
         let request: UInt64
         let address: NodeAddress
@@ -16,14 +17,15 @@ struct StateMachine: Sendable {
         let deadline: Instant
     }
 
-    /// Further requests get no answer, and their senders name this node as lagging.
+    /// The most waiters that are kept. Further requests get no answer, so their senders report this
+    /// node as lagging.
     private static let waiterLimit = 1_024
 
     private(set) var state: ClusterState
     private(set) var applied: LogIndex
     /// Revision and hash of the topology, for other nodes, as of ``endBatch()``.
     private(set) var topologyHint = TopologyHint.none
-    /// Nil unless ``EngineSettings/keepsEvents`` is set.
+    /// The events of recent entries; nil unless ``EngineSettings/keepsEvents`` is set.
     private(set) var history: EventHistory?
     var snapshots = SnapshotShelf()
     private var waiters: [Waiter] = []
@@ -50,14 +52,15 @@ struct StateMachine: Sendable {
         return outcome
     }
 
-    /// Takes an entry that leaves the state as it is.
+    /// Advances the applied index past an entry, without changing the state.
     mutating func advance(to entry: RaftEntry<ClusterCommand>, time: Int64?) {
         precondition(entry.index == applied.next, "applying \(entry.index) after \(applied)")
         applied = entry.index
         history?.record(state, at: LogPosition(index: entry.index, term: entry.term), time: time)
     }
 
-    /// The hash is computed once for a batch of entries.
+    /// Updates ``topologyHint``. Call this after a batch of entries, so that the hash is computed
+    /// once per batch.
     mutating func endBatch() {
         topologyHint = TopologyHint(revision: state.revision, hash: state.topologyHash64)
     }
@@ -72,15 +75,15 @@ struct StateMachine: Sendable {
         snapshots.trust()
     }
 
-    /// Replaces a wrong state with the leader's at the same index. The wrong one must not come back
-    /// from the disk.
+    /// Replaces a wrong state with the leader's state at the same index. The saved snapshot is
+    /// marked as wrong, so that a restart does not bring the wrong state back.
     mutating func repair(with whole: ClusterState) {
         state = whole
         history?.restart(with: whole)
         snapshots.distrust()
     }
 
-    /// This node begins another log.
+    /// Resets everything, because this node begins a new log in the given cluster.
     mutating func restart(in cluster: ClusterID) {
         install(ClusterState(id: cluster), at: .start)
         snapshots = SnapshotShelf()
@@ -94,7 +97,7 @@ struct StateMachine: Sendable {
         if waiters.count < Self.waiterLimit { waiters.append(waiter) }
     }
 
-    /// A view shows the present state.
+    /// Notes that a view of the present state has been published.
     mutating func viewWasMade() { published = applied }
 
     /// Removes the waiters that the published view satisfies, and forgets the late ones.
@@ -105,7 +108,7 @@ struct StateMachine: Sendable {
         return waiters.filter { $0.index <= published }
     }
 
-    /// Whether somebody waits only for the next view.
+    /// Whether a waiter's entry is applied already, so that it waits only for the next view.
     var needsView: Bool { waiters.contains { $0.index <= applied } }
 }
 

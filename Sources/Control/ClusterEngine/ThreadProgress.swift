@@ -6,7 +6,7 @@
 
 /// The state of one thread of the data path at one moment.
 package struct ThreadSample: Sendable {
-    /// Since the start of the thread.
+    /// The CPU time that the thread has used since it started.
     package var processorTime = Duration.zero
     /// Grows with each batch of commands, each slow command, and each lock that it has waited for.
     package var stepCount: UInt64 = 0
@@ -23,9 +23,10 @@ package struct ThreadSample: Sendable {
 /// A thread makes progress if it finishes steps or uses the processor. While an occupied thread
 /// uses the processor, time does not count for the others, because they may need its locks.
 struct ThreadProgress: Sendable {
-    /// An endless loop uses the processor too. So a step may take at most so many timeouts.
+    /// The number of timeouts that one step may take. A limit is needed because an endless loop
+    /// uses CPU time too.
     private static let stepTimeoutFactor = 24
-    /// A thread computes if it gets more than one part in so many of a processor.
+    /// A thread counts as computing if its share of a CPU is above one divided by this number.
     private static let processorShareDivisor = 50
     private static let sampleInterval = Duration.milliseconds(100)
 

@@ -8,13 +8,13 @@ import WireCodec
 /// engine makes the attempt and reports back with ``proposed(_:at:)``, ``reading(_:with:)`` or
 /// ``postpone(_:by:because:at:)``.
 ///
-/// A change that had to be handed in twice is made once: every attempt carries the same stamp
-/// (Raft thesis, 6.3).
+/// A change that is submitted twice is applied only once, because every attempt carries the same
+/// stamp (Raft thesis, 6.3).
 struct CallBook: Sendable {
-    /// The node that can decide, as far as this node knows.
+    /// Where the leader is, as far as this node knows.
     enum Leadership: Equatable, Sendable {
         case here
-        /// A member whose address is known.
+        /// Another member leads, and its address is known.
         case elsewhere(RaftID)
         case unknown
     }
@@ -26,13 +26,13 @@ struct CallBook: Sendable {
         /// Confirm that this node still leads.
         case confirmLeadership
         case forward(BusRequest, to: RaftID)
-        /// The request may not be forwarded.
+        /// Fail the call, because this node does not lead and may not forward the request.
         case giveUp(Answer)
     }
 
     /// A due step of a call.
     enum Step: Equatable, Sendable {
-        /// Ask ``nextAttempt(for:with:applied:at:)``.
+        /// Try the call again; ``nextAttempt(for:with:applied:at:)`` says how.
         case attempt(UInt64)
         case answer(Answer)
     }
@@ -102,7 +102,7 @@ struct CallBook: Sendable {
 
     // MARK: Attempts
 
-    /// Takes a request up under a new number. The engine then makes the first attempt.
+    /// Registers a request under a new id. The engine then makes the first attempt.
     mutating func begin(
         _ request: PendingCall.Request, as id: UInt64, for origin: PendingCall.Origin,
         at now: Instant
@@ -112,7 +112,8 @@ struct CallBook: Sendable {
                 id: id, origin: origin, request: request, deadline: now.advanced(by: timeout)))
     }
 
-    /// The next attempt of a call; nil unless it waits for one and there is somebody to turn to.
+    /// The next attempt of a call; nil if the call does not wait for an attempt, or no leader is
+    /// known.
     mutating func nextAttempt(
         for id: UInt64, with leadership: Leadership, applied: LogIndex, at now: Instant
     ) -> Attempt? {
@@ -136,7 +137,8 @@ struct CallBook: Sendable {
         return .forward(request ?? .readIndex, to: leader)
     }
 
-    /// The command as the log takes it. What a peer forwards has that peer's stamp.
+    /// Adds the stamp by which the log recognises a repeated proposal. A command that a peer has
+    /// forwarded keeps that peer's stamp.
     private mutating func stamped(
         _ command: ClusterCommand, of call: PendingCall, _ applied: LogIndex
     ) -> ClusterCommand {
@@ -150,7 +152,7 @@ struct CallBook: Sendable {
             command)
     }
 
-    /// The change stands in this node's log.
+    /// Notes that the call's change was appended to this node's log.
     mutating func proposed(_ id: UInt64, at position: LogPosition) {
         calls[id]?.stage = .proposed(position)
         calls.notePosition(position.index, of: id)
@@ -162,7 +164,7 @@ struct CallBook: Sendable {
         calls.noteRead(token, of: id)
     }
 
-    /// The attempt was not possible.
+    /// Schedules another attempt, because the present one was not possible.
     mutating func postpone(
         _ id: UInt64, by delay: Duration? = nil, because refusal: ClusterError? = nil,
         at now: Instant
@@ -171,12 +173,14 @@ struct CallBook: Sendable {
         calls[id]?.stage = .waiting(until: now.advanced(by: delay ?? retryInterval))
     }
 
-    /// A leader with a full disk hands leadership over at once if another member can lead. If it
-    /// still leads after a while, the caller need not wait until somebody frees space.
+    /// Fails a call that a full disk has blocked for two retry intervals. A leader with a full disk
+    /// hands leadership over at once if another member can lead. If it still leads after that time,
+    /// the caller should not have to wait until somebody frees space.
     mutating func endIfDiskStaysFull(_ id: UInt64, at now: Instant) -> Answer? {
         guard let call = calls[id] else { return nil }
         let age = timeout - now.duration(to: call.deadline)
-        // A node that has forwarded the call repeats it after three intervals without an answer.
+        // Answer after two intervals, because a node that has forwarded the call repeats it after
+        // three.
         guard age >= retryInterval * 2 else { return nil }
         return end(id, .failure(call.hasLostAttempt ? .outcomeUnknown : .leaderDiskFull))
     }
@@ -219,7 +223,7 @@ struct CallBook: Sendable {
         calls.wake(id)
     }
 
-    /// Calls that can move since the last input.
+    /// Returns the steps of the calls that the latest inputs have unblocked.
     mutating func readySteps(applied: LogIndex) -> [Step] {
         var steps: [Step] = []
         for id in calls.takeWoken() {
@@ -234,8 +238,9 @@ struct CallBook: Sendable {
 
     // MARK: Outcomes
 
-    /// This node has lost leadership. Its proposals may or may not survive, so they are handed to
-    /// the next leader under the same stamp. What only this leader could decide ends.
+    /// Handles the loss of leadership. This node's proposals may or may not survive, so they are
+    /// sent to the next leader under the same stamp. Calls of peers, and calls that only this
+    /// leader could decide, end with an unknown outcome.
     mutating func lostLeadership(of term: Term) -> [Answer] {
         calls.forgetPositions()
         var answers: [Answer] = []
@@ -285,7 +290,7 @@ struct CallBook: Sendable {
         }
     }
 
-    /// The result is known. The caller gets it when the change is visible here.
+    /// Records the result of a call. The caller gets it once the entry at `index` is applied here.
     mutating func decided(
         _ id: UInt64, _ answer: EngineAnswer, at index: LogIndex, applied: LogIndex
     ) -> Answer? {
@@ -305,7 +310,7 @@ struct CallBook: Sendable {
         // This node may have become the leader since then. A former leader cannot undo what it has
         // proposed.
         guard case .forwarded = call.stage else { return nil }
-        // The leader has waited for a better one already.
+        // Do not retry: the leader has already waited for a member with free space to take over.
         if error == .leaderDiskFull, !call.hasLostAttempt { return end(id, .failure(error)) }
         if error == .outcomeUnknown { calls[id]?.hasLostAttempt = true }
         postpone(id, at: now)
@@ -317,7 +322,8 @@ struct CallBook: Sendable {
         calls.take(id).map { Answer(origin: $0.origin, request: $0.request, result: result) }
     }
 
-    /// Calls of the service layer, when this node changes to another cluster.
+    /// The pending calls of the service layer. They are needed when this node moves to another
+    /// cluster.
     var servicedCalls: [PendingCall] {
         calls.filter { if case .service = $0.origin { true } else { false } }
     }

@@ -41,7 +41,8 @@ extension ClusterEngine {
             deliver(CallBook.Answer(origin: origin, request: request, result: .failure(error)))
         }
         guard hasRoomForCalls else { return refuse(.overloaded) }
-        // The leader and the disks must be able to read a change back. One of a peer was just read.
+        // Refuse a change that could not be decoded again by the leader or from disk. A peer's
+        // change needs no check, because it has just been decoded.
         if !origin.isPeer, case .change(let command) = request,
             (try? command.readableWireBytes()) == nil
         {
@@ -63,8 +64,8 @@ extension ClusterEngine {
         request(.change(command), for: .engine, at: now)
     }
 
-    /// Asks once how far the log was after this process began. Until then the state may lack
-    /// entries that a former process of this node has followed.
+    /// Requests one read index after this process has started. Until that read completes, the state
+    /// may lack entries that a former process of this node has acted on.
     mutating func completeRecovery(at now: Instant) {
         guard recovery.needsRead, leader != nil, state.nodes[local.id] != nil else { return }
         recovery.readBegan()
@@ -72,13 +73,13 @@ extension ClusterEngine {
     }
 
     var hasRoomForCalls: Bool {
-        // Callers of reports and of surveys share their rounds.
+        // Callers that wait for reports or surveys do not count, because they share their rounds.
         let rounds = gather.callerCount { !$0.isOfReports && !$0.isOfLevels }
         return calls.count + meetings.count + transfers.count + rounds + forwards.count
             < settings.pendingCallLimit
     }
 
-    /// The node that can decide a call now.
+    /// Where the leader is now, as far as this node knows.
     var leadership: CallBook.Leadership {
         if raft.isLeader { return .here }
         guard let leader, address(of: leader) != nil else { return .unknown }
@@ -87,7 +88,7 @@ extension ClusterEngine {
 
     // MARK: Steps
 
-    /// Moves every call on that can move since the last input.
+    /// Advances every call that the latest inputs have unblocked.
     mutating func advanceCalls(at now: Instant) {
         for step in calls.readySteps(applied: applied) { carryOut(step, at: now) }
         for id in transfers.takeWoken() { attemptTransfer(id, at: now) }
@@ -134,7 +135,8 @@ extension ClusterEngine {
     /// The cluster has this feature level, or a higher one that this node has not heard of.
     private var knownLevel: FeatureLevel { max(state.featureLevel, local.level ?? .oldest) }
 
-    /// Older members could not read the change: neither in the log nor in a request to the leader.
+    /// Refuses a change that needs a higher feature level than the cluster has. Older members could
+    /// not decode it, neither in the log nor in a request to the leader.
     private mutating func refuse(_ id: UInt64, needing level: FeatureLevel, at now: Instant) {
         let refusal = ClusterError.needs(level)
         // The level may have risen in entries that are not applied here yet.
@@ -167,7 +169,8 @@ extension ClusterEngine {
         if case .setInSync(let shard, let since, _) = command.action,
             controllers.failovers.isDeciding(shard, since: since)
         {
-            // The next primary is chosen from the set as it is.
+            // A failover is choosing the next primary from the in-sync set, so the set must not
+            // change.
             let refusal = ClusterError.notReady(
                 """
                 the list of in-sync replicas cannot change while the shard is choosing a new \
@@ -185,7 +188,8 @@ extension ClusterEngine {
                 deliver(calls.end(id, .success(answer)))
             }
         } catch {
-            // The lease that the decision counts on may be renewed until the next attempt.
+            // Do not retry a decision that relies on an expired lease, because the lease may be
+            // renewed before the next attempt.
             if calls.endsWithLeadership(id) { return deliver(calls.end(id, .failure(.noLeader))) }
             calls.postpone(id, because: error.reasonForCaller, at: now)
             if case .storageIsFull = error { deliver(calls.endIfDiskStaysFull(id, at: now)) }
@@ -254,7 +258,8 @@ extension ClusterEngine {
 }
 
 extension RaftRefusal {
-    /// The error for the caller if the time runs out after this; nil when the next leader decides.
+    /// The error that the caller gets if its call times out after this refusal; nil for refusals
+    /// that are left to the next leader.
     fileprivate var reasonForCaller: ClusterError? {
         switch self {
         case .tooManyUncommittedBytes: .overloaded
@@ -267,7 +272,7 @@ extension RaftRefusal {
 }
 
 extension EngineCall {
-    /// A record of the audit alone does not count as a change.
+    /// Whether the call changes the cluster. Writing only an audit record does not count.
     fileprivate var changesCluster: Bool {
         switch self {
         case .propose(let command): if case .audit = command.action { false } else { true }

@@ -35,7 +35,8 @@ extension ClusterEngine {
         clock.wake(by: now.advanced(by: timeout))
     }
 
-    /// Late and repeated answers are ignored, and so are those of another node.
+    /// Ends a forwarded request with the peer's answer. Late and repeated answers are ignored, and
+    /// so are answers from a node that was not asked.
     mutating func endForward(
         _ id: UInt64, of peer: PeerIdentity, with result: Result<EngineAnswer, ClusterError>
     ) {
@@ -75,7 +76,7 @@ extension ClusterEngine {
     // MARK: Answering
 
     mutating func forwardAsked(_ request: ServiceRequest, as id: UInt64, by peer: PeerIdentity) {
-        // This node has the address of a former member.
+        // Ignore a request for a former member whose address this node has taken over.
         guard request.node == local.id else { return }
         guard forwards.beginServing() else {
             return outbox.reply(.refused(.overloaded), as: id, to: peer)

@@ -1,4 +1,5 @@
-// Both ends of the questions that `Gather` asks. Versions that do not know a question skip it.
+// The asking and the answering side of the rounds of `Gather`, which ask several nodes at once. A
+// node whose version does not know a question ignores it.
 
 package import EmberCluster
 import GossipProtocol
@@ -7,7 +8,7 @@ import WireCodec
 
 /// Where the answer of this primary goes.
 package enum QueryOrigin: Hashable, Sendable {
-    /// This node, in the query with this number.
+    /// To this node itself, for the query with this number.
     case own(request: UInt64)
     case peer(request: UInt64, NodeAddress)
 }
@@ -23,7 +24,8 @@ extension ClusterEngine {
         endRounds(at: now)
     }
 
-    /// Late rounds end with what has come: silent nodes must not hold up a call for ever.
+    /// Ends the complete rounds, and with `includingLate` also those that have timed out. These end
+    /// with the answers so far, so that silent nodes do not hold up a call for ever.
     mutating func endRounds(at now: Instant, includingLate: Bool = false) {
         for round in gather.takeEnded(at: now, includingLate: includingLate) { end(round) }
     }
@@ -44,7 +46,7 @@ extension ClusterEngine {
 
     /// Asks for something that only primaries know, such as the weights of their slots.
     ///
-    /// - Parameter shards: Nil for all that have slots.
+    /// - Parameter shards: The shards to ask; nil for all shards that have slots.
     mutating func query(
         _ question: PrimaryQuestion, of shards: Set<ShardID>?, for caller: CallID, at now: Instant
     ) {
@@ -113,7 +115,8 @@ extension ClusterEngine {
         endRounds(at: now)
     }
 
-    /// The service layer has set the report beforehand, so no other thread takes part.
+    /// Answers a peer's request for this node's report. The service layer has set the report
+    /// beforehand, so no other thread takes part.
     mutating func reportAsked(as id: UInt64, by peer: PeerIdentity, at now: Instant) {
         var report = local.report
         report.zone = settings.zone
@@ -164,11 +167,13 @@ extension ClusterEngine {
         want(index, from: peer.address, isUrgent: true, at: now)
     }
 
-    /// After a restart, the view has the users and functions of the disk until the log is applied.
+    /// Whether the view shows the applied state. After a restart, it shows the users and functions
+    /// from the log on disk instead, until the committed entries are applied.
     var showsApplied: Bool { recovery.remembered == nil }
 
-    /// Clients are checked against the view, and messages leave before the view of their turn. So
-    /// a request is confirmed one turn after its entry was applied.
+    /// Confirms to waiting peers that their entries are in force here. That happens one turn after
+    /// an entry was applied, because clients are checked against the published view, and a turn
+    /// sends its messages before it publishes its view.
     mutating func confirmApplied(at now: Instant) {
         for waiter in stateMachine.takeSatisfied(at: now) {
             outbox.send(.reply(id: waiter.request, .caughtUp), to: waiter.address)

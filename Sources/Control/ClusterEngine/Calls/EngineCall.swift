@@ -27,7 +27,8 @@ package enum EngineCall: Equatable, Sendable {
     case withdrawJoin
     /// Ask every member for the highest feature level that its binary knows.
     case surveyLevels
-    /// Answer with this report from now on. The engine adds the zone and the time.
+    /// Set the report that this node gives to peers from now on. The engine adds the zone and the
+    /// time.
     case setReport(NodeReport)
     /// Ask the nodes at these addresses for their reports. They need not be members.
     case collectReports([NodeAddress])
@@ -43,18 +44,18 @@ package enum EngineCall: Equatable, Sendable {
 
 /// The result of an ``EngineCall``.
 package enum EngineAnswer: Equatable, Sendable {
-    /// The entry at `revision` did this; it is applied here.
+    /// The outcome of the entry at `revision`, which is applied on this node.
     case applied(ApplyOutcome, revision: Revision)
     /// Everything up to here is applied.
     case readable(Revision)
-    /// Both are in one cluster now; the id is the other node's.
+    /// This node and the given node are in one cluster now.
     case met(NodeID)
     /// The node leads now.
     case leads(NodeID, term: Term)
     case levels(LevelSurvey)
-    /// One for each address that was asked; nil where no answer has come in time.
+    /// One report for each address that was asked; nil where no answer has come in time.
     case reports([ReportAnswer?])
-    /// All that primaries have answered in time.
+    /// The merged answers of the primaries that have answered in time.
     case primaries(PrimaryAnswer)
     /// The members that have not confirmed the entry, ascending.
     case lagging([NodeID])

@@ -5,18 +5,19 @@ package enum ForwardOutcome: Equatable, Sendable {
     case answered(ServiceReply)
     /// The stream to the node broke, or could not be opened.
     case notReached(ReachFailure)
-    /// The time was over, or gossip takes the node for gone.
+    /// The request has timed out, or gossip considers the node gone.
     case silent
 }
 
-/// Requests of this node's clients that wait for another node, and the count of those of other
-/// nodes that this one works on.
+/// Tracks the client requests that this node has forwarded to other nodes, and counts the forwarded
+/// requests that it serves itself.
 ///
 /// Invariant: at most ``window`` requests are sent to one node, and half as many long ones.
 struct ForwardBook: Sendable {
-    /// So many of the largest replies fill half of a stream's queue. Raft's messages need the rest.
+    /// The most requests in flight to one node. That many replies of the largest size fill half of
+    /// a stream's queue, which leaves the rest for Raft's messages.
     static let window = 8
-    /// A request that may take more time is a long one.
+    /// A request with a longer timeout than this counts as long.
     static let shortTimeout = Duration.seconds(10)
     /// Requests of other nodes that are worked on at a time. Further ones are refused.
     static let servedLimit = 256
@@ -29,7 +30,8 @@ struct ForwardBook: Sendable {
         let address: NodeAddress
         let deadline: Instant
         let isLong: Bool
-        /// Whether the log lists another address, so that gossip says nothing about this one.
+        /// Whether the log still lists an older address of the node. Gossip probes that one, so its
+        /// verdict does not apply to ``address``.
         let hasMoved: Bool
         var isSent = false
     }

@@ -8,8 +8,8 @@ import WireCodec
 package struct ReportAnswer: Hashable, Sendable {
     package let node: NodeID
     package let report: NodeReport
-    /// Its clock is ahead by a number of milliseconds in this range. The range is as wide as the
-    /// answer took.
+    /// How far the other node's clock is ahead, in milliseconds. The range is as wide as the round
+    /// trip of the request.
     package let clockOffset: ClosedRange<Int64>
 
     package init(node: NodeID, report: NodeReport, clockOffset: ClosedRange<Int64>) {
@@ -25,7 +25,7 @@ package struct ReportAnswer: Hashable, Sendable {
 struct Gather: Sendable {
     /// The question of a round, and its answers so far.
     enum Tally: Sendable {
-        /// Merged.
+        /// The merged answers of primaries.
         case primaries(PrimaryAnswer)
         /// One answer for each address.
         case reports(of: [NodeAddress], [ReportAnswer?])
@@ -43,11 +43,11 @@ struct Gather: Sendable {
         /// - Parameter wallTime: This node's clock, in milliseconds since 1970.
         case report(NodeReport, wallTime: Int64)
         case confirmation
-        /// The stream of the answer says what the node's binary knows.
+        /// The identity of the answering peer, which has the highest feature level of its binary.
         case level(PeerIdentity)
     }
 
-    /// One that is asked.
+    /// A node that a round asks.
     enum Target: Hashable, Sendable {
         case member(NodeID)
         /// The node at this index of the tally's addresses. The request's number gives the index.
@@ -61,15 +61,17 @@ struct Gather: Sendable {
         var awaited: Set<Target>
         /// Members that gossip says are gone. They are asked, but nobody waits for them.
         var absent: Set<Target> = []
-        /// Empty if the engine asks for itself.
+        /// The calls that wait for the result; empty if the engine asks for itself.
         var callers: [CallID]
         let begunAt: Instant
         let timeout: Duration
     }
 
-    /// Reports are used again for so long, so their traffic does not grow with their callers.
+    /// How long collected reports are reused, so that traffic does not grow with the number of
+    /// callers.
     private static let reuseTime = Duration.seconds(2)
-    /// Rounds of reports at a time. Each may open a stream to every one of its addresses.
+    /// The most report rounds that run at a time. Each may open a stream to every one of its
+    /// addresses.
     private static let reportRoundLimit = 4
 
     /// Oldest first.
@@ -80,7 +82,8 @@ struct Gather: Sendable {
 
     mutating func begin(_ round: Round) { rounds.append(round) }
 
-    /// Callers that ask the same at the same time share the answers.
+    /// Adds the caller to a running round that asks the same question, so that they share the
+    /// answers.
     ///
     /// - Returns: False if no such round is under way.
     mutating func join(_ caller: CallID, where asksSame: (Tally) -> Bool) -> Bool {
@@ -89,15 +92,16 @@ struct Gather: Sendable {
         return true
     }
 
-    /// Ignores answers that are late, repeated, or to another question.
+    /// Records a node's answer. Answers that are late, repeated, or to another question are
+    /// ignored.
     mutating func answered(_ id: UInt64, by node: NodeID, with reply: Reply, at now: Instant) {
         for index in rounds.indices { rounds[index].add(reply, to: id, from: node, at: now) }
     }
 
     /// Removes the rounds that have all their answers.
     ///
-    /// - Parameter includingLate: Also those whose time is over. Only a tick says so, because
-    ///   after a stall the answers that wait in the queue still count.
+    /// - Parameter includingLate: Whether to remove timed-out rounds too. Only a tick sets this, so
+    ///   that answers which have queued up during a stall of this node still count.
     mutating func takeEnded(at now: Instant, includingLate: Bool) -> [Round] {
         let ended = take {
             $0.awaited.isEmpty || includingLate && $0.begunAt.advanced(by: $0.timeout) <= now
@@ -106,7 +110,8 @@ struct Gather: Sendable {
         return ended
     }
 
-    /// This node changes its cluster. Only reports are asked of nodes that need not be members.
+    /// Removes the rounds that ask members, because this node moves to another cluster. Report
+    /// rounds stay, because they may ask any node.
     mutating func takeRoundsOfMembers() -> [Round] { take { !$0.tally.isOfReports } }
 
     private mutating func take(where isOver: (Round) -> Bool) -> [Round] {
@@ -149,7 +154,8 @@ extension Gather.Round {
         return silent.compactMap { if case .member(let node) = $0 { node } else { nil } }.sorted()
     }
 
-    /// The node has read its clock between the request and now.
+    /// How far the reporting node's clock is ahead. The result is a range, because the node has
+    /// read its clock at some time between the request and now.
     private func clockOffset(
         of report: NodeReport, from wallTime: Int64, at now: Instant
     ) -> ClosedRange<Int64> {

@@ -36,11 +36,11 @@ struct PendingCall: Identifiable, Sendable {
     }
 
     enum Stage: Equatable, Sendable {
-        /// For a leader, or for the next attempt; not before the instant.
+        /// Waits for a leader or for a retry, which is due at the given instant.
         case waiting(until: Instant)
-        /// In this node's log.
+        /// Appended to this node's log, and not yet applied.
         case proposed(LogPosition)
-        /// At the leader since the instant.
+        /// Forwarded to the leader at the given instant.
         case forwarded(to: RaftID, at: Instant)
         /// This leader is confirming its leadership.
         case reading(ReadToken)
@@ -53,8 +53,8 @@ struct PendingCall: Identifiable, Sendable {
     let request: Request
     let deadline: Instant
     var stage = Stage.waiting(until: .zero)
-    /// Applied index at the first attempt. It goes into the stamp, so that copies older than the
-    /// window are refused.
+    /// The applied index at the first attempt. It goes into the stamp, so that the log can refuse a
+    /// repeat that is too old to be recognised as one.
     var firstHandedIn: Revision?
     /// A previous attempt got no answer. Even if a later one is refused, the first may still
     /// commit.
@@ -77,8 +77,8 @@ struct PendingCall: Identifiable, Sendable {
         return !isFromPeer
     }
 
-    /// Whether only the leader that has decided this may write it to the log. It counts on the end
-    /// of a lease, and the next leader may have renewed that lease.
+    /// Whether the change must be dropped when this node loses leadership. Such a change relies on
+    /// an expired lease, and the next leader may have renewed that lease.
     var endsWithLeadership: Bool {
         guard isEngineChange else { return false }
         return switch request.command {

@@ -4,12 +4,12 @@ import RaftConsensus
 
 /// The calls under way, by number.
 ///
-/// Every input touches a few of them and must not pay for the others, of which there may be ten
-/// thousand: access takes constant time, and what has to move is listed. Walks go in the order of
-/// the numbers, so that nothing follows from a hash.
+/// There may be ten thousand calls, and an input concerns only a few. So access takes constant
+/// time, and the calls that can advance are kept in separate lists. Iteration is ordered by number,
+/// so that it is deterministic.
 struct PendingCalls: Sendable {
     private var table: [UInt64: PendingCall] = [:]
-    /// Ascending. The first call is under way; later ones may be gone.
+    /// The call numbers, ascending. The first one is still pending; later ones may have ended.
     private var numbers = Deque<UInt64>()
     private(set) var engineChangeCount = 0
 
@@ -19,7 +19,7 @@ struct PendingCalls: Sendable {
     private var reads: [ReadToken: UInt64] = [:]
     /// Calls that a new attempt is due for.
     private var woken: [UInt64] = []
-    /// Decided, and not yet applied here.
+    /// Calls that are decided, but whose entries are not yet applied here.
     private var decided: [UInt64] = []
 
     var count: Int { table.count }
@@ -30,7 +30,7 @@ struct PendingCalls: Sendable {
         _modify { yield &table[id] }
     }
 
-    /// Calls come with ascending numbers.
+    /// Adds a call. Its number must be higher than all earlier ones.
     mutating func add(_ call: PendingCall) {
         precondition(numbers.last.map { $0 < call.id } ?? true, "call \(call.id) is out of order")
         table[call.id] = call
@@ -54,7 +54,7 @@ struct PendingCalls: Sendable {
 
     mutating func notePosition(_ index: LogIndex, of id: UInt64) { proposed[index] = id }
 
-    /// The call whose proposal was put at the index; asked once.
+    /// Removes and returns the number of the call whose proposal was appended at the index.
     mutating func takePosition(_ index: LogIndex) -> UInt64? {
         proposed.isEmpty ? nil : proposed.removeValue(forKey: index)
     }

@@ -10,7 +10,8 @@ struct ArrivalReminders: Sendable {
 
     private var reminders = OrderedTable<Reminder>()
 
-    /// A node that has missed the confirmation waits this long at most.
+    /// The time between two reminders, and so the longest wait of a node that has missed its
+    /// confirmation.
     private static let interval = Duration.seconds(1)
 
     /// The nodes that must be reminded now.

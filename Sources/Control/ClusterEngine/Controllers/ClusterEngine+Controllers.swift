@@ -11,7 +11,8 @@ extension ClusterEngine {
             controllers.failovers.stop()
             return controllers.jobs.stop()
         }
-        // A job that an older state shows under way may have ended since.
+        // Wait until all committed entries are applied: a job that an older state shows as running
+        // may have ended since.
         guard raft.leadsWithFullKnowledge else { return }
         decideFailovers(at: now)
         keepVoters(at: now)
@@ -29,7 +30,7 @@ extension ClusterEngine {
         driveJobs(at: now)
     }
 
-    /// The revision that no I/O thread of the shard's primary is behind.
+    /// The latest revision that every I/O thread of the shard's primary has seen.
     private func seenRevision(of shard: ShardID) -> Revision {
         guard let report = granter.report(of: shard) else { return 0 }
         if Mutant.engineSpeaksForThreads.isPlanted { return report.applied }

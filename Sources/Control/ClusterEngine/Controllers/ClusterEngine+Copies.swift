@@ -13,7 +13,8 @@ extension ClusterEngine {
         proposeInternally(.endJob(job.id, status, at: clock.wallTime(at: now)), at: now)
     }
 
-    /// Nil while the process may be there.
+    /// Why the process that runs the copy is gone, for the error message; nil while it may still
+    /// run.
     private func endOfProcess(of request: some CopyRequest) -> String? {
         guard state.nodes[request.node] != nil else { return "has left the cluster" }
         let newest =

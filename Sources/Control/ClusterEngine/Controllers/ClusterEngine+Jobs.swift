@@ -5,7 +5,8 @@ import EmberCluster
 import GossipProtocol
 
 extension ClusterEngine {
-    /// Refusals of younger meetings are not recorded, because each record costs a log entry.
+    /// How long a meeting must have run before its refusals are recorded as blockers of the job.
+    /// The delay saves log entries for refusals that pass quickly.
     private static let blockerDelay = Duration.seconds(1)
 
     mutating func driveJobs(at now: Instant) {
@@ -61,7 +62,7 @@ extension ClusterEngine {
         watchCopy(job, MemberChange(.add, node, shard: shard), at: now)
     }
 
-    /// A new replica's job ends when it is in sync, or never will be.
+    /// Ends the job that adds a replica, once the replica is in sync or can no longer get in sync.
     private mutating func watchCopy(_ job: Job, _ change: MemberChange, at now: Instant) {
         guard let node = state.nodes[change.node], node.shard == change.shard,
             let shard = state.shards[change.shard]
@@ -71,7 +72,8 @@ extension ClusterEngine {
             return take(.end(.failed(error)), for: job, at: now)
         }
         if shard.isInSync(anyOf: [node.id]) { return take(.end(.succeeded), for: job, at: now) }
-        // A primary without a successor is the only source of the copy.
+        // If no other member is in sync, the primary is the only source of the data, so it must be
+        // up too.
         let needed = [node.id] + (shard.hasOtherInSync ? [] : [shard.primary])
         guard let gone = needed.first(where: { gossip.health(of: $0)?.isPresent == false }),
             let address = state.nodes[gone]?.address.resp

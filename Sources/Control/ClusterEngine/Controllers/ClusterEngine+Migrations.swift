@@ -4,7 +4,8 @@
 import EmberCluster
 
 extension ClusterEngine {
-    /// Drives all migrations, at most until the leader has a change of its own to wait for.
+    /// Drives the running migrations. It stops early once the leader has proposed a change and must
+    /// wait for the outcome.
     mutating func watchMigrations(at now: Instant) {
         // The job of an open slot ends with the entry that closes the slot.
         let running = state.jobs.filter { !$0.status.isEnded && state.openSlot(of: $0.id) == nil }
@@ -17,8 +18,8 @@ extension ClusterEngine {
         }
     }
 
-    /// Scripts move slot by slot, and wait for none of the ends. So the leader ends such jobs
-    /// together, as soon as one of them has waited for this long.
+    /// How long the leader delays the end of a finished single-slot migration. Scripts move slots
+    /// one by one and do not wait for the jobs to end, so the leader ends such jobs in batches.
     private static let endDelay = Duration.milliseconds(100)
 
     private mutating func endMigrations(_ done: [(job: Job, plan: MigrationPlan)], at now: Instant)
@@ -58,8 +59,7 @@ extension ClusterEngine {
         return .failed(.blocked([blocker]))
     }
 
-    /// Ends the job when a shard of its plan is gone. Lets the slots change hands when the time for
-    /// that has come.
+    /// Fails the job if a target shard is gone. Allows a scheduled cutover once its time has come.
     private mutating func watchMigration(_ job: Job, _ plan: MigrationPlan, at now: Instant) {
         let open = plan.moves.filter { !state.remaining(of: $0).isEmpty }
         let time = clock.wallTime(at: now)
@@ -72,16 +72,17 @@ extension ClusterEngine {
             let change = MigrationOptionsChange(cutOver: .automatic, dueTime: due)
             return proposeInternally(.steerMigration(job.id, change), at: now)
         }
-        // An entry more for each slot would be in the way of scripts.
+        // Record the phase only after a second. An extra entry for each slot would slow down
+        // scripts that move slots one by one.
         if options.allowsCutOver, job.phase != "moving", time - job.createdAt > 1_000 {
             proposeInternally(.advanceJob(job.id, phase: "moving"), at: now)
         }
     }
 
-    /// The two primaries send clients to each other until both have heard that a slot has opened or
-    /// closed.
+    /// Informs both primaries at once when a slot has opened or closed. Until both know, they
+    /// redirect clients to each other.
     ///
-    /// - Parameter openSlots: Those before the last entry.
+    /// - Parameter openSlots: The open slots before the last entry was applied.
     mutating func informOfChanges(to openSlots: OrderedTable<OpenSlot>, at now: Instant) {
         let changed =
             state.openSlots.filter { openSlots[$0.id] != $0 }
@@ -91,9 +92,10 @@ extension ClusterEngine {
         }
     }
 
-    /// Clients of the source wait until it has heard that a pause is over.
+    /// Informs the source primary at once when a pause of slots has ended, because its clients wait
+    /// until it knows.
     ///
-    /// - Parameter pauses: Those before the last entry.
+    /// - Parameter pauses: The pauses before the last entry was applied.
     mutating func informOfEnds(of pauses: OrderedTable<SlotPause>, at now: Instant) {
         for pause in pauses where state.pausedSlots[pause.id] == nil {
             if let shard = state.shards[pause.move.source] { inform(shard.primary, at: now) }

@@ -37,7 +37,8 @@ extension ClusterEngine {
         {
             return report.outage
         }
-        // Everybody knows of a primary that is dead.
+        // A dead primary needs no outage record, because every node learns of its death from
+        // gossip.
         let isAlive = process(of: shard.primary) != nil
         return isAlive && !state.slots.slots(of: shard.id).isEmpty ? .unserved : nil
     }

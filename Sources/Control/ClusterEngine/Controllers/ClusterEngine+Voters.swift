@@ -1,5 +1,5 @@
-// The voter controller: what the leader knows of every node goes into ``VoterPlan``, and its step
-// into Raft. A new leader sees the same.
+// The leader passes what it knows of every node to ``VoterPlan``, and carries out the plan's next
+// step in Raft. A new leader can plan from the same inputs.
 
 import EmberCluster
 import GossipProtocol
@@ -12,7 +12,8 @@ extension ClusterEngine {
         controllers.voters.adopt(plan, nodeCount: state.nodes.count, at: now)
         switch plan.step {
         case .configure(let next):
-            // Refused while the last change is under way: the next round asks again.
+            // Raft refuses this while the previous change is in progress. The next round tries
+            // again.
             _ = try? raft.proposeConfiguration(voters: next.voters, learners: next.learners)
         case .handOver(let heir):
             guard raft.transferTarget == nil else { return }
@@ -73,8 +74,9 @@ extension ClusterEngine {
         return lag <= settings.voterControl.trailingEntryLimit
     }
 
-    /// Whether the command removes a voter. The vote is taken from the node first: the removal ends
-    /// the node at once, and a group of two voters would lose its quorum.
+    /// Whether the command must wait because it removes a voter. If so, this begins to demote that
+    /// voter. The demotion comes first because a removed node stops at once, and a group of two
+    /// voters would then lose its quorum.
     mutating func mustYieldVote(_ command: ClusterCommand, at now: Instant) -> Bool {
         if case .requested(let origin, let change) = command {
             return state.refusal(of: origin) == nil && mustYieldVote(change, at: now)

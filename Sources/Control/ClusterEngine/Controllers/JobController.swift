@@ -40,7 +40,7 @@ struct JobController: Sendable {
     /// The node at an address was invited by a job that has been cancelled.
     private struct CancelledJoin: Sendable {
         let target: JoinTarget
-        /// A sealed node requests admission before this time.
+        /// Until when the invited node may still request admission.
         let until: Instant
         /// Nonce of the first request. A later join has another nonce.
         var nonce: UInt64?
@@ -80,9 +80,9 @@ struct JobController: Sendable {
         return ended
     }
 
-    /// Takes up a job that is under way, unless it is taken up already.
+    /// Starts to track a running job, unless it is tracked already.
     ///
-    /// - Returns: The members among its nodes.
+    /// - Returns: Those of the job's nodes that are members already.
     mutating func takeUp(_ job: Job, own: PeerIdentity, at now: Instant) -> [NodeID] {
         precondition(!job.status.isEnded, "job \(job.id) has ended")
         if let run = runs[job.id] { return run.gathering.nodes }
@@ -145,8 +145,8 @@ struct JobController: Sendable {
         }
     }
 
-    /// Nil when every slot of the manifest has an owner. The owner may be another node than the
-    /// manifest says.
+    /// The next steps towards assigning the manifest's slots; nil when every slot has an owner,
+    /// even if that is another node than the manifest says.
     private func slotSteps(
         of manifest: BootstrapManifest, for nodes: [NodeID], in state: ClusterState
     ) -> [JobStep]? {
@@ -178,7 +178,8 @@ struct JobController: Sendable {
         return [.setPhase("assigning slots"), .assign(assignments)]
     }
 
-    /// Nil when each group of nodes is in the shard of its first one.
+    /// The steps that make the nodes of each group replicas of its first node; nil when that is
+    /// done.
     private func replicaSteps(for groups: [[ClusterNode]], in state: ClusterState) -> [JobStep]? {
         var steps: [JobStep] = []
         var trial = state

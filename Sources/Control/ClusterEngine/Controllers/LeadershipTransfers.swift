@@ -8,9 +8,9 @@ import RaftConsensus
 ///        └────────────┘              └── at once, if this node leads
 struct LeadershipTransfer: Identifiable, Sendable {
     enum Stage: Equatable, Sendable {
-        /// For a leader, or for the next attempt; not before the instant.
+        /// Waits for a leader or for a retry, which is due at the given instant.
         case waiting(until: Instant)
-        /// At the leader since the instant.
+        /// Forwarded to the leader at the given instant.
         case forwarded(to: RaftID, at: Instant)
         /// The leader of the term hands over to the member.
         case handingOver(to: RaftID, from: Term)
@@ -18,7 +18,7 @@ struct LeadershipTransfer: Identifiable, Sendable {
 
     let id: UInt64
     let origin: PendingCall.Origin
-    /// Nil for the voter best suited.
+    /// The node that should lead; nil lets the leader choose the best voter.
     let node: NodeID?
     let deadline: Instant
     var stage = Stage.waiting(until: .zero)
@@ -129,7 +129,7 @@ struct LeadershipTransfers: Sendable {
         return steps
     }
 
-    /// Calls of the service layer, when this node changes to another cluster.
+    /// The callers from the service layer. They are needed when this node moves to another cluster.
     var servicedCallers: [CallID] {
         transfers.compactMap { if case .service(let caller) = $0.origin { caller } else { nil } }
     }

@@ -10,7 +10,8 @@ struct NodeGathering: Sendable {
         var isMeeting = false
         /// Error of the last meeting, if it failed.
         var error: ClusterError?
-        /// Time since when no node answers at the address, or since it is in a rival cluster.
+        /// Since when no node answers at the address, or the node is in another cluster that
+        /// consists of this job's nodes.
         var missingSince: Instant?
     }
 

@@ -1,9 +1,10 @@
 import EmberCluster
 
-/// Decides when a shard has an outage. Handovers, restarts and disks that are nearly full change
-/// their state all the time, and each change of an outage is an entry of the log.
+/// Debounces the outages of shards. During handovers and restarts, and on a nearly full disk, the
+/// observed state changes often, and each recorded change costs a log entry.
 struct OutageWatch: Sendable {
-    /// An outage that lasts for less is none. So is the end of a full disk.
+    /// How long a change must last before it is recorded. Only a shard that is served again is
+    /// recorded without this delay.
     static let delay = Duration.seconds(3)
 
     private struct Change {

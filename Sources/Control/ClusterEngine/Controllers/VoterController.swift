@@ -1,7 +1,7 @@
 import EmberCluster
 
-/// When the leader checks the voters, and which nodes it must take the vote from. ``VoterPlan``
-/// decides what to do.
+/// Decides when the leader checks the voters, and tracks the nodes that must lose their vote.
+/// ``VoterPlan`` decides what to do.
 struct VoterController: Sendable {
     /// A node whose removal is asked for, and until when the request stands.
     private struct Leaver: Identifiable {
@@ -14,7 +14,7 @@ struct VoterController: Sendable {
     /// The latest plan; nil before the first one.
     private(set) var plan: VoterPlan?
 
-    /// A cluster with more nodes than this is not checked in every round while all is well.
+    /// From this number of nodes on, the voters are checked only once a second while all is well.
     private static let smallClusterLimit = 20
 
     /// The node is to be removed, and must not have a vote by then.

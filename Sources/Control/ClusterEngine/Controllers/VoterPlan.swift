@@ -1,8 +1,8 @@
-// The choice of the voters (see "One Raft group" in ClusterEngine/DESIGN.md): an odd number that
-// grows with the cluster, spread over zones, shards and roles; up to two learners stand by, kept
-// caught up; nobody else is in the configuration. A pure plan, one step at a time, each a
-// configuration that Raft can go to. After hashicorp/raft-autopilot, with joint changes: a voter is
-// replaced in one step.
+// Chooses the Raft voters (see "One Raft group" in ClusterEngine/DESIGN.md). Their number is odd
+// and grows with the cluster, and they are spread over zones, shards and roles. Up to two learners
+// stand by, and no other node is in the configuration. The plan is a pure function that gives one
+// configuration change at a time. It follows hashicorp/raft-autopilot, but uses joint consensus, so
+// that a voter is replaced in one step.
 
 import EmberCluster
 package import RaftConsensus
@@ -24,17 +24,18 @@ package struct VoterPlan: Equatable, Sendable {
         var shard: ShardID?
         var isReplica = false
         var preference = VotingPreference.auto
-        /// Has all of the log but for what is under way.
+        /// Whether it has the whole log, except for entries in flight.
         var isCaughtUp = false
-        /// It has answered this leader within an election time-out: sooner known than its death.
+        /// Whether it has answered this leader within an election timeout. This shows a failure
+        /// sooner than gossip does.
         var isInContact = false
-        /// Nil unless it is alive.
+        /// How long it has been alive; nil unless gossip considers it alive.
         var aliveFor: Duration?
-        /// Nil unless it is dead, or has said goodbye.
+        /// How long it has been down; nil unless it is dead or has shut down cleanly.
         var deadFor: Duration?
-        /// Its removal is asked for.
+        /// Whether its removal from the cluster has been requested.
         var isLeaving = false
-        /// Nil unless an open maintenance covers it.
+        /// The state of the open maintenance that covers it, if any.
         var maintenance: Maintenance.State?
         /// Its disk, processor or network would slow down commits.
         var isImpaired = false
@@ -122,7 +123,7 @@ private struct VoterChoice {
     let settings: VoterSettings
     /// Ascending by id.
     let candidates: OrderedTable<Candidate>
-    /// Those that may be voters, if they are well.
+    /// The candidates that may be voters, provided that they are healthy.
     let eligible: [Candidate]
     let target: Int
 
@@ -157,12 +158,14 @@ private struct VoterChoice {
         guard current.learners.contains(candidate.id), candidate.isCaughtUp,
             let aliveFor = candidate.aliveFor
         else { return false }
-        // A grant has counted the voters that stay. One that waits may need more of them.
+        // Never promote a node whose maintenance is granted, because the grant relied on the voters
+        // that stay up. A node whose maintenance still waits is promoted only if the group lacks
+        // voters.
         guard candidate.maintenance != .granted else { return false }
         return isShort || aliveFor >= settings.stabilizationTime && candidate.maintenance == nil
     }
 
-    /// The member that can lead at once.
+    /// The best voter to take over leadership: alive for the longest time, and caught up.
     var heir: RaftID? {
         eligible.filter { isVoter($0) && $0.isCaughtUp && $0.aliveFor != nil }
             .filter { $0.id != leader }
@@ -184,12 +187,12 @@ private struct VoterChoice {
 
     // MARK: Choice
 
-    /// Takes from the pool until `count` are chosen: the well before the failed, the preferred
-    /// first, then whoever's zone is taken least, then the unimpaired, then whoever's shard is
-    /// taken least, then whose role has no majority yet, then who is a member already, then the
-    /// oldest.
+    /// Adds candidates from the pool until `count` are chosen. The criteria, in order: not failed;
+    /// not under maintenance, if the group shrinks; preferred by the operator; in the least used
+    /// zone; not impaired; in the least used shard; of a role that has no majority yet; already a
+    /// voter or learner; longest in the cluster.
     ///
-    /// Primaries or replicas may have the majority, so most failovers move no vote.
+    /// Either role may hold a bare majority of the votes, so that most failovers move no vote.
     private func spread(
         _ pool: [Candidate], to count: Int, beside chosen: [Candidate]
     ) -> [Candidate] {
@@ -221,8 +224,8 @@ private struct VoterChoice {
     }
 
     var nextVoters: [RaftID] {
-        // A leader that must go and has no heir stays, unless nobody else votes: then Raft itself
-        // hands over to the next voter.
+        // A leader that must give up its vote stays a voter until another voter can take over. If
+        // it is the only voter, it is replaced, and Raft itself hands over to the new voter.
         let staysUnwilling = !mayVote(leader) && current.voters.count > 1
         let first = candidates[leader].flatMap { mayVote(leader) || staysUnwilling ? $0 : nil }
         let pool = eligible.filter { isVoter($0) || isReady($0) }
@@ -238,7 +241,7 @@ private struct VoterChoice {
         return next.isEmpty ? current.voters : next.sorted()
     }
 
-    /// Voters that are to go, but not in this step.
+    /// The unwanted voters that stay for now, because one step removes at most a minority.
     private func spared(by wanted: [RaftID]) -> ArraySlice<RaftID> {
         let limit = max(1, (current.voters.count - 1) / 2)
         let leaving = current.voters.filter { !wanted.contains($0) }
@@ -249,7 +252,7 @@ private struct VoterChoice {
         }.suffix(max(0, leaving.count - limit))
     }
 
-    /// How late a voter is taken away.
+    /// The rank of a voter in the order of removal. Lower ranks are removed first.
     private func reluctance(_ id: RaftID) -> Int {
         guard let candidate = candidates[id] else { return 0 }
         if candidate.isLeaving { return 1 }

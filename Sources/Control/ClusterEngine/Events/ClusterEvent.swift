@@ -21,9 +21,9 @@ package struct ClusterEvent: Hashable, Sendable {
         case primaryChanged(ShardID, from: NodeID, to: NodeID)
         /// Nil stands for "no owner".
         case slotsChanged(SlotSet, from: ShardID?, to: ShardID?)
-        /// As far as this node knows; nil while no leader is known.
+        /// The leader has changed, as far as this node knows. Nil stands for "no known leader".
         case leaderChanged(from: NodeID?, to: NodeID?)
-        /// As this node observes it.
+        /// The health of a member has changed, as this node observes it.
         case healthChanged(NodeID, from: MemberHealth, to: MemberHealth)
         /// Nil stands for a job that has just been created.
         case jobChanged(JobID, from: Job.Status?, to: Job.Status)
@@ -31,11 +31,12 @@ package struct ClusterEvent: Hashable, Sendable {
         case keysFlushed(KeyFlush)
     }
 
-    /// For an observation: the end of the last entry that was applied before it.
+    /// The position in the event stream. An observation has the end of the last entry that was
+    /// applied before it.
     package let position: EventPosition
     /// When the leader made the entry, or this node the observation, in milliseconds since 1970.
     package let time: Int64
-    /// The topology that showed the change.
+    /// The revision of the topology that showed the change.
     package let revision: Revision
     package let change: Change
 
@@ -46,7 +47,8 @@ package struct ClusterEvent: Hashable, Sendable {
         self.change = change
     }
 
-    /// Whether every node has this very event, at this position.
+    /// Whether the event comes from the log, so that every node has the same event at this
+    /// position.
     package var isOfLog: Bool {
         switch change {
         case .clusterChanged, .leaderChanged, .healthChanged: false
@@ -62,7 +64,8 @@ package struct ClusterEvent: Hashable, Sendable {
 package struct EventPosition: Hashable, Comparable, Sendable {
     package let cluster: ClusterID
     package let entry: LogPosition
-    /// Events of the entry that follow. So 0 is the end of the entry, whether it has events or not.
+    /// The number of the entry's events after this position. So 0 is the end of the entry, whether
+    /// or not it has events.
     package let remaining: Int
 
     package init(in cluster: ClusterID, _ entry: LogPosition, remaining: Int = 0) {
