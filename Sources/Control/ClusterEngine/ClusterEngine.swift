@@ -108,8 +108,8 @@ package struct ClusterEngine: Sendable {
         if hasForgotten || isMissing { missingLog(at: now) }
         followRemoval(wasRejoining: false, at: now)
         if isFenced { fence(at: now) }
-        // Delay the election only while the log has no entries after its snapshot. An entry shows
-        // that there has been a leader since the snapshot.
+        // A node that was forced to lead searches for another leader before its first election. An
+        // entry in its log shows that it has led already.
         if recovered.entries.isEmpty { delayElection(at: now) }
     }
 

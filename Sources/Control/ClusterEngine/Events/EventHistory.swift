@@ -8,13 +8,14 @@ package import RaftConsensus
 ///
 /// Invariant: ``events`` are all events after ``start``, up to ``end``.
 package struct EventHistory: Sendable {
-    /// Number of events that are kept at least; at most it is twice as many. Lower: clients that
-    /// reconnect must read the state anew more often. Higher: each event takes up to 2 KiB.
+    /// The number of recent events that are always kept; at most twice as many are in memory.
+    /// Lower: clients that reconnect must read the state anew more often. Higher: each event takes
+    /// up to 2 KiB.
     package static let limit = 1_000
 
     package private(set) var start: EventPosition
     package private(set) var end: EventPosition
-    /// Ascending by position.
+    /// The kept events, ascending by position.
     package private(set) var events: [ClusterEvent] = []
     /// How often the state was replaced as a whole. No events describe such a step.
     package private(set) var restarts = 0
@@ -22,7 +23,7 @@ package struct EventHistory: Sendable {
     private var terms: [LogPosition]
     private var subjects: EventSubjects
 
-    /// - Parameter entry: The last one that the state includes.
+    /// - Parameter entry: The last entry that the state includes.
     package init(of state: ClusterState, at entry: LogPosition) {
         start = EventPosition(in: state.id, entry)
         end = start
@@ -30,7 +31,7 @@ package struct EventHistory: Sendable {
         subjects = EventSubjects(state)
     }
 
-    /// The state was replaced, by a snapshot for example.
+    /// Starts the history anew because the state was replaced, by a snapshot for example.
     ///
     /// - Parameter entry: Nil if the new state is at the same entry.
     package mutating func restart(with state: ClusterState, at entry: LogPosition? = nil) {
@@ -39,10 +40,10 @@ package struct EventHistory: Sendable {
         restarts = count
     }
 
-    /// The next entry has been applied.
+    /// Records the events of the entry that has just been applied.
     ///
-    /// - Parameter time: Of the entry, in milliseconds since 1970. If it is not known, the entry's
-    ///   events would mislead. They are left out, and the history begins after them.
+    /// - Parameter time: The time of the entry, in milliseconds since 1970. If it is nil, the
+    ///   entry's events cannot be dated, so they are left out and the history begins after them.
     package mutating func record(_ state: ClusterState, at entry: LogPosition, time: Int64?) {
         let next = EventSubjects(state)
         let changes = ClusterEvent.Change.decided(from: subjects, to: next)
@@ -60,14 +61,14 @@ package struct EventHistory: Sendable {
             let position = EventPosition(in: state.id, entry, remaining: changes.count - 1 - number)
             events.append(ClusterEvent(change, at: position, time: time, revision: state.revision))
         }
-        // Not one by one: each removal moves all others.
+        // Trim in batches, because each removal from the front moves all other events.
         guard events.count > 2 * Self.limit else { return }
         start = events[events.count - Self.limit - 1].position
         events.removeFirst(events.count - Self.limit)
     }
 
-    /// Whether the position is in this very log. A log that was forced to go on without a quorum
-    /// uses indexes again, in other terms.
+    /// Whether the position belongs to this log. The term must match too, because a log that was
+    /// forced to go on without a quorum reuses indexes in other terms.
     package func includes(_ position: EventPosition) -> Bool {
         position.cluster == end.cluster && position <= end
             && terms.last { $0.index <= position.entry.index }?.term == position.entry.term

@@ -1,8 +1,8 @@
 import EmberCluster
 import GossipProtocol
 
-/// The parts of the state that events are about. A copy of the whole state would make each entry
-/// copy every table that it changes.
+/// The parts of the state that events are about. Keeping a copy of the whole state would be costly:
+/// by copy-on-write, each entry would copy every table that it changes.
 struct EventSubjects: Sendable {
     let revision: Revision
     let nodes: OrderedTable<ClusterNode>
@@ -11,7 +11,7 @@ struct EventSubjects: Sendable {
     let jobs: OrderedTable<Job>
     let failovers: OrderedTable<FailoverRecord>
     let skippedFailovers: OrderedTable<SkippedFailover>
-    /// Nil without a spec.
+    /// The revision of the spec; nil without a spec.
     let specRevision: Revision?
     let latestChanges: [AuditRecord]
 
@@ -98,7 +98,7 @@ extension ClusterEvent.Change {
         for slot in old.slots(ownedOtherwiseIn: new).slots {
             let before = old.owner(of: slot)
             let after = new.owner(of: slot)
-            // Neighbours move together, so the last pair is the likely one.
+            // Search from the end, because adjacent slots usually move together.
             let index = moves.lastIndex { $0.from == before && $0.to == after }
             if let index {
                 moves[index].slots.insert(slot)
@@ -115,7 +115,8 @@ extension ClusterEvent.Change {
         return before == after ? [] : [.leaderChanged(from: before, to: after)]
     }
 
-    /// Members without a report count as alive: they have just been added.
+    /// The changes of members' health. A member that the old view lacks has just been added, and
+    /// counts as having been alive.
     private static func health(from old: ClusterView, to new: ClusterView) -> [Self] {
         new.members.compactMap { member in
             let before = old.members[member.id]?.health ?? .alive
@@ -124,7 +125,8 @@ extension ClusterEvent.Change {
         }
     }
 
-    /// A failover that no job has requested is an operation that has ended when it appears.
+    /// The events for automatic and skipped failovers. They have no job, so each is reported as an
+    /// operation that has ended already.
     private static func failovers(from old: EventSubjects, to new: EventSubjects) -> [Self] {
         guard old.failovers != new.failovers || old.skippedFailovers != new.skippedFailovers else {
             return []

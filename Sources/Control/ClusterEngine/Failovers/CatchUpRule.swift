@@ -1,14 +1,14 @@
 @_spi(Mutants) package import EmberCluster
 package import WireCodec
 
-/// When a replica may take over in `async` although the log does not list it as in sync yet (see
-/// "Replicas and failover" in ShardReplication/DESIGN.md): it has had all effects of the present
-/// primary a short time ago, and it has the keys of every migration that the log has committed.
-/// Their sources have dropped these keys.
+/// Decides whether a replica may take over with `async` durability although the log does not list
+/// it as in sync yet (see "Replicas and failover" in ShardReplication/DESIGN.md). The replica must
+/// have had all effects of the present primary a short time ago. It must also have the keys of
+/// every committed migration, because the source shards have dropped these keys.
 struct CatchUpRule: Sendable {
-    /// The longest time since the replica has had everything.
+    /// The longest allowed time since the replica was last fully caught up.
     let ageLimit: Duration
-    /// Of the shard's slots, by the log.
+    /// The digest of the shard's slots and their generations, according to the log.
     let generationDigest: UInt64
 
     func admits(_ report: StreamReport) -> Bool {
@@ -27,18 +27,20 @@ extension CatchUpRule {
         let appliedAt: Instant
     }
 
-    /// A replica must have caught up so long after a closing, because its report and the primary's
-    /// heartbeat take time. A leader that has not seen the closing also takes the wall clocks of
-    /// two nodes to differ by less than this.
+    /// How long after a closing a replica must have been caught up, to allow for the delays of its
+    /// report and of the primary's heartbeat. A leader that has not seen the closing also assumes
+    /// that the wall clocks of two nodes differ by less than this.
     private static let closingMargin = Duration.seconds(1)
 
-    /// Nil while slots are paused on their way to the shard: the log may still commit them. Nil
-    /// also while the shard has an open slot, whose moved keys only listed replicas must have.
+    /// Makes the rule for a shard; nil if only listed replicas may take over. That is so while
+    /// slots are paused on their way to the shard, because the log may still commit their move. It
+    /// is also so while the shard has an open slot, because only listed replicas are sure to have
+    /// the moved keys.
     ///
     /// - Parameters:
     ///   - silence: For how long the primary has not been heard. It has written nothing for most
     ///     of that time.
-    ///   - closing: The shard's last one that this process has seen happen.
+    ///   - closing: The last closing of an open slot of the shard that this process has seen.
     ///   - wallClock: Milliseconds since 1970.
     init?(
         for shard: ShardID, in state: ClusterState, silence: Duration, closing: Closing?,
@@ -48,7 +50,8 @@ extension CatchUpRule {
         guard state.settings.durability == .async, !isArriving,
             !state.openSlots.contains(where: { $0.involves(shard) })
         else { return nil }
-        // The generation of an open slot comes before its keys, so the digest proves nothing.
+        // An open slot gets its generation before its keys arrive, so a matching digest does not
+        // prove that the replica has them. It must also have caught up after the slot closed.
         let recorded = state.lastClosing(in: shard, after: closing?.index ?? 0)
         let ages = [
             closing?.appliedAt.duration(to: now), recorded.map { .milliseconds(wallClock &- $0) },
@@ -63,8 +66,9 @@ extension CatchUpRule {
 }
 
 extension ClusterState {
-    /// When an open slot of the shard has closed last behind the index, in milliseconds since 1970.
-    /// Its job is a migration of one slot that failed, was cancelled, or handed over no batch.
+    /// When an open slot of the shard was last closed by an entry after `index`, in milliseconds
+    /// since 1970. Such a slot is recognised by its job: a migration of one slot that failed, was
+    /// cancelled, or handed over no batch.
     fileprivate func lastClosing(in shard: ShardID, after index: Revision) -> Int64? {
         jobs.compactMap { job in
             guard job.revision > index, case .migration(let plan) = job.kind,

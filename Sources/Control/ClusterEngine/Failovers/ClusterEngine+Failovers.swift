@@ -66,11 +66,11 @@ extension ClusterEngine {
         }
     }
 
-    /// The lease may have expired because of this leader or the disks, and not because of the
-    /// primary. The primary then gets a little more time to renew it (see
-    /// "Timeouts follow the machines" in ClusterEngine/DESIGN.md).
+    /// Whether an expired lease may now lead to a failover. The lease may have expired because this
+    /// leader or the disks stalled, and not because of the primary. The primary then gets a little
+    /// more time to renew it (see "Timeouts follow the machines" in ClusterEngine/DESIGN.md).
     ///
-    /// - Returns: Whether that time is over.
+    /// - Returns: Whether the extra time is over.
     private mutating func confirmExpiry(
         of shard: Shard, _ leaseEnd: Instant, at now: Instant
     ) -> Bool {
@@ -102,8 +102,8 @@ extension ClusterEngine {
         if !state.hasRecorded(skipped) { proposeInternally(.automate(.skip(skipped)), at: now) }
     }
 
-    /// Whether the present primary acknowledges writes by the rule of `sync`. It may have served
-    /// until now without having heard of that rule.
+    /// Whether the present primary acknowledges writes with `sync` durability. The setting alone
+    /// does not prove that, because the primary may not have applied it yet.
     private func isSynchronous(_ shard: Shard) -> Bool {
         guard state.settings.durability == .sync else { return false }
         guard let report = granter.report(of: shard.id) else { return true }
@@ -118,7 +118,7 @@ extension ClusterEngine {
         return gossip.report(of: shard.primary)?.since
     }
 
-    /// How far the data of the present primary was; nil if this leader has not heard it.
+    /// The offsets that the present primary has reported; nil if this leader has not heard from it.
     private func trail(of shard: Shard) -> StreamTrail? {
         guard let report = granter.report(of: shard.id),
             report.key.primarySince == shard.primarySince
@@ -126,8 +126,8 @@ extension ClusterEngine {
         return report.trail
     }
 
-    /// The operation that wants another primary for the shard. One whose failover is in the log is
-    /// over, also while the log does not say so yet.
+    /// The running job that requests a failover of the shard. A job whose failover is in the log
+    /// counts as finished, even if its end is not recorded yet.
     func openFailover(of shard: ShardID) -> Job? {
         state.jobs.first { job in
             !job.status.isEnded && job.kind.isFailover(of: shard)
@@ -135,7 +135,7 @@ extension ClusterEngine {
         }
     }
 
-    /// The replicas that could take over now, as far as this node knows without a question.
+    /// The replicas that could take over now, according to the log and gossip.
     func readySuccessors(of shard: Shard) -> [NodeID] {
         shard.inSync.filter { $0.node != shard.primary && process(of: $0.node) == $0.boot }
             .map(\.node)
@@ -149,7 +149,7 @@ extension ClusterEngine {
             })
     }
 
-    /// Nil while the node is not alive.
+    /// The running process of the node; nil while the node is not alive.
     func process(of node: NodeID) -> Boot? {
         if node == local.id { return local.boot }
         return gossip.report(of: node).flatMap { $0.health == .alive ? $0.boot : nil }
@@ -211,8 +211,8 @@ extension ClusterEngine {
         }
     }
 
-    /// Sends a node the applied index. Only members of the Raft group hear at once what is
-    /// committed.
+    /// Sends a node the applied index, so that it fetches the new entries without delay. Only
+    /// members of the Raft group learn of commits at once by themselves.
     mutating func inform(_ node: NodeID, at now: Instant) {
         guard node != local.id, let address = state.nodes[node]?.address else { return }
         outbox.send(.reply(id: local.nextRequestID(), .standing(standing(at: now))), to: address)
@@ -220,7 +220,7 @@ extension ClusterEngine {
 
     /// A member reports that its data is paused.
     ///
-    /// - Parameter id: Of the request that the member answers.
+    /// - Parameter id: The id of the request that the member answers.
     mutating func memberQuiesced(
         _ quiesced: QuiescedMember, to id: UInt64, of node: NodeID, _ boot: Boot, at now: Instant
     ) {
@@ -240,7 +240,8 @@ extension ClusterEngine {
     mutating func quiesceRequested(
         _ request: QuiesceRequest, as id: UInt64, by peer: PeerIdentity?, at now: Instant
     ) {
-        // Until this node has applied the same entries, it does not know its role.
+        // Ignore the request until this node has applied the same primary as the leader, because it
+        // may not know its own role before.
         guard let shard = state.nodes[local.id].flatMap({ state.shards[$0.shard] }),
             shard.id == request.shard, shard.primarySince == request.primarySince
         else { return }
@@ -275,7 +276,7 @@ extension ClusterEngine {
         if participant.isPaused(for: shard) { resumeData(at: now) }
     }
 
-    /// Resumes if the log has decided who leads the shard.
+    /// Ends the pause of this node's data if the log has decided the shard's next primary.
     mutating func endDecidedPause(at now: Instant) {
         guard participant.isDecided(in: state.shards) else { return }
         resumeData(at: now)

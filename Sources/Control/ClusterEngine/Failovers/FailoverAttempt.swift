@@ -25,19 +25,21 @@ struct FailoverAttempt: Identifiable, Sendable {
     let job: JobID?
     let named: NodeID?
     let since: Instant
-    /// That of the first attempt since the primary has served. The record has these times.
+    /// The start of the first attempt since the primary last served. The failover's record uses
+    /// these times, so that it covers failed attempts too.
     var start: Start
     var phase: Phase
     var fencedAt: Instant?
-    /// For how long the leader has not run during the present wait for members.
+    /// How long the leader itself was stalled during the present wait for members. Timeouts are
+    /// extended by this time.
     var stalledTime = Duration.zero
     /// The end of the primary's stream, if it has reported it.
     var target: UInt64?
     var answers: [NodeID: FailoverPlan.Answer] = [:]
     var asked: [NodeID] = []
     var askedAt = Instant.zero
-    /// Number of the first request to a member. Answers to earlier ones belong to earlier
-    /// attempts, and the data of their members has gone on since.
+    /// The number of this attempt's first request to a member. Answers to lower numbers belong to
+    /// earlier attempts and are outdated, because the members have resumed since.
     var firstRequest: UInt64?
     /// Whether the entry was proposed.
     var isProposed = false
@@ -65,7 +67,7 @@ struct FailoverAttempt: Identifiable, Sendable {
         // A silent replica leaves the in-sync set, and a successor without one refuses writes.
         let staying = view.shard.inSync.count { answers[$0.node]?.report.isComplete == true }
         if view.requiresReplicas, staying < 2 { return true }
-        // It may still be executing acknowledged writes that the others lack (see
+        // A silent replica may still be executing acknowledged writes that the others lack (see
         // "Effects leave before replies" in ShardReplication/DESIGN.md).
         return !reports.contains {
             view.isSynchronous || view.streamEnd != nil && $0.position == view.streamEnd
@@ -92,7 +94,8 @@ struct FailoverAttempt: Identifiable, Sendable {
         return shard.inSync.contains { $0.node == shard.primary && $0.boot <= report.keptBoot }
     }
 
-    /// Nil without reports of the old primary, or if the successor has no whole copy of its data.
+    /// Estimates the downtime and the lost writes from the old primary's last reports. Nil without
+    /// such reports, or if the successor has no complete copy of that primary's data.
     func estimate(
         for successor: FailoverPlan.Answer, in view: FailoverController.View
     ) -> FailoverEstimate? {
@@ -100,7 +103,8 @@ struct FailoverAttempt: Identifiable, Sendable {
             let position = successor.report.position, position.history == primarySince
         else { return nil }
         let end = min(start.fencedAt ?? start.at, view.leaseEnd)
-        // A death is detected by its notice, however old the last report is.
+        // If a death notice has arrived, the silence counts from that notice and not from the
+        // primary's last report.
         let lastHeartbeat = max(
             trail.last, view.endedAt.flatMap { $0 <= start.at ? $0 : nil } ?? .zero)
         let loss = trail.expectedLoss(behind: position.offset, at: end)

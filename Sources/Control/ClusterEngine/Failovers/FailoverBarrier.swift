@@ -19,7 +19,7 @@ struct FailoverBarrier: Sendable {
     private static let graceMax = Duration.seconds(2)
 
     private var phase = Phase.idle
-    /// When the last entry whose grace is over was proposed.
+    /// When the last barrier entry was proposed that is committed and past its grace time.
     private var passedAt = Instant.zero
 
     /// Whether an entry must be proposed for a lease that has expired at this instant.
@@ -33,7 +33,8 @@ struct FailoverBarrier: Sendable {
         phase = .committing(index, proposedAt: now)
     }
 
-    /// Call this before the queries.
+    /// Updates the phase from the commit index and the time. Call this before ``isNeeded(after:)``
+    /// and ``isPassed(after:)``.
     mutating func advance(committed: LogIndex, at now: Instant) {
         if case .committing(let index, let proposedAt) = phase, index <= committed {
             let time = proposedAt.duration(to: now)

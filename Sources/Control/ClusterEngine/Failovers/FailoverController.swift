@@ -5,9 +5,10 @@ import WireCodec
 enum FailoverStep: Equatable, Sendable {
     /// Pause the member's data, and ask how far it goes.
     case quiesce(NodeID, QuiesceRequest)
-    /// The member goes on as before.
+    /// End the member's pause, because the attempt was given up.
     case resume(NodeID, ShardID)
-    /// The log has decided. The member goes on when it has heard of that.
+    /// Inform the member that the log has chosen a primary. It resumes once it has applied that
+    /// entry.
     case inform(NodeID)
     case append(Failover)
     case end(JobID, Job.Status)
@@ -46,14 +47,16 @@ struct FailoverController: Sendable {
         /// Whether the log has a change of the in-sync set that is not applied. The old primary may
         /// apply it before the failover, and acknowledge writes that a dropped member lacks.
         var isInSyncSetPending = false
-        /// Where the present history began. Data of the last one is whole up to there.
+        /// The position at which the present history began. Data of the previous history is valid
+        /// up to that position.
         let fork: StreamPosition?
         let wallClock: Int64
-        /// Why the shard gets no other primary unless somebody asks; nil if it does.
+        /// Why automatic failover is off for the shard; nil if it is on.
         var restraint: SkippedFailover.Reason?
         /// The members of the cluster, with their promotion rules and zones.
         var nodes = OrderedTable<ClusterNode>()
-        /// Replicas with less data than this were too far behind when the primary was last heard.
+        /// The lowest acceptable offset. Replicas with less data were too far behind when the
+        /// primary was last heard.
         var leastOffset: UInt64 = 0
         /// The reports of the primary; nil if this leader has not heard it.
         var trail: StreamTrail?
@@ -61,7 +64,7 @@ struct FailoverController: Sendable {
         var streamEnd: StreamPosition?
         /// When this node learned that the primary's process has ended.
         var endedAt: Instant?
-        /// The applied log, while an attempt is under way.
+        /// The applied cluster state; set only while an attempt is under way.
         var state: ClusterState?
         /// Since when the primary has been missing, if a replica is alive that may meet the
         /// ``CatchUpRule``.
@@ -81,28 +84,31 @@ struct FailoverController: Sendable {
     }
 
     private struct Return {
-        /// Since when its node is the primary. Another primary makes this worthless.
+        /// The revision at which the returned node became the primary. The record is dropped when
+        /// the shard gets another primary.
         let primarySince: Revision
         /// Whether the former process has certainly ended.
         let hasProof: Bool
-        /// When the shard was asked for first.
+        /// When the new process first asked for the shard's lease.
         let at: Instant
     }
 
-    /// Members that do not answer for so long are left out.
+    /// How long the leader waits for the members' reports. It decides without those that have not
+    /// answered by then.
     static let collectingTime = Duration.milliseconds(100)
-    /// How long an asked primary may take to stop, and its replicas to catch up. Clients wait
-    /// meanwhile.
+    /// How long a primary may take to stop for a handover, and how long its replicas may take to
+    /// catch up. Clients wait meanwhile.
     static let handoverTime = Duration.seconds(1)
     /// How long an operation waits for a replica that could take over. The primary serves
     /// meanwhile.
     static let readyWait = Duration.seconds(5)
-    /// A replica that has just taken a whole copy has no append-only log from the archive's end. A
-    /// handover gives the archive so long to pass the copy (see "The archive" in
-    /// KeyArchive/DESIGN.md). The primary serves meanwhile.
+    /// How long a handover waits after a replica has joined the in-sync set (see "The archive" in
+    /// KeyArchive/DESIGN.md). After a full sync, the replica's append-only log does not reach back
+    /// to the end of the archive, so the archive must first advance past the full sync. The primary
+    /// serves meanwhile.
     static let archiveWait = Duration.seconds(3)
     private static let retryInterval = Duration.milliseconds(50)
-    /// After an attempt without a successor, the old primary may renew its lease for so long.
+    /// The time between two attempts, in which the old primary may renew its lease.
     private static let pause = Duration.milliseconds(300)
 
     /// ``EngineSettings/restartWait``.
@@ -117,7 +123,7 @@ struct FailoverController: Sendable {
     private var early: [ShardID: (job: JobID, since: Instant)] = [:]
     /// Failed operations. The log may not have their end yet.
     private var ended: [ShardID: (job: JobID, reason: ClusterError)] = [:]
-    /// When a shard may have its next attempt.
+    /// The earliest time of each shard's next attempt.
     private var pauses: [ShardID: Instant] = [:]
     /// The starts of unplanned failovers whose attempts have found no successor so far.
     private var starts: [ShardID: FailoverAttempt.Start] = [:]
@@ -131,8 +137,8 @@ struct FailoverController: Sendable {
 
     /// Whether the shard's lease must not be renewed.
     ///
-    /// - Parameter since: Of the primary that asks. The next one asks before the attempt that has
-    ///   chosen it is checked again.
+    /// - Parameter since: The `primarySince` of the primary that asks. It is compared because a new
+    ///   primary may ask before the attempt that chose it has been cleaned up.
     func isDeciding(_ shard: ShardID, since: Revision) -> Bool {
         attempts[shard]?.primarySince == since
     }
@@ -144,12 +150,13 @@ struct FailoverController: Sendable {
 
     // MARK: Inputs
 
-    /// This process has not run for so long, so answers may wait in its sockets.
+    /// Extends the timeouts after this process has stalled, because answers may be waiting in its
+    /// sockets.
     mutating func stalled(for length: Duration) {
         for attempt in attempts { attempts[attempt.id]?.stalledTime += length }
     }
 
-    /// A member of the shard is asked under this number.
+    /// Notes the number of a request that was sent to a member of the shard.
     mutating func asked(_ shard: ShardID, under number: UInt64) {
         attempts.update(shard) { $0.firstRequest = $0.firstRequest ?? number }
     }
@@ -169,7 +176,8 @@ struct FailoverController: Sendable {
         }
     }
 
-    /// A process that the log does not name asks for the shard of its node.
+    /// Notes that the shard's primary has restarted: a process that the log does not name asks for
+    /// the lease.
     ///
     /// - Parameter hasProof: The process that the log names has certainly ended.
     mutating func returned(to shard: Shard, hasProof: Bool, at now: Instant) {
@@ -195,7 +203,8 @@ struct FailoverController: Sendable {
         if attempts[id] == nil { begin(for: view, at: now) }
         guard var attempt = attempts[id] else { return endAgain(view) }
         if let job = attempt.job, view.job?.id != job { return end(attempt, at: now) }
-        // A node that leaves the shard gives up its data, also if it comes back at once.
+        // Drop the answers of former members: a node that leaves the shard discards its data, even
+        // if it comes back at once.
         let members = [view.shard.primary] + view.shard.replicas
         attempt.answers = attempt.answers.filter { members.contains($0.key) }
         let steps = advance(&attempt, in: view, at: now)
@@ -203,7 +212,7 @@ struct FailoverController: Sendable {
         return steps
     }
 
-    /// Shards that are gone, or have lost their replicas, get no successor.
+    /// Forgets the shards that are gone or have lost their replicas, because they cannot fail over.
     mutating func forget(where isGone: (ShardID) -> Bool) {
         attempts.removeAll { isGone($0.id) }
         returned = returned.filter { !isGone($0.key) }
@@ -226,7 +235,8 @@ struct FailoverController: Sendable {
         let rejected: [FailoverCandidate]?
     }
 
-    /// The failover that the shard does not get, when that has lasted for a while.
+    /// The skipped failover to record, once the shard has been without a serving primary for a
+    /// while.
     mutating func skip(in view: View, at now: Instant) -> Skip? {
         let id = view.shard.id
         let reason = hindrance(in: view, at: now)
@@ -267,7 +277,8 @@ struct FailoverController: Sendable {
         }
     }
 
-    /// Whether there is somebody who could take over. Clients are not kept waiting in vain.
+    /// Whether the requested failover may begin. It waits for a replica that could take over, so
+    /// that clients are not paused in vain.
     private mutating func isReady(
         _ request: FailoverRequest, of job: JobID, in view: View, at now: Instant
     ) -> Bool {
@@ -337,8 +348,8 @@ struct FailoverController: Sendable {
         let primary = view.shard.primary
         let answer = attempt.answers[primary]
         let isGraceful = attempt.mode == .graceful
-        // A later process of the primary may lack writes that clients know of. Nor can it give back
-        // the lease of the former one, which may still run if this one is a clone.
+        // A restarted primary cannot hand over. It may lack acknowledged writes. Nor can it give
+        // back the lease of its former process, which may still run if the new one is a clone.
         let boots = [answer?.process.boot, view.state?.processes[primary]?.boot].compactMap(\.self)
         let hasRestarted = returned[attempt.id] != nil || boots.first != boots.last
         if let report = answer?.report, report.isComplete, !hasRestarted {
@@ -356,7 +367,8 @@ struct FailoverController: Sendable {
         guard isLate || isGraceful && (view.hasEnded || hasRestarted) else {
             return ask([primary], &attempt, at: now)
         }
-        // Another replica than the named one may have the most. The usual failover need not wait.
+        // If the primary is fenced, let an automatic failover begin without a pause. That one may
+        // choose any replica, and another than the named one may have the most data.
         defer { if isFenced { pauses[attempt.id] = nil } }
         return give(
             up: attempt,
@@ -367,7 +379,8 @@ struct FailoverController: Sendable {
                 """), at: now)
     }
 
-    /// The old primary serves nothing any more. Its replicas stop taking its effects.
+    /// Begins to collect the replicas' reports, now that the old primary is fenced. The replicas
+    /// stop taking its effects.
     private mutating func collect(
         _ attempt: inout FailoverAttempt, behind fence: FailoverAccount.Fence, in view: View,
         at now: Instant
@@ -461,7 +474,7 @@ struct FailoverController: Sendable {
         return steps + [.end(job, .failed(reason))]
     }
 
-    /// The proposal to end an operation can be lost.
+    /// Repeats the step that ends a failed job, because the first proposal may have been lost.
     private func endAgain(_ view: View) -> [FailoverStep] {
         guard let last = ended[view.shard.id], last.job == view.job?.id else { return [] }
         return [.end(last.job, .failed(last.reason))]
@@ -481,7 +494,8 @@ extension FailoverController.View {
         trail.map { StreamPosition(history: shard.primarySince, offset: $0.end) }
     }
 
-    /// A block does not keep a shard without its primary when that is certainly gone.
+    /// Why automatic failover is off. A block on failovers is ignored if the primary's process has
+    /// certainly ended.
     fileprivate func restraint(
         behind fence: FailoverAccount.Fence
     ) -> SkippedFailover.Reason? {

@@ -18,7 +18,8 @@ struct FailoverEvidence: Sendable {
         if shard.primarySince == end.history { streamEnds[shard.id] = end }
     }
 
-    /// Nil unless the witness of the present primary has reported.
+    /// Where the shard's stream ended; nil unless the witness of the present primary has reported
+    /// it.
     func streamEnd(of shard: Shard) -> StreamPosition? {
         streamEnds[shard.id].flatMap { $0.history == shard.primarySince ? $0 : nil }
     }

@@ -4,9 +4,9 @@ import WireCodec
 /// The result that an unplanned failover of a shard would have now, as far as it is known
 /// without asking its members.
 ///
-/// It is the choice of ``FailoverPlan`` over reports that follow from the log and from gossip: a
-/// process that the log lists as in sync has all data, and another process of the same node may
-/// lack some. Only the members know their offsets, so all that are in sync get the same.
+/// It runs ``FailoverPlan`` on reports that are inferred from the log and from gossip: a process
+/// that the log lists as in sync has all data, and another process of the same node may lack some.
+/// Only the members know their real offsets, so all in-sync replicas are given the same one.
 package struct FailoverForecast: Hashable, Sendable {
     /// The replicas, best first.
     package let candidates: [FailoverCandidate]

@@ -1,8 +1,8 @@
 import EmberCluster
 import WireCodec
 
-/// Names one pause of this process's data. A report that comes after its end says nothing about the
-/// next one, because the data has changed between them.
+/// Identifies one pause of this process's data. A late report for an earlier pause must not be used
+/// for the next one, because the data has changed in between.
 package struct DataPauseID: Hashable, Sendable {
     fileprivate let rawValue: UInt64
 
@@ -16,21 +16,21 @@ package struct DataPauseID: Hashable, Sendable {
 ///        ▲                  │                     │
 ///        └──────resume──────┴─────────────────────┘  decided, given up, or late
 ///
-/// It also limits how long clients wait for the next primary. The leader tries again and again to
-/// find one, but nobody waits through all attempts.
+/// It also limits how long clients wait for the next primary. The leader repeats its attempts until
+/// it finds one, but clients are refused after a timeout.
 struct FailoverParticipant: Sendable {
     /// The latest request of the leader, which gets the report.
     struct Question: Sendable {
         let request: QuiesceRequest
         let id: UInt64
-        /// Nil for this node.
+        /// The leader that has asked; nil if this node is the leader.
         let asker: PeerIdentity?
     }
 
     private struct Pause {
         let id: DataPauseID
         var question: Question
-        /// Nil until the data is quiesced.
+        /// How far the data goes; nil until the data is quiesced.
         var report: StreamReport?
         let until: Instant
     }
@@ -40,7 +40,8 @@ struct FailoverParticipant: Sendable {
     /// How long clients wait through a series of attempts: twice as long as a failover takes. Those
     /// of a primary may wait longer, see ``LapseWatch``.
     private static let clientTimeout = Duration.seconds(3)
-    /// How long they wait for the lease of a primary, which gets one with the next heartbeats.
+    /// How long clients wait for a primary to get its lease, which normally takes one round of
+    /// heartbeats.
     private static let leaseTimeout = Duration.seconds(1)
 
     private var pause: Pause?
@@ -93,8 +94,9 @@ struct FailoverParticipant: Sendable {
         return true
     }
 
-    /// - Parameter isPrimary: Then clients go on to wait. A new primary has no lease yet, and one
-    ///   whose handover was given up has none any more.
+    /// - Parameter isPrimary: Whether this node is a primary now. If so, its clients keep waiting
+    ///   for the lease: a new primary has none yet, and one whose handover was abandoned has given
+    ///   its lease back.
     mutating func resume(isPrimary: Bool, at now: Instant) {
         precondition(isPaused, "the data resumes without a pause")
         pause = nil

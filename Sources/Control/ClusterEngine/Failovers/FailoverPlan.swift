@@ -10,12 +10,12 @@ import WireCodec
 /// of everything there may be none. Then all nodes of the set are waited for, and the one with the
 /// most data wins.
 ///
-/// A member that has come back with the data of its disk may lack what others have. It is chosen at
-/// once only if it certainly lacks nothing. Otherwise all nodes of the set are waited for: in
-/// `async` for a while, and in `sync` until an operator gives the missing ones up. The other
-/// replicas are waited for, too, for a while, and one that has more of the same history wins. A
-/// member with damaged files is chosen only by an operator, and nobody with less data is chosen in
-/// its place.
+/// A member that has restarted with the data on its disk may lack writes that others have. It is
+/// chosen at once only if it certainly lacks nothing. Otherwise the plan waits for all nodes of the
+/// in-sync set: in `async` for a limited time, and in `sync` until an operator gives up the missing
+/// nodes. For a limited time it also waits for the other replicas, and one of them wins if it has
+/// more data of the same history. Only an operator can choose a member with damaged files, and no
+/// member with less data is chosen in its place.
 struct FailoverPlan: Equatable, Sendable {
     /// The report of a member. Its data has not changed since.
     struct Answer: Equatable, Sendable {
@@ -31,11 +31,12 @@ struct FailoverPlan: Equatable, Sendable {
         let answers: [NodeID: Answer]
         /// Whether the primary has come back as another process, which may be the next primary.
         let hasReturned: Bool
-        /// Whether nodes of the in-sync set that do not answer are waited for no longer.
+        /// Whether the wait for silent nodes of the in-sync set has timed out.
         let isLate: Bool
         /// Whether clients hear of a write only when every member of the in-sync set has it.
         var isSynchronous = false
-        /// Whether the settings want that. The last primary may not have heard of it in time.
+        /// Whether the settings demand `sync` durability. This can be true while ``isSynchronous``
+        /// is false, if the last primary had not applied the setting.
         var isSyncOrdered = false
         /// Whether an operator wants another primary now.
         var isRequested = false
@@ -43,33 +44,35 @@ struct FailoverPlan: Equatable, Sendable {
         var hasHandedOver = false
         /// The end of the last history, where the present one began; nil if it is not known.
         var fork: StreamPosition?
-        /// With their promotion rules and zones.
+        /// The members of the cluster, with their promotion rules and zones.
         var nodes = OrderedTable<ClusterNode>()
-        /// A member that is missing here is ranked by its promotion rule alone.
+        /// The preference among members with equal data. A member without a rank here is ranked by
+        /// its promotion rule alone.
         var ranks: [NodeID: SuccessorRank] = [:]
-        /// Replicas with less data than this were too far behind when the primary was last heard.
+        /// The lowest acceptable offset. Replicas with less data were too far behind when the
+        /// primary was last heard.
         var leastOffset: UInt64 = 0
         /// The end of the primary's data when it was last heard.
         var lastHeard: StreamPosition?
         /// The end of the primary's data when it died, if its witness has reported it.
         var streamEnd: StreamPosition?
-        /// Nil if only listed members may take over.
+        /// The rule for replicas outside the in-sync set; nil if only listed members may take over.
         var catchUp: CatchUpRule?
     }
 
-    /// Best first.
+    /// The members that were considered, best first.
     let candidates: [FailoverCandidate]
     /// The last primary, if it does not answer, with the end of its data as it was last heard.
     let absentPrimary: FailoverCandidate?
-    /// Nil while nobody can be the next primary.
+    /// The report of the next primary; nil while no member can become the primary.
     let successor: Answer?
     let inSync: [InSyncMember]
     /// Bytes of the old primary's effects that the successor lacks. Nil when nobody knows the end
     /// of the primary's stream: it may have executed more than anybody has received, and its disk
     /// may have lost some. It is 0 in `sync` if the successor has all that clients know of.
     let lostBytes: UInt64?
-    /// The nodes that may have more data than those that have answered. Without them there would be
-    /// a successor.
+    /// The silent nodes that the failover waits for, because they may have more data than those
+    /// that have answered.
     let awaited: [NodeID]
     /// Whether the member with the most data has damaged files.
     private let isDamaged: Bool
@@ -86,7 +89,7 @@ struct FailoverPlan: Equatable, Sendable {
             ? judged.filter { $0.answer == nil }.map(\.node)
             : first == nil ? [] : situation.awaited(by: judged)
         let best = awaited.isEmpty && !isDamaged ? situation.unlisted(among: judged) ?? first : nil
-        // The one that is chosen stands first, whatever spoke against it.
+        // The chosen member comes first, even if its verdict is not `fit`.
         let order = [best].compactMap(\.self) + judged.filter { $0.node != best?.node }
         candidates = order.map {
             $0.candidate(as: $0.isFit && !awaited.isEmpty ? .restarted : $0.verdict)
@@ -154,7 +157,7 @@ struct FailoverPlan: Equatable, Sendable {
     }
 }
 
-/// A member with what speaks against it.
+/// A member, with the verdict on whether it may become the primary.
 private struct Judged {
     let node: NodeID
     let answer: FailoverPlan.Answer?
@@ -164,7 +167,8 @@ private struct Judged {
     private let reachedHistory: Revision
     private let isFormerPrimary: Bool
     private let preference: SuccessorRank
-    /// There is room for a primary in the zone of the last one.
+    /// Whether the member is in the zone of the last primary. Choosing it keeps the spread of
+    /// primaries over zones.
     private let isInPrimaryZone: Bool
 
     init(_ node: NodeID, _ situation: FailoverPlan.Situation) {
@@ -187,7 +191,8 @@ private struct Judged {
         guard answer.report.isComplete, let position = answer.report.position else {
             return .incomplete
         }
-        // A member that has not reached the last primary yet has a part of its data.
+        // A member that has not synced with the last primary yet still has a prefix of that
+        // primary's data, if its position is before the fork.
         let isBeforeFork = situation.fork?.contains(position) ?? false
         guard position.history == situation.shard.primarySince || isBeforeFork else {
             return .otherHistory
@@ -236,8 +241,8 @@ extension FailoverPlan.Situation {
         return fork.history
     }
 
-    /// The end of the primary's data: by its witness, unless `known` is beyond that; else by
-    /// its own report, if it has lost none of it.
+    /// Where the primary's data ended. The offset from its witness counts, unless `known` is beyond
+    /// it. Otherwise the primary's own report counts, if the primary has lost no data.
     fileprivate func end(notBefore known: StreamPosition) -> StreamPosition? {
         if let streamEnd, streamEnd.offset >= known.offset { return streamEnd }
         if Mutant.lossByLastReport.isPlanted { return lastHeard }
@@ -265,7 +270,8 @@ extension FailoverPlan.Situation {
     /// have lost their last writes. Its data contains theirs, and so the keys of every migration.
     fileprivate func unlisted(among judged: [Judged]) -> Judged? {
         guard let fit = judged.first, fit.isFit, !hasEnough(judged) else { return nil }
-        // With this verdict its data is of the last history, or ends before that one's fork.
+        // The verdict `notInSync` implies that the data is of the last primary's history, or ends
+        // before that history's fork.
         return judged.first {
             $0.verdict == .notInSync && $0.offset > fit.offset && !forbids($0.node)
         }
@@ -275,7 +281,8 @@ extension FailoverPlan.Situation {
         judged.contains { $0.isFit && isEnough($0.answer) }
     }
 
-    /// Whether only an operator gives up a node that may have promised writes.
+    /// Whether only an operator may give up on a silent node, because it may have acknowledged
+    /// writes.
     private var mustHaveAll: Bool { isSynchronous || isSyncOrdered }
 
     /// Whether the member has all that clients were promised, so that no absent node is needed.
@@ -287,7 +294,8 @@ extension FailoverPlan.Situation {
             || hasAll(answer) && (isSynchronous || answer.process.id == shard.primary)
     }
 
-    /// Whether the data is not from the member's disk alone.
+    /// Whether the member's data is current from replication, and not merely reloaded from its
+    /// disk.
     private func isFollower(_ answer: FailoverPlan.Answer) -> Bool {
         let member = InSyncMember(node: answer.process.id, boot: answer.process.boot)
         return !answer.report.isRecovered || shard.inSync.contains(member)
@@ -327,7 +335,8 @@ extension FailoverPlan.Situation {
         return InSyncMember(node: shard.primary, boot: answer.process.boot)
     }
 
-    /// A primary that has come back may go on, whatever the rule: it is one already.
+    /// Whether the node's promotion rule forbids choosing it. The rule does not apply to a
+    /// restarted primary, because that node is the primary already.
     fileprivate func forbids(_ node: NodeID) -> Bool {
         mode != .unsafe && node != shard.primary && nodes[node]?.promotion == .mustNot
     }
@@ -335,7 +344,8 @@ extension FailoverPlan.Situation {
     /// Whether a member that is not fit may be the next primary if nobody is.
     fileprivate var takesAnybody: Bool {
         if mode == .unsafe { return true }
-        // The primary may have the only keys, and it may have missed just this round of questions.
+        // Wait for the primary's report: it may have the only copy of the keys, and may have missed
+        // just this round of requests.
         guard hasReturned, answers[shard.primary] != nil else { return false }
         // A member that does not answer may have writes that nobody else has. In `sync` they were
         // promised, so only an operator gives them up.
@@ -345,7 +355,7 @@ extension FailoverPlan.Situation {
 }
 
 extension FailoverCandidate.Verdict {
-    /// Follows the name of the node.
+    /// The verdict in words, to follow the node's name in a message.
     package var explanation: String {
         switch self {
         case .fit: "is eligible"

@@ -10,16 +10,17 @@ struct SkipWatch: Sendable {
         var reportedAt: Instant?
     }
 
-    /// Failovers take less, and a primary that was cut off for a moment comes back by itself.
+    /// How long a shard must be without a primary before that is recorded. A failover takes less
+    /// time, and a primary that was cut off for a moment comes back by itself.
     static let delay = Duration.seconds(3)
-    /// The proposal may get lost.
+    /// How often the record is proposed again, because a proposal may get lost.
     private static let retryInterval = Duration.seconds(1)
 
     private var gaps: [ShardID: Gap] = [:]
 
     /// Whether the gap should be recorded now.
     ///
-    /// - Parameter reason: Nil while the shard has a primary.
+    /// - Parameter reason: Why the shard has no serving primary; nil while it has one.
     mutating func isDue(
         _ shard: Shard, _ reason: SkippedFailover.Reason?, at now: Instant
     ) -> Bool {

@@ -1,6 +1,7 @@
-// Two nodes at one revision hold the same topology, or one of them is wrong. Gossip compares
-// hashes; the leader is asked, and each lease it grants carries its own hash. A node that differs
-// from its leader serves nothing until it has taken over the leader's state.
+// Two nodes at the same revision must have the same topology. Gossip compares their hashes, and on
+// a mismatch a node asks the leader for its hash; each lease grant carries that hash too. A node
+// whose topology differs from the leader's is in a *dispute*: it serves nothing until it has
+// replaced its state with the leader's.
 
 package import EmberCluster
 import GossipProtocol
@@ -16,7 +17,8 @@ extension ClusterEngine {
         if !raft.isLeader { outbox.ask(.standing, as: 0, to: leaderAddress) }
     }
 
-    /// The leader says which topology it has.
+    /// Compares the leader's topology hash with this node's, and begins a dispute if they differ at
+    /// the same revision.
     mutating func compareTopology(
         with hint: TopologyHint, of peer: PeerIdentity, at now: Instant
     ) {
@@ -41,7 +43,7 @@ extension ClusterEngine {
         saveSnapshot()
     }
 
-    /// The state is the leader's.
+    /// Ends the dispute, because this node has the leader's state now.
     mutating func disputeResolved() {
         follower.endDispute()
         outbox.log(.topologyRepaired(revision: state.revision))

@@ -11,7 +11,8 @@ import WireCodec
 extension ClusterEngine {
     // MARK: Asking
 
-    /// Something up to `index` is committed; see ``LogFollower``.
+    /// Notes that the entries up to `index` are committed, and plans to fetch those that this node
+    /// lacks; see ``LogFollower``.
     mutating func want(
         _ index: LogIndex, from source: NodeAddress?, isUrgent: Bool = false, at now: Instant
     ) {
@@ -22,13 +23,14 @@ extension ClusterEngine {
         if isPlanned { clock.wake(by: follower.notBefore) }
     }
 
-    /// Somebody waits here for what the leader has decided at `index`.
+    /// Fetches the entries up to `index` from the leader at once, because a caller on this node
+    /// waits for them.
     mutating func catchUp(to index: LogIndex, at now: Instant) {
         want(index, from: leaderAddress, isUrgent: true, at: now)
     }
 
-    /// Whether this node can wait for the leader to send what is committed. A learner does not
-    /// wait for what is urgent, because it may just have been removed.
+    /// Whether this node can rely on the leader to send it committed entries. A learner fetches
+    /// urgent entries itself, because it may just have been removed from the Raft group.
     func receivesEntries(at now: Instant) -> Bool {
         guard isFed(at: now) else { return false }
         guard let end = learnerFeedEnd else { return true }
@@ -46,7 +48,8 @@ extension ClusterEngine {
 
     mutating func pullTopology(at now: Instant) {
         if state.nodes[local.id] == nil, !local.identity.isFounder || local.awaitsReadmission {
-            // Its own admission is the least that a member must know.
+            // A member must at least have the entry that admitted it. Its Raft id is that entry's
+            // index.
             want(LogIndex(local.raftID.rawValue), from: local.identity.contact, at: now)
         }
         guard isPulling, !isForcedSoleVoter, follower.dispute != nil || !receivesEntries(at: now),
@@ -62,8 +65,8 @@ extension ClusterEngine {
         outbox.ask(.topology(request), as: id, to: address)
     }
 
-    /// In a dispute only the leader's state counts. For ordinary catch-up other nodes are
-    /// preferred, to spare the leader.
+    /// The node to ask for entries or a state. In a dispute it must be the leader. For ordinary
+    /// catch-up other nodes are preferred, to spare the leader.
     private mutating func pullSource() -> NodeAddress? {
         if follower.dispute != nil { return leader.flatMap { address(of: $0) } }
         if let source = follower.source { return source }
@@ -113,11 +116,12 @@ extension ClusterEngine {
 
     private mutating func gather(_ chunk: SnapshotChunk, from peer: PeerIdentity, at now: Instant) {
         let limit = settings.raft.snapshotByteLimit
-        // It comes from one node and not from the group: what cannot be read is not taken.
+        // The state comes from a single peer, so check that it decodes before using it.
         guard let snapshot = follower.gather(chunk, byteLimit: limit),
             let whole = decodeState(snapshot.bytes, from: peer)
         else { return }
-        // While this node asks for states, it gets no entries. So it would never reach that index.
+        // During a dispute this node fetches no entries. Unless the leader sends them, it would
+        // never reach the index of a later state, so it installs that state as a snapshot.
         let isLater = chunk.point.index > applied && !isFed(at: now)
         if follower.dispute == nil || isLater {
             raft.learn(snapshot, at: now)
@@ -132,7 +136,8 @@ extension ClusterEngine {
     mutating func previewTopology(at now: Instant) {
         follower.preview.forget(through: state.revision)
         guard disk.isHanging || overdueFsync != nil else {
-            // The log catches up now. After a forced quorum, it may never reach the preview.
+            // The disk works again, so drop the preview once the log has caught up. Its revision
+            // cannot decide that: after a forced quorum, the log may never reach it.
             let isCaughtUp = applied >= raft.commitIndex && !isPulling
             if follower.preview.state != nil, isCaughtUp { follower.preview = TopologyPreview() }
             return
@@ -168,11 +173,13 @@ extension ClusterEngine {
 
     // MARK: Answering
 
-    /// Any node answers, from the log it keeps anyway, unless that may be the wrong one.
+    /// Answers a peer's request for entries or for the whole state. Any node answers from its own
+    /// log, unless that log may be the wrong one.
     mutating func topologyAsked(
         _ request: TopologyRequest, id: UInt64, by peer: PeerIdentity, at now: Instant
     ) {
-        // A node without a log has none to lose, and takes no part in gossip before it has one.
+        // Always answer a node with an empty log. It has no entries to lose, and it takes no part
+        // in gossip until it has a log.
         guard request.committed == .zero || maySendRaft(to: peer.node, at: now) else { return }
         let content: TopologyReply.Content
         if request.state == nil, let (start, entries) = entries(after: request) {

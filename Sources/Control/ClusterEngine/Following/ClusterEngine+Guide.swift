@@ -1,8 +1,9 @@
-// A node may not hear from the leader itself who leads.
+// How a node finds the leader if it gets no heartbeats from it.
 //
-// A member of the Raft group is *fed*: heartbeats reach it. Any other node relies on nodes
-// that are fed, and asks the members it knows whenever the leader is silent. Each answer also says
-// how far the other node has come. So a node without a lease to renew keeps up.
+// A member of the Raft group is *fed*: the leader's heartbeats reach it. Any other node relies on
+// the fed nodes, and asks the members it knows whenever the leader is silent. Each answer also
+// carries the sender's applied index, so that a node keeps up with the log even if it has no lease
+// to renew.
 
 @_spi(Mutants) import EmberCluster
 import GossipProtocol
@@ -34,8 +35,9 @@ extension ClusterEngine {
         return hint.term
     }
 
-    /// Whether the leader of `term` has been replaced. One that wakes from a freeze does not know
-    /// that yet. It finds that all leases have expired, and would pause every shard.
+    /// Whether the leader of `term` has been replaced. Its requests are ignored then: a leader that
+    /// wakes from a freeze does not know yet that it was replaced, finds all leases expired, and
+    /// would pause every shard.
     ///
     /// Only recent news counts, because the term can go back when a quorum is forced.
     func knowsLeader(after term: Term, at now: Instant) -> Bool {
@@ -69,12 +71,13 @@ extension ClusterEngine {
 
     mutating func standingAsked(as id: UInt64, by peer: PeerIdentity, at now: Instant) {
         guard splitBrain.mayAnswer(peer) else { return }
-        // The other node would want entries up to the index. It gets none.
+        // Report index zero to a peer that this node may not send entries to. Otherwise the peer
+        // would ask for them in vain.
         let shown = maySendRaft(to: peer.node, at: now) ? applied : .zero
         outbox.reply(.standing(standing(applied: shown, at: now)), as: id, to: peer)
     }
 
-    /// Another node says whom it follows, and how far it has come.
+    /// Handles another node's standing: its leader, its term and its applied index.
     mutating func standingHeard(
         _ standing: NodeStanding, from peer: PeerIdentity, at now: Instant
     ) {
@@ -92,14 +95,15 @@ extension ClusterEngine {
             guide.isolation.hasNoLeader(RaftID(speaker), at: now)
         }
         if isLeader { compareTopology(with: standing.hint, of: peer, at: now) }
-        // A learner may just have been removed, and the leader sends the news of a failover once.
+        // A voter that the leader feeds needs no more. A learner goes on, because it may just have
+        // been removed from the group, and the leader announces a failover only once.
         guard !isFed(at: now) || learnerFeedEnd != nil else { return }
         if !isFed(at: now), let leader = standing.leader,
             guide.named(leader, in: standing.term, at: now)
         {
             leaderChanged(to: leader, in: standing.term, at: now)
         }
-        // Unless clients wait, other nodes than the leader are asked first, to spare it.
+        // To spare the leader, fetch the entries from other nodes first, unless clients wait.
         let isUrgent = areClientsWaiting
         let source = isLeader && !isUrgent ? nil : peer.address
         want(standing.applied, from: source, isUrgent: isUrgent, at: now)
@@ -111,8 +115,8 @@ extension ClusterEngine {
         guide.isolation.noteCommitted(through: index)
     }
 
-    /// Whether clients of this node wait until the log has decided who the primary of its shard is,
-    /// or whose some slots are.
+    /// Whether clients of this node wait for the log to decide the primary of its shard, or the
+    /// owner of moving slots.
     private var areClientsWaiting: Bool {
         participant.isPaused || state.pausedSlots.contains { $0.move.source == leaseKey?.shard }
             || state.openSlots.contains { $0.involves(leaseKey?.shard) }
@@ -124,7 +128,7 @@ extension ClusterEngine {
         outbox.invalidateView()
         calls.leaderChanged()
         transfers.leaderChanged()
-        // A lease can be had now, which should not wait for the next round.
+        // The new leader can grant a lease, so do not wait for the next regular renewal.
         renewLeaseSoon(at: now)
     }
 

@@ -4,8 +4,8 @@ import RaftConsensus
 /// Finds out whether the cluster may be going on without this node (see
 /// "Clients of Sentinel are never stranded" in RESPAdapter/DESIGN.md).
 ///
-/// A node that knows no leader is *isolated* if the voters that it cannot account for could have
-/// elected one. If they could not, no other node knows the topology better than this one.
+/// A node that knows no leader is *isolated* if the voters that it does not hear from could have
+/// elected one. If they could not, no other node has a newer topology than this one.
 struct IsolationWatch: Sendable {
     private(set) var isIsolated = false
     /// When a leader was last known, or could not exist.

@@ -39,8 +39,9 @@ struct LeaderGuide: Sendable {
         announcement = (impairments.reduce(into: OrderedTable()) { $0[$1.id] = $1 }, end)
     }
 
-    /// Drops second-hand information when the leader itself is heard, or when the information is
-    /// older than a lease. A change that is sent to a leader that is gone may still be in its log.
+    /// Drops second-hand information when the leader itself is heard, or when it is older than a
+    /// lease. A stale leader must be forgotten, because a change that is forwarded to it gets no
+    /// answer, and its outcome is then unknown.
     mutating func forget(isFed: Bool, after length: Duration, at now: Instant) {
         if let end = announcement?.end, end <= now { announcement = nil }
         guard let hint else { return }
@@ -56,7 +57,7 @@ struct LeaderGuide: Sendable {
         soughtAt.advanced(by: interval) <= now
     }
 
-    /// The last search may have been lost, so the next one does not wait for its turn.
+    /// Makes the next search due at once, because the last one may have been lost.
     mutating func seekSoon() { soughtAt = .zero }
 
     /// These nodes are asked for the leader now.

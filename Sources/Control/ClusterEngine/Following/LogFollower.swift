@@ -12,7 +12,8 @@ import WireCodec
 ///
 /// If the node's state is wrong (``Dispute``), the follower asks the leader for the whole state.
 struct LogFollower: Sendable {
-    /// The leader has other content at the same revision, so this node's state is wrong.
+    /// Exists while the leader has a different topology at the same revision, which means that this
+    /// node's state is wrong.
     struct Dispute: Sendable {
         /// The leader's state at an index that is not applied here yet.
         var remedy: (index: LogIndex, state: ClusterState)?
@@ -22,7 +23,7 @@ struct LogFollower: Sendable {
         let id: UInt64
         let address: NodeAddress
         let at: Instant
-        /// Whether it went to a node that has what somebody waits for here.
+        /// Whether it went to a node with entries that a caller or client here waits for.
         let isUrgent: Bool
     }
 
@@ -33,7 +34,7 @@ struct LogFollower: Sendable {
     /// Whether somebody waits here for entries that `source` has.
     private(set) var isSourceUrgent = false
     private(set) var notBefore = Instant.zero
-    /// At most one at a time.
+    /// The request in flight. There is at most one at a time.
     private var request: Request?
     /// The last request that was dropped before its timeout. Its answer does not count as late.
     private var droppedID: UInt64?
@@ -50,18 +51,21 @@ struct LogFollower: Sendable {
 
     private static let shortestTimeout = Duration.milliseconds(300)
     private static let longestTimeout = Duration.seconds(5)
-    /// Nodes that hear of a change together do not ask together.
+    /// The longest random delay before a request, so that nodes which hear of a change together do
+    /// not all ask at once.
     private static let jitter = Duration.milliseconds(50)
-    /// After so many attempts in vain, `wanted` is assumed to be an error. Other news will follow.
+    /// After this many failed attempts, `wanted` is assumed to be wrong and is reset. If it was
+    /// right, this node will hear of the entries again.
     private static let failureLimit = 12
 
     // MARK: Wanting
 
-    /// Something up to `index` is committed.
+    /// Notes that the entries up to `index` are committed, and plans a request if this node lacks
+    /// some.
     ///
     /// - Parameters:
-    ///   - source: A node that has it; nil when anybody will do.
-    ///   - isUrgent: Somebody waits for it here.
+    ///   - source: A node that has the entries; nil if any node may be asked.
+    ///   - isUrgent: Whether a caller or client on this node waits for them.
     ///   - isFed: Whether the leader itself sends entries to this node.
     /// - Returns: Whether a request is planned for ``notBefore``.
     mutating func want(
@@ -70,7 +74,8 @@ struct LogFollower: Sendable {
     ) -> Bool {
         guard index > committed, index > wanted || isUrgent else { return false }
         if !isPulling(committed: committed) {
-            // The leader may have sent what was wanted, so that the last pull never ended.
+            // Clear what the last pull has left. It never ended if the leader sent the entries
+            // first.
             isSourceUrgent = false
             dropRequest()
             dropState()
@@ -91,8 +96,9 @@ struct LogFollower: Sendable {
         return true
     }
 
-    /// A routine request may have gone to a node that has just stopped, and clients must not wait
-    /// for its timeout. An urgent request stays, or a series of them could prevent every answer.
+    /// Drops a routine request in favour of an urgent one. It may have gone to a node that has just
+    /// stopped, and clients must not wait for its timeout. An urgent request is never dropped, or a
+    /// series of them could prevent every answer.
     private mutating func dropRoutineRequest() {
         guard let request, !request.isUrgent, request.address != source, dispute == nil,
             parts.nextPart == nil
@@ -136,7 +142,7 @@ struct LogFollower: Sendable {
     /// The attempt has brought nothing. Another node is asked after a pause.
     mutating func failed(at now: Instant) {
         if isSourceUrgent, dispute == nil, let request, request.address != source {
-            // Another node has what is urgent, and has not been asked yet.
+            // Another node has the urgent entries and has not been asked yet, so ask it at once.
             self.request = nil
             notBefore = now
             return
@@ -172,8 +178,8 @@ struct LogFollower: Sendable {
     /// Bytes of a whole state that have arrived.
     var gatheredByteCount: Int { parts.byteCount }
 
-    /// The answer has brought something, so the same node is asked again at once, unless another
-    /// one has what is urgent.
+    /// Notes that an answer has brought progress. The same node is asked again at once, unless
+    /// another node has urgent entries.
     mutating func progressed(with source: NodeAddress, at now: Instant) {
         failureCount = 0
         if !isSourceUrgent || parts.nextPart != nil { self.source = source }

@@ -1,7 +1,8 @@
 import EmberCluster
 import RaftConsensus
 
-/// Whole states on their way to the disk and to other nodes.
+/// Tracks the snapshot that is being saved to disk, and holds the one that is being sent to other
+/// nodes.
 struct SnapshotShelf: Sendable {
     /// Whether a snapshot is being written. The next one waits for it.
     private(set) var isSaving = false
@@ -14,7 +15,7 @@ struct SnapshotShelf: Sendable {
     /// When a node outside of the Raft group last asked for a part of it.
     private var askedAt = Instant.zero
 
-    /// Such a node asks for the next part within this time.
+    /// How long the outgoing state is kept after the last such request.
     private static let keepingTime = Duration.seconds(2)
 
     mutating func beginSaving() {
@@ -35,8 +36,8 @@ struct SnapshotShelf: Sendable {
 
     mutating func asked(at now: Instant) { askedAt = now }
 
-    /// The kept state, if it serves this request. A receiver that has a part of it gets the rest.
-    /// Others get it from the start, if it is not older than they ask for and the log continues it.
+    /// The kept state, if it can serve this request. That is so if the receiver has begun to fetch
+    /// it, or if it is at least as new as requested and the log still has the entries after it.
     func source(
         for request: SnapshotRequest, term: (LogIndex) -> Term?
     ) -> SnapshotSource? {

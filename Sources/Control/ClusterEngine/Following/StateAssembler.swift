@@ -29,7 +29,7 @@ struct StateAssembler: Sendable {
             UInt64(chunk.bytes.count) <= chunk.totalByteCount - chunk.offset
         else { return nil }
         bytes += chunk.bytes
-        // Each part confirms everything before it. If that fails, all of it is asked for again.
+        // Each part has a checksum of all bytes so far. On a mismatch the transfer starts again.
         checksum.add(chunk.bytes[...])
         guard checksum == chunk.checksum else { return nil }
         incomingChecksum = checksum

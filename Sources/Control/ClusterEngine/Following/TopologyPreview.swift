@@ -9,7 +9,8 @@ import WireCodec
 /// state from another node. It reports that state and redirects by it, but never serves by it.
 struct TopologyPreview: Sendable {
     @Indirect private(set) var state: ClusterState? = nil
-    /// A node that has a later revision. Gossip repeats this each second, which makes the retries.
+    /// A node that has a later revision. Gossip reports it again each second, so a failed request
+    /// needs no retry timer.
     private var offer: (revision: Revision, address: NodeAddress)?
     private var request: (id: UInt64, at: Instant)?
     private var parts = StateAssembler()

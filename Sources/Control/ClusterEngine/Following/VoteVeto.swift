@@ -1,13 +1,15 @@
 import EmberCluster
 
-/// The member that has lately gossiped another topology at this node's revision.
+/// Denies this node's vote to the member that has recently gossiped a different topology at the
+/// same revision.
 ///
-/// All nodes take over their leader's topology. So this member gets no vote from here, and the
-/// topology that a majority has will win an election.
+/// All nodes adopt their leader's topology, so a node with a wrong one must not lead. With this
+/// veto, only a candidate whose topology a majority shares can win an election.
 struct VoteVeto: Sendable {
     /// Gossip reports a difference once a second for as long as it lasts.
     private static let reportLifetime = Duration.seconds(2)
-    /// No topology may have a majority. Any leader is better than none after this time.
+    /// How long the veto lasts at most. Possibly no topology has a majority, and then any leader is
+    /// better than none.
     private static let timeout = Duration.seconds(10)
 
     private var node: NodeID?

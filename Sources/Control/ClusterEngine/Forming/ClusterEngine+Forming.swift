@@ -13,10 +13,11 @@
 //                shards in one entry. Later nodes get their roles one by one
 //                (`ClusterEngine+Newcomers`).
 //
-// There is one cluster, because a founding needs every founder, and a member is not blank. The
-// promises matter when two processes take themselves for the coordinator: one has lost its disk, or
-// the name was started twice. They work as in Paxos, with all founders as the quorum. A founder
-// that has promised an attempt joins no earlier one, and one that has begun a join promises none.
+// Only one cluster can form, because founding needs every founder to be blank, and a member is not
+// blank. The promises matter when two processes both act as the coordinator, because one has lost
+// its disk or the same name was started twice. They work as in Paxos, with all founders as the
+// quorum. A founder that has promised an attempt joins no earlier attempt, and a founder that has
+// begun a join makes no further promise.
 //
 // If all founders have lost their disks, only the other members know of the cluster. So its leader
 // polls the founders that it misses, and so do members without a leader. That poll also lets the
@@ -79,7 +80,8 @@ extension ClusterEngine {
         settings.forming.isOn && (formationStage.isBlank || formationStage == .starting)
     }
 
-    /// A blank node would lose a client's change by its join, or could not join because of it.
+    /// The error for a client's change while this node waits for its cluster; nil otherwise.
+    /// Joining would discard the change, or the change would prevent the join.
     var refusalWhileBlank: ClusterError? {
         guard awaitsCluster else { return nil }
         return .notReady(
@@ -89,8 +91,9 @@ extension ClusterEngine {
             """)
     }
 
-    /// A meeting would make a waiting founder a member, and the other founders would follow it into
-    /// a cluster that they have not founded.
+    /// The error for a meeting with this node while it is a waiting founder; nil otherwise. The
+    /// meeting would make it a member, and the other founders would follow it into a cluster that
+    /// they have not founded.
     func refusalOfMeeting(at now: Instant) -> ClusterError? {
         guard refusalWhileBlank != nil, !founders.ownPositions(local.id, at: now).isEmpty else {
             return nil
@@ -148,8 +151,9 @@ extension ClusterEngine {
 
     /// Contacts a member that has answered a poll from an address which the log does not list.
     ///
-    /// A poll does not change addresses itself, because a process that runs on a copied disk
-    /// answers it too. The request and its reply pass the usual checks, and then both sides follow.
+    /// The answer to a poll does not update the address, because a process on a copied disk answers
+    /// polls too. This request and its reply pass the usual checks, and then both nodes use the new
+    /// addresses.
     private mutating func contactMovedFounder(_ peer: PeerIdentity, at now: Instant) {
         guard peer.cluster == local.cluster, peer.node != local.id, lacksLeader(at: now),
             state.nodes[peer.node]?.address != peer.address
@@ -225,7 +229,8 @@ extension ClusterEngine {
 
     // MARK: 4) Enrolling, 5) joining
 
-    /// Nil until the log has decided.
+    /// Handles a blank node's request to be listed as a newcomer. Returns nil until there is a
+    /// decision, and the node then asks again.
     private mutating func enroll(
         _ peer: PeerIdentity, _ status: FormationStatus, as own: FormationStatus, at now: Instant
     ) -> Enrollment? {

@@ -40,13 +40,15 @@ extension ClusterEngine {
         return state.firstSpec(replicasPerShard: settings.forming.replicasPerShard)
     }
 
-    /// Makes the shards as a bootstrap does; nil unless they are due.
+    /// The entry that creates the first shards, laid out as a bootstrap does; nil until all
+    /// founders are ready.
     private var layout: FormationStep? {
         let forming = settings.forming
         guard forming.isOn, state.awaitsFounders, state.refusal(ofChoosing: forming.keyspace) == nil
         else { return nil }
         let nodes = Array(gatheredFounders.prefix(forming.founders.count))
-        // The cluster takes keys only when it survives as many losses as its size allows.
+        // Wait for the full set of voters, so that the cluster takes keys only once it has its full
+        // failure tolerance.
         let voterCount = VoterPlan.voterCount(
             state.settings.voters, nodes: nodes.count, limit: nodes.count)
         guard nodes.count == forming.founders.count, nodes.allSatisfy({ isServing($0.id) }),

@@ -3,18 +3,20 @@ package import EmberCluster
 /// How a node forms or joins its cluster without an operator (see "Forming by itself" in
 /// ClusterEngine/DESIGN.md).
 package struct FormingSettings: Sendable {
-    /// At most ``FormationStep/founderLimit`` different nodes, which make whole shards, or with
-    /// databases at least one. Default empty: the node does nothing by itself.
+    /// The nodes that found the cluster: at most ``FormationStep/founderLimit`` different ones.
+    /// They must divide into complete shards; with `databases` they must fill at least one shard.
+    /// Default empty: the node does nothing by itself.
     package var founders: [JoinTarget] = []
 
-    /// Default 0.
+    /// The number of replicas that each shard gets. Default 0.
     package var replicasPerShard = 0
 
-    /// Default: `slots`. With `databases` the founders make one shard, and the others are spares.
+    /// The keyspace of the new cluster. Default: `slots`. With `databases` the founders make one
+    /// shard, and the remaining ones are spares.
     package var keyspace = KeyspaceKind.slots
 
-    /// Whether the founders give their cluster its first spec. Default true. The value of the
-    /// founder that leads then counts.
+    /// Whether the founders give their cluster its first spec. Default true. If they disagree, the
+    /// value of the founder that is the leader counts.
     package var writesSpec = true
 
     /// How long all founders must be blank before they found a cluster. Default 3 s: the other
@@ -35,7 +37,8 @@ package struct FormingSettings: Sendable {
             .reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
     }
 
-    /// Nil if the list does not have the address, or has it under another name.
+    /// The index of the address in ``founders``; nil if it is not listed, or is listed under
+    /// another name.
     func position(of address: NodeAddress) -> Int? {
         founders.firstIndex { $0.busPort == address.busPort && $0.host == address.host }
     }

@@ -3,8 +3,8 @@ import WireCodec
 
 /// Holds the recent answers of the founders. It is only in memory.
 ///
-/// An answer is as old as its question. So a delayed answer cannot show a founder as blank that has
-/// long been a member.
+/// An answer is dated by when its request was sent. Otherwise a delayed "I have no cluster" could
+/// seem fresh long after that founder has joined one.
 struct FounderPoll: Sendable {
     struct Answer: Sendable {
         let peer: PeerIdentity
@@ -16,12 +16,13 @@ struct FounderPoll: Sendable {
     static let interval = Duration.milliseconds(200)
     /// Time between two polls of a member.
     static let memberInterval = Duration.seconds(1)
-    /// A member polls at the latest when it has not heard of a leader for this time. It is no
-    /// setting, because founders without a disk must outwait it: ``FormingSettings/graceTime``.
+    /// A member that has not heard of a leader for this long polls the founders. It is not
+    /// configurable, because ``FormingSettings/graceTime`` on the founders must be longer.
     static let leaderSilence = Duration.milliseconds(1_500)
     /// An older answer counts as silence.
     private static let answerLifetime = Duration.seconds(3)
-    /// How long a survivor's word prevents a founding. It outlasts a short partition.
+    /// How long founding is blocked after a member that is no founder has reported an existing
+    /// cluster. It outlasts a short partition.
     private static let survivorLifetime = Duration.seconds(60)
     private static let logInterval = Duration.seconds(1)...Duration.seconds(60)
 
@@ -29,7 +30,7 @@ struct FounderPoll: Sendable {
     let digest: UInt64
     /// This node's position in the list, if the list has the address that it announces.
     let listedPosition: Int?
-    /// By position in the list.
+    /// The latest answer of each founder, by its position in the list.
     private var answers: [Answer?]
     private var failures: [ReachFailure?]
     /// A member of a cluster that has contacted this node. The last request of a round is for it.
@@ -41,7 +42,7 @@ struct FounderPoll: Sendable {
     private(set) var roundCount = 0
     /// The latest reason why a cluster has not taken this node.
     private(set) var refusal: (cluster: ClusterID, error: ClusterError)?
-    /// Since when nothing speaks against a founding.
+    /// Since when all founders have been ready to found a cluster.
     private var unanimousSince: Instant?
     /// The result of the latest poll, as a clause.
     var blocker = "the nodes listed in --founders have not been contacted yet"
@@ -61,7 +62,8 @@ struct FounderPoll: Sendable {
         rounds.last.map { $0.at.advanced(by: interval) <= now } ?? true
     }
 
-    /// The receivers of a round, by the offset of the request's number. Nil skips one.
+    /// The addresses to poll in a round. The index is the offset of the request's number, and nil
+    /// means that no request is sent for that number.
     func receivers(at now: Instant) -> [NodeAddress?] {
         var receivers: [NodeAddress?] = settings.founders.map { $0.address }
         if let listedPosition { receivers[listedPosition] = nil }
@@ -110,7 +112,8 @@ struct FounderPoll: Sendable {
 
     // MARK: Queries
 
-    /// Nil while the receiver at this position is silent, and for ``listedPosition``.
+    /// The recent answer of the receiver at this position; nil while it is silent, and for
+    /// ``listedPosition``.
     func answer(at position: Int, at now: Instant) -> Answer? {
         fresh(position < answers.count ? answers[position] : visitor, at: now)
     }

@@ -4,7 +4,7 @@ import WireCodec
 /// The next step of a blank node. It is a pure function of the founders' answers.
 struct FoundingRule {
     enum Step: Equatable {
-        /// The text says for what, as a clause.
+        /// Wait. The text is a clause that gives the reason.
         case wait(String)
         /// Ask one of these members of one cluster for enrollment.
         case join([PeerIdentity])
@@ -28,7 +28,7 @@ struct FoundingRule {
     let own: FormationStatus
     let now: Instant
 
-    /// So many are enough to find the cause.
+    /// The most blockers that a message names. That is enough to find the cause.
     private static let namedLimit = 3
 
     private var founders: [JoinTarget] { poll.settings.founders }
@@ -62,7 +62,7 @@ struct FoundingRule {
 
     // MARK: Joining
 
-    /// Nil if no member of a cluster has answered.
+    /// The step towards joining an existing cluster; nil if no member of a cluster has answered.
     private var stepIntoCluster: Step? {
         let all = poll.members(at: now)
         let formed = all.filter { $0.status.stage == .formed }
@@ -153,7 +153,8 @@ struct FoundingRule {
 }
 
 extension FormationStatus {
-    /// How the settings of the other node differ, as a predicate; nil if both may found a cluster.
+    /// How the other node's settings differ, as text to follow its name; nil if the two may found a
+    /// cluster together.
     func mismatch(with other: FormationStatus) -> String? {
         if other.founderCount == 0 { return "was started without --founders" }
         if other.digest != digest {
@@ -180,7 +181,7 @@ extension FormationStatus {
 }
 
 extension FormationStatus.Stage {
-    /// Why a node at this stage does not found a cluster, as a predicate; nil if it may.
+    /// Why a node at this stage cannot found a cluster, as text to follow its name; nil if it can.
     var blocker: String? {
         switch self {
         case .blank, .decided: nil

@@ -27,7 +27,8 @@ struct NewcomerPlan {
         serving = Set(state.slots.runs.map(\.shard)).union(fenced.map(\.shard))
     }
 
-    /// The entries that can be made now, the most urgent first. Each one changes the others.
+    /// The entries that could be proposed now, the most urgent first. Propose only one and plan
+    /// again, because each affects the others.
     var commands: [ClusterCommand] {
         var commands = displaced.map { ClusterCommand.removeNode($0.id) }
         var spares: [(node: ClusterNode, replicasPerShard: Int)] = []
@@ -81,13 +82,15 @@ struct NewcomerPlan {
         }
     }
 
-    /// Whether the dead member stands for no keys.
+    /// Whether the dead member can be removed, because its disk cannot hold keys that a shard
+    /// needs.
     private func isDispensable(_ node: ClusterNode, isFirst: Bool) -> Bool {
         guard let shard = state.shards[node.shard], state.removalBlockers(of: node).isEmpty else {
             return false
         }
         if !serving.contains(shard.id), isReplaced(shard.primary) { return true }
-        // A later one has lost its disk before it was in sync.
+        // A predecessor other than the first was itself a replacement. It is dispensable if it lost
+        // its disk before it was in sync.
         return !isFirst && !shard.isInSync(anyOf: [node.id])
     }
 
@@ -108,7 +111,8 @@ struct NewcomerPlan {
                 !serving.contains(former.shard) && state.removalBlockers(of: former).isEmpty
             return isIdle ? .removeNode(former.id) : .formation(.finish(node.id))
         }
-        // Until then the predecessor's disk may come back, and be the only other copy.
+        // Keep the predecessor until the newcomer is in sync, because its disk may come back and be
+        // the only other copy.
         guard state.shards[node.shard]?.isInSync(anyOf: [node.id]) == true else { return nil }
         let removable = predecessors.first { state.removalBlockers(of: $0).isEmpty }
         return removable.map { .removeNode($0.id) } ?? .formation(.finish(node.id))
@@ -126,8 +130,8 @@ struct NewcomerPlan {
 
     /// Moves a replica, so that the members of a shard without slots end in one shard again.
     private func reunion(of node: ClusterNode, replacing former: ClusterNode) -> ClusterCommand? {
-        // The replicas keep the keys of unassigned slots, which their shard can get back. Otherwise
-        // they have none to serve.
+        // Move nothing while slots are unassigned, because the replicas may have their keys and the
+        // shard may get them back. Otherwise the replicas have no keys to serve.
         guard state.slots.isComplete, let old = state.shards[former.shard], isEmpty(old),
             let own = state.shards[node.shard], own.id != old.id
         else { return nil }
@@ -136,14 +140,16 @@ struct NewcomerPlan {
             guard own.primary == node.id || isEmpty(own), isOpen(own) else { return nil }
             return old.replicas.first.map { .replicate($0, own.id, expecting: own.epoch) }
         }
-        // One of them has taken over after all, so those that have come go back.
+        // A replica has become the old shard's primary after all, so the replicas that have moved
+        // to the newcomer go back.
         guard emptyShard(of: node) != nil, isOpen(old) else { return nil }
         return own.replicas.first.map { .replicate($0, old.id, expecting: old.epoch) }
     }
 
     // MARK: Growing
 
-    /// Shards with slots come first, and then those that the node gives another failure domain.
+    /// The entry that gives one spare its role. Shards with slots are preferred, and then those to
+    /// which the node adds a failure domain.
     private func placement(
         of spares: [(node: ClusterNode, replicasPerShard: Int)]
     ) -> ClusterCommand? {

@@ -14,7 +14,7 @@ struct ClockSurvey: Sendable {
     private var next = Instant.zero
     private var offsets: Offsets?
 
-    /// If so, the next one is due after the interval.
+    /// Whether a survey is due. If it is, this schedules the next one.
     mutating func isDue(nodeCount: Int, at now: Instant) -> Bool {
         guard next <= now else { return false }
         next = now.advanced(by: max(Self.intervalMin, Self.intervalPerNode * nodeCount))
@@ -25,8 +25,9 @@ struct ClockSurvey: Sendable {
 
     /// The skews that the log should have. The median decides which clock is wrong.
     ///
-    /// A slow answer proves nothing: the whole range of an offset must be beyond the tolerance to
-    /// make a record, and well within it to remove one.
+    /// A slow answer gives a wide range, and must not decide anything. So a skew is recorded only
+    /// if the whole range is beyond the tolerance, and removed only if the whole range is well
+    /// within it.
     mutating func judge(_ state: ClusterState) -> OrderedTable<ClockSkew> {
         var skews = state.clockSkews
         guard let offsets = offsets.take(), offsets.count * 2 > state.nodes.count else {

@@ -46,7 +46,8 @@ extension ClusterEngine {
         meter.expectTurn(by: max(nextDeadline, now))
     }
 
-    /// A healthy node sends nothing. The first report without a symptom withdraws the last one.
+    /// Sends this node's symptoms to the leader, once in each interval. A healthy node sends
+    /// nothing, except to withdraw earlier symptoms.
     mutating func reportHealth(at now: Instant) {
         let limits = healthLimits
         let former = meter.report
@@ -91,8 +92,9 @@ extension ClusterEngine {
         }
     }
 
-    /// The links that replication uses, and then those to the members with the next ids. So only a
-    /// few nodes measure their link to a lossy one, however large the cluster is.
+    /// The peers whose links this node measures: its replication partners, and then the members
+    /// with the next ids. So only a few nodes measure their link to a lossy node, however large the
+    /// cluster is.
     private var measuredPeers: [NodeID] {
         let partners = ownShard.map { $0.primary == local.id ? $0.replicas : [$0.primary] } ?? []
         let others = state.nodes.map(\.id).filter { !partners.contains($0) }
@@ -119,7 +121,8 @@ extension ClusterEngine {
         }
     }
 
-    /// A rumor is sent only a few times, and these packets would spend them all on one peer.
+    /// Sends a gossip packet without rumors. Each rumor is sent only a few times, and the extra
+    /// pings would use all of those up on one peer.
     private mutating func sendBare(_ body: GossipPacket.Body, to node: NodeID, at now: Instant) {
         // The packet must not overtake those that gossip has made earlier in this turn.
         drainGossip(at: now)

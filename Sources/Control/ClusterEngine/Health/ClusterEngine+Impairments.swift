@@ -9,14 +9,16 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// A former leader drops the report. The next one goes to the new leader.
+    /// Takes a member's health report. A node that no longer leads drops it, and the member sends
+    /// its next report to the new leader.
     mutating func healthReported(_ report: HealthReport, by peer: PeerIdentity, at now: Instant) {
         guard raft.isLeader, state.nodes[peer.node] != nil else { return }
         controllers.health.heard(report, from: peer.node, boot: peer.boot, at: now)
     }
 
-    /// Nothing is committed while the disks of most voters hang. Without this message, the nodes
-    /// with good disks would go on calling the cluster healthy.
+    /// Sends all members the impairments that the leader has not been able to commit. Nothing
+    /// commits while the disks of most voters hang, so without this message the nodes with good
+    /// disks would go on calling the cluster healthy.
     mutating func announcePendingImpairments() {
         let pending = controllers.pendingImpairments.filter { state.impairments[$0.id] == nil }
         guard raft.isLeader, !pending.isEmpty else { return }
@@ -33,7 +35,9 @@ extension ClusterEngine {
         outbox.invalidateView()
     }
 
-    /// Judges also while another entry of the engine waits, because that may wait for sick voters.
+    /// Judges the health of the members, and proposes an entry if the result differs from the log.
+    /// It judges even while another entry of the engine is pending, because impaired voters may be
+    /// what holds that entry up.
     ///
     /// - Returns: Whether an entry was proposed.
     mutating func diagnoseMembers(at now: Instant) -> Bool {
@@ -98,7 +102,8 @@ extension ClusterEngine {
     /// An attempt stops proposals for an election timeout, so there is one in a window at most.
     mutating func resignIfImpaired(at now: Instant) {
         let own = state.impairments[local.id]
-        // A replica that cannot reach its primary would renew that lease through a relay.
+        // A leader that cannot reach its own primary must resign too, because that primary would
+        // have to renew its lease through a relay.
         let isUrgent = own?.slowsConsensus == true || own?.cause == .outOfSync
         guard isUrgent || state.misleadsPlanner(local.id), raft.transferTarget == nil,
             controllers.nextResignation <= now
@@ -128,7 +133,8 @@ extension ClusterEngine {
 }
 
 extension ClusterState {
-    /// A skew of fewer milliseconds is small beside a repair wait, a probation or a hold.
+    /// The smallest clock skew that misleads the planner, in milliseconds. Less than this is small
+    /// compared with a repair wait, a probation or a hold.
     private static let plannerSkewLimit: UInt64 = 10_000
 
     fileprivate func misleadsPlanner(_ node: NodeID) -> Bool {

@@ -32,9 +32,10 @@ struct HealthJudge: Sendable {
         var heardAt: Instant
         /// Since when its reports have differed from the log, and whether they show a cause.
         var change: (isImpaired: Bool, since: Instant)?
-        /// When the other nodes were last about as badly off.
+        /// When other nodes last had the same symptom.
         var widespreadAt: Instant?
-        /// When its primary last was the reason that it could not follow.
+        /// When its primary was last at fault, so that this replica could not be blamed for being
+        /// out of sync.
         var excusedAt: Instant?
     }
 
@@ -81,7 +82,8 @@ struct HealthJudge: Sendable {
             // When a common fault ends, the last node to recover must not seem to stand out.
             let staysWidespread =
                 known?.isWidespread == true && (clear == nil || member.widespreadAt == nil)
-            // A primary that none of its replicas can follow may still reach a spare.
+            // Replication problems never count as widespread: even if no replica can follow the
+            // primary, a spare may be able to.
             let isShared = clear.map {
                 $0 != .outOfSync && $0 != .primaryLostKeys
                     && (common.contains($0)
@@ -93,7 +95,8 @@ struct HealthJudge: Sendable {
             impairments[member.id] = next
             members[member.id] = member
         }
-        // The log would drop a record that names a former primary when that node leaves the shard.
+        // Keep the present primary in the record. If it named a former primary, the log would drop
+        // it when that node leaves the shard.
         for record in impairments.elements where record.cause == .primaryLostKeys {
             guard let node = situation.state.nodes[record.id],
                 let shard = situation.state.shards[node.shard]
@@ -140,7 +143,8 @@ struct HealthJudge: Sendable {
         return problems
     }
 
-    /// A record changes only with its cause, so a value that varies makes no entries.
+    /// The record that the log should have, once a change has lasted long enough. A record changes
+    /// only when its cause does, so a fluctuating value makes no log entries.
     private static func confirm(
         _ found: Impairment?, over known: Impairment?, of member: inout Member,
         _ limits: HealthLimits, at now: Instant
@@ -159,7 +163,8 @@ struct HealthJudge: Sendable {
 
     // MARK: One member
 
-    /// The first cause that the report shows. For the cause in the log, a symptom is enough.
+    /// The first impairment that the report shows. A new cause must reach its threshold, while the
+    /// cause in the log persists as long as it is a symptom.
     private func impairment(
         of member: Member, in shard: Shard, _ situation: Situation, excusedAfter oldest: Instant
     ) -> Impairment? {
@@ -178,7 +183,8 @@ struct HealthJudge: Sendable {
                 guard member.id != shard.primary,
                     isKnown || report.primarySince == shard.primarySince
                 else { continue }
-                // A replica that has restarted is not refused again until it reaches its primary.
+                // A restarted replica notices the lost keys again only when it reaches its primary.
+                // Until then, its stalled link keeps the record.
                 if isKnown { found.measured = max(found.measured, report.stalledShare) }
                 found.peers = [shard.primary]
             case .outOfSync:

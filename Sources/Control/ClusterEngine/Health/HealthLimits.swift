@@ -6,7 +6,7 @@ import EmberCluster
 /// A long lease says that the machines have long delays in normal operation. So all times grow with
 /// `lease_ms`, from its default up to five times that.
 struct HealthLimits: Sendable {
-    /// A node takes one value of each kind in this time: 1 s at the default lease.
+    /// The length of one measurement interval: 1 s at the default lease.
     let interval: Duration
 
     init(lease: Duration) {
@@ -15,19 +15,21 @@ struct HealthLimits: Sendable {
 
     /// The time that a report covers, and for which the leader believes it.
     var window: Duration { interval * RecentValues.count }
-    /// A busy scheduler wakes a sleeping thread sooner than this.
+    /// The shortest delay that counts as a stall. Even a busy scheduler wakes a thread sooner.
     var stallMin: Duration { interval / 25 }
-    /// A write to the page cache normally takes microseconds.
+    /// The shortest write that counts as slow. A write to the page cache normally takes
+    /// microseconds.
     var slowWriteMin: Duration { interval / 50 }
-    /// An fsync of a spinning disk takes up to half of this.
+    /// The shortest fsync that counts as slow. That of a spinning disk takes up to half as long.
     var slowFsyncMin: Duration { interval / 16 }
-    /// The answer to a ping may be overtaken by later ones for so long.
+    /// How long a ping may stay unanswered before it can count as lost. That allows for reordering.
     var pingTimeout: Duration { interval / 4 }
-    /// The leader waits so long for the reports of other nodes that have the same problem.
+    /// How long the leader waits before it records an impairment, to hear from other nodes with the
+    /// same problem.
     var confirmationTime: Duration { interval * 2 }
-    /// A link is cut when it has needed a relay for so long. A broken stream is back sooner.
+    /// How long a link must have needed a relay to count as cut. A broken stream reconnects sooner.
     var cutTime: Duration { interval * 3 }
-    /// An impaired member must report no symptom for so long.
+    /// How long an impaired member must report no symptom to count as recovered.
     static let recoveryTime = Duration.seconds(5)
 
     /// A member is impaired from this value of `Impairment.measured` on.
@@ -40,8 +42,8 @@ struct HealthLimits: Sendable {
         }
     }
 
-    /// Half of the threshold is a symptom. A node with one is not clearly better off than an
-    /// impaired node, and has not recovered.
+    /// Whether the value is a symptom: at least half of the threshold. A node with a symptom is not
+    /// clearly better off than an impaired node, and does not count as recovered.
     func isSymptom(_ value: Int, of cause: Impairment.Cause) -> Bool {
         value >= threshold(of: cause) / 2
     }

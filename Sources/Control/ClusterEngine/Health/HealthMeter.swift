@@ -49,7 +49,7 @@ struct HealthMeter: Sendable {
     /// Completes the report of the interval that has just ended.
     mutating func note(cutPeers: [NodeID]) { report.cutPeers = cutPeers }
 
-    /// Completes it with the node's recent stalls.
+    /// Adds the node's recent stalls to the report of the interval that has just ended.
     mutating func note(_ delays: DelayWatch, _ limits: HealthLimits, at now: Instant) {
         let isStarved = limits.isSymptom(report.starvedShare, of: .cpuStarved)
         report.neededLease = Int(delays.neededLease(isStarved: isStarved)?.wholeMilliseconds ?? 0)
@@ -63,24 +63,28 @@ struct HealthMeter: Sendable {
         let processorTime: Duration
     }
 
-    /// A container that has used up its CPU quota is stopped for the rest of a period of 100 ms.
+    /// The longest stall that a CPU quota can explain. A container that has used up its quota is
+    /// stopped for the rest of a 100 ms period.
     private static let quotaStallMax = Duration.milliseconds(150)
-    /// If the process uses this share of one processor, such stalls are load. They would hit its
-    /// successor too.
+    /// From this share of one CPU on, short stalls count as load and not as starvation, because a
+    /// successor would suffer them too.
     private static let busyProcessorShare = 0.4
-    /// Bytes a second. The time that writes would take at this rate is load, and is not counted.
+    /// The write rate of a healthy disk, in bytes a second. The time that the writes would take at
+    /// this rate is normal load, and does not count as slowness.
     private static let expectedDiskRate = 25e6
 
     var links = LossMeter()
     /// When the engine must have a turn to take a sample. The periodic tasks need not run for it.
     var nextSample = Instant.distantFuture
-    /// Of all threads, since the start of the process.
+    /// The CPU time that all threads have used since the process started.
     var processorTime = Duration.zero
-    /// This is a fact and not a measurement, so the next report has it without smoothing.
+    /// Whether this replica has keys that its primary has lost. It is a fact and not a measurement,
+    /// so the next report has it without smoothing.
     var hasPrimaryLostKeys = false
-    /// The parts of the node that serve clients have smoothed these already.
+    /// The problems that this node's clients have. The code that serves clients has smoothed them
+    /// already.
     var clientSymptoms: ClientProblem.Symptoms = []
-    /// As of the last interval.
+    /// The report of the last complete interval.
     private(set) var report = HealthReport()
     private var full = Share()
     private var slowWrites = Share()
@@ -102,7 +106,7 @@ struct HealthMeter: Sendable {
     /// The engine has asked for a tick at this instant.
     mutating func expectTurn(by deadline: Instant) { nextTurn = deadline }
 
-    /// The engine has a turn.
+    /// Takes one sample. The engine calls this in each turn.
     mutating func take(_ sample: Sample, _ limits: HealthLimits, at now: Instant) {
         let gap = max(.zero, last?.at.duration(to: now) ?? .zero)
         last = Totals(
@@ -164,11 +168,12 @@ struct HealthMeter: Sendable {
 
     // MARK: Queries
 
-    /// Until then, a report without symptoms is no evidence of health.
+    /// Whether the medians cover a whole window. Until then, a report without symptoms is no
+    /// evidence of health.
     var hasFullWindow: Bool { intervalCount >= RecentValues.count }
 
-    /// An idle node sleeps through most of a stall or a slow write. After it has seen one, it takes
-    /// samples more often.
+    /// Whether to sample more often, because a stall or a slow write was seen in the last interval.
+    /// An idle node would otherwise sleep through most of the next one.
     func wantsMoreSamples(_ limits: HealthLimits, at now: Instant) -> Bool {
         countedUntil != .zero && now < countedUntil.advanced(by: limits.interval)
     }

@@ -26,9 +26,9 @@ struct LossMeter: Sendable {
         var recent: RecentValues
     }
 
-    /// The sequence numbers of gossip stay far below this one.
+    /// The first sequence number of the extra pings. Gossip's own numbers stay far below it.
     private static let firstSequence: UInt64 = 1 << 63
-    /// For each link.
+    /// The pings that one round sends on each link.
     private static let pingsPerRound = 5
     private static let roundsPerInterval = 5
     /// So many rounds follow the last loss, at most.
@@ -92,7 +92,8 @@ struct LossMeter: Sendable {
     ) -> [Ping] {
         earnedRounds -= 1
         nextRound = now.advanced(by: limits.interval / Self.roundsPerInterval)
-        // A new link starts like the best one. Without a history it would clear a lossy node.
+        // A new link inherits the history of the best link. With an empty history it would show no
+        // loss, and make a lossy node seem healthy.
         let best = links.map(\.recent).min { $0.median < $1.median } ?? RecentValues()
         links = OrderedTable(peers.map { links[$0] ?? Link(id: $0, recent: best) })
         var pings: [Ping] = []
@@ -106,8 +107,9 @@ struct LossMeter: Sendable {
         return pings
     }
 
-    /// - Returns: The median loss of each link. A cut link has no loss, and would clear a lossy
-    ///   node. So it is left out, if two others remain to show which end loses the packets.
+    /// - Returns: The median loss of each link. A cut link shows no loss, and would make a lossy
+    ///   node seem healthy. So it is left out, if two other links remain to show which end loses
+    ///   the packets.
     mutating func endInterval() -> [HealthReport.Link] {
         links.updateAll { link in
             // One lost ping is a large share of a few, and may be chance.

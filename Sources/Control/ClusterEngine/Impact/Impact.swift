@@ -10,11 +10,12 @@ import RaftConsensus
 /// reacted to it. A node that is down now stays down, and a new replica is not in sync yet.
 package struct Impact: Sendable {
     package enum Step: Sendable {
-        /// An entry of the log. One that the log would refuse changes nothing.
+        /// Applies a log entry. An entry that the log would refuse changes nothing.
         case apply(ClusterCommand)
         /// A replica that is in sync becomes the primary; nil for the first that may.
         case handOver(ShardID, to: NodeID?)
-        /// These moves and all that are under way end. The weights are the bytes of the slots.
+        /// Completes these moves and all running ones. The weights are the sizes of the slots in
+        /// bytes.
         case move(MigrationPlan, weights: SlotWeights? = nil)
         /// Steps of the planner, one after the other.
         case changeMembers([MemberChange])
@@ -37,9 +38,9 @@ package struct Impact: Sendable {
         package let primary: NodeID?
         /// The other copies that may take over.
         package let successors: [NodeID]
-        /// Nil if the primary takes writes, and if there is none.
+        /// Why the primary refuses writes; nil if it takes them, or if there is no primary.
         package let writeRefusal: WriteRefusal?
-        /// Of the primary; nil if it is not known.
+        /// The memory of the primary; nil if it is not known.
         package let memory: NodeMemory?
 
         package var replicaCount: Int { members.count - 1 }
@@ -56,7 +57,7 @@ package struct Impact: Sendable {
     private let voterReaches: [Int]
 
     /// - Parameters:
-    ///   - step: Nil for the cluster as it is.
+    ///   - step: The step to evaluate; nil for the cluster as it is.
     ///   - chosen: Only these shards are looked at; nil for all.
     ///   - stopped: These nodes stop after the step.
     ///   - memory: What the nodes have reported before the step. Any of them may be missing.
@@ -86,8 +87,9 @@ package struct Impact: Sendable {
     /// The number of replicas that each shard with slots should have: that of the spec, or else
     /// that of most of them.
     ///
-    /// Of two numbers that are equally common the higher counts, so that the loss of a replica
-    /// never makes a cluster of two shards appear whole. A single shard sets its own standard.
+    /// If two numbers are equally common, the higher one counts. Otherwise a cluster of two shards
+    /// would seem complete after losing a replica. A single shard never lacks replicas by this
+    /// rule.
     package var wantedReplicaCount: Int {
         if let spec = state.shapingSpec { return spec.replicasPerShard }
         let counts = shards.map(\.replicaCount)
@@ -120,7 +122,8 @@ extension Site {
 }
 
 extension ClusterState {
-    /// The number of voters that the members provide for, whether they are up or not.
+    /// The number of voters that a cluster with these members should have, whether they are up or
+    /// not.
     ///
     /// - Parameter excluded: A member that cannot vote, but still counts for the cluster's size.
     func voterTarget(without excluded: NodeID? = nil) -> Int {
@@ -136,9 +139,10 @@ extension ClusterState {
 
     /// Whether too few members would be left to fill all votes without this one.
     ///
-    /// Three members with a dead one still have three voters, and get their tolerance back when the
-    /// dead one returns. Two members have one voter. If that one fails, no node can even rejoin.
-    /// The twentieth member is not needed: a cluster of 19 has fewer voters by choice.
+    /// For example, three members with a dead one still have three voters, and regain their failure
+    /// tolerance when the dead one returns. After its removal, the two others have one voter, and
+    /// if that one fails no node can even rejoin. A twentieth member does not count as needed,
+    /// because a cluster of 19 has fewer voters by design.
     package func isNeededAsVoter(_ node: NodeID) -> Bool {
         voterTarget(without: node) < voterTarget()
     }
@@ -211,7 +215,7 @@ private struct Projection {
 
     // MARK: Shards
 
-    /// Nil for a shard without slots.
+    /// The state of the shard after the step; nil for a shard without slots.
     func outcome(of shard: Shard) -> Impact.ShardState? {
         let slots = state.slots.slots(of: shard.id)
         guard !slots.isEmpty else { return nil }

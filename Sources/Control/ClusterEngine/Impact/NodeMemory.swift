@@ -15,13 +15,13 @@ package struct NodeMemory: Hashable, Sendable {
         }
     }
 
-    /// All that counts against the limit.
+    /// The memory in use that counts against the limit.
     package var byteCount: Int
-    /// The part that an empty store takes too.
+    /// The part of ``byteCount`` that even an empty store takes.
     package var fixedByteCount = 0
-    /// About the part that keys with an expiry time take.
+    /// The estimated part of ``byteCount`` that keys with an expiry time take.
     package var volatileByteCount = 0
-    /// About the further keys that the disk takes; nil if they are in memory only.
+    /// The estimated size of the further keys that fit on the disk; nil if keys are in memory only.
     package var diskRoom: Int?
     /// The limit in force.
     package var limit: Limit

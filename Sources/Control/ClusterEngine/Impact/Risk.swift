@@ -1,5 +1,5 @@
 // The risk of a change is the difference between the impact before it and after it. So no use case
-// has rules of its own, and what is wrong already stops no change.
+// needs rules of its own, and a problem that exists already never blocks a change.
 
 package import EmberCluster
 
@@ -8,7 +8,7 @@ package struct Risk: Hashable, Sendable {
     /// The name of its blocker; nil if it is only a warning.
     package let code: Blocker.Code?
     package let subject: String
-    /// One clause.
+    /// The risk in words, as one clause.
     package let message: String
     /// Whether keys would be evicted, or would expire early. That is only a warning for an
     /// operator, who reads the plan. The planner waits unless its spec accepts the loss.
@@ -23,9 +23,10 @@ package struct Risk: Hashable, Sendable {
 }
 
 extension Impact {
-    /// All that the step would make worse. The risk of running migrations is not that of the step.
+    /// The risks that the step would add. What running migrations cause is not counted against the
+    /// step.
     ///
-    /// - Parameter shards: The only ones that the step concerns; nil for all.
+    /// - Parameter shards: The shards that the step concerns; nil for all.
     package static func risks(
         of step: Step, on shards: Set<ShardID>? = nil, stopping stopped: Set<NodeID> = [],
         in view: ClusterView, memory: [NodeID: NodeMemory] = [:]
@@ -174,7 +175,8 @@ private enum ShardRisk: Equatable {
         }
     }
 
-    /// A clock that is only a few seconds ahead is no reason to leave a shard on a bad node.
+    /// Whether the risk counts as a loss of keys. A clock that is less than 10 s ahead does not
+    /// count, because that is no reason to leave a shard on a bad node.
     var isKeyLoss: Bool {
         if case .expiresKeys(let seconds) = self { seconds >= 10 } else { self == .evictsKeys }
     }
@@ -210,7 +212,7 @@ private struct ShardChange {
     let before: Impact
     let after: Impact
     let shard: Impact.ShardState
-    /// So many replicas in sync are no reason for a warning.
+    /// The number of in-sync replicas from which there is no warning.
     let wanted: Int
 
     private var former: Impact.ShardState? { before.shards[shard.id] }
@@ -222,7 +224,8 @@ private struct ShardChange {
 
     var risks: [ShardRisk] { abandonedKeys + serviceRisks }
 
-    /// Promoting a replica brings its keys back only while it is in the shard that has their slots.
+    /// The risks of separating slots from a replica that has keys which its primary has lost.
+    /// Promoting that replica restores the keys only while it is in the shard that has their slots.
     private var abandonedKeys: [ShardRisk] {
         guard !before.state.impairments.isEmpty else { return [] }
         let holders = sources.flatMap(\.members).filter { before.state.holdsLostKeys($0) }
@@ -243,7 +246,8 @@ private struct ShardChange {
         sources.compactMap(\.primary).filter { $0 != shard.primary }
     }
 
-    /// Expiry times are absolute, so a clock that is ahead ends them early.
+    /// The risk that keys expire early. Expiry times are absolute, so that happens if the new
+    /// primary's clock is ahead of the old one's.
     private var earlyExpiry: ShardRisk? {
         func skew(of node: NodeID) -> Int64 {
             (before.state.clockSkews[node]?.milliseconds ?? 0) / 1_000
@@ -258,7 +262,8 @@ private struct ShardChange {
         return before.state.ownImpairment(of: primary).map { .impairedPrimary($0.cause) }
     }
 
-    /// Slots do not move to a shard that is not served, so only its own past counts.
+    /// The risk for a shard that has no primary after the change. Only its own former state counts,
+    /// because slots never move to such a shard.
     private var outage: ShardRisk? {
         guard let former else { return nil }
         let record = before.state.shards[shard.id]
