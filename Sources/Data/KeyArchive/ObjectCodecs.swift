@@ -4,16 +4,18 @@
 import EmberCluster
 package import WireCodec
 
-/// No list of a manifest is longer. Its reader takes no more than the bytes can hold anyway.
+/// The most elements in any list of a manifest. The reader also rejects a count that the remaining
+/// bytes cannot hold.
 private let listLimit = 1 << 20
 
-// An object is bad input. Its numbers must survive arithmetic, and fit into entries of the log.
+// An object is untrusted input. Its numbers are limited, so that arithmetic on them cannot overflow
+// and they fit into log entries.
 extension WireReader {
     fileprivate mutating func quantity(_ field: StaticString) throws(WireError) -> UInt64 {
         UInt64(try number(field, limit: ArchiveCounts.limit))
     }
 
-    /// In Unix milliseconds.
+    /// Reads a time in Unix milliseconds.
     fileprivate mutating func time(_ field: StaticString) throws(WireError) -> Int64 {
         let time = try signedVarint(field)
         guard time.magnitude < 1 << 48 else { throw error(field, .malformed("invalid timestamp")) }

@@ -7,8 +7,7 @@ enum FailoverStep: Equatable, Sendable {
     case quiesce(NodeID, QuiesceRequest)
     /// End the member's pause, because the attempt was given up.
     case resume(NodeID, ShardID)
-    /// Inform the member that the log has chosen a primary. It resumes once it has applied that
-    /// entry.
+    /// Inform the member that the log has decided. It resumes once it has applied the entry.
     case inform(NodeID)
     case append(Failover)
     case end(JobID, Job.Status)
@@ -47,16 +46,14 @@ struct FailoverController: Sendable {
         /// Whether the log has a change of the in-sync set that is not applied. The old primary may
         /// apply it before the failover, and acknowledge writes that a dropped member lacks.
         var isInSyncSetPending = false
-        /// The position at which the present history began. Data of the previous history is valid
-        /// up to that position.
+        /// Where the present history began. Data of the previous history is valid up to there.
         let fork: StreamPosition?
         let wallClock: Int64
         /// Why automatic failover is off for the shard; nil if it is on.
         var restraint: SkippedFailover.Reason?
         /// The members of the cluster, with their promotion rules and zones.
         var nodes = OrderedTable<ClusterNode>()
-        /// The lowest acceptable offset. Replicas with less data were too far behind when the
-        /// primary was last heard.
+        /// Replicas below this offset were too far behind when the primary was last heard.
         var leastOffset: UInt64 = 0
         /// The reports of the primary; nil if this leader has not heard it.
         var trail: StreamTrail?
@@ -93,8 +90,7 @@ struct FailoverController: Sendable {
         let at: Instant
     }
 
-    /// How long the leader waits for the members' reports. It decides without those that have not
-    /// answered by then.
+    /// How long the leader waits for the members' reports before it decides without them.
     static let collectingTime = Duration.milliseconds(100)
     /// How long a primary may take to stop for a handover, and how long its replicas may take to
     /// catch up. Clients wait meanwhile.
@@ -176,8 +172,7 @@ struct FailoverController: Sendable {
         }
     }
 
-    /// Notes that the shard's primary has restarted: a process that the log does not name asks for
-    /// the lease.
+    /// Notes that a new process of the shard's primary, unknown to the log, asks for the lease.
     ///
     /// - Parameter hasProof: The process that the log names has certainly ended.
     mutating func returned(to shard: Shard, hasProof: Bool, at now: Instant) {

@@ -1,15 +1,17 @@
 package import EmberCluster
 import WireCodec
 
-/// The object that makes a backup: it lists the parts, and is written when all of them are durable.
+/// The object that completes a backup. It lists the parts, and is written when all of them are
+/// durable.
 package struct BackupIndex: Hashable, Sendable {
     package let id: JobID
     package let cluster: ClusterID
     package let state: SavedState
-    /// In Unix milliseconds.
+    /// When the backup started and finished, in Unix milliseconds.
     package var startedAt: Int64 = 0
     package var finishedAt: Int64 = 0
-    /// Each slot is in one of them, or in two halves, or had no owner.
+    /// The objects with the keys. Each slot is in one part, an open slot in two halves, and a slot
+    /// without an owner in none.
     package var parts: [BackupPart] = []
 
     package init(_ id: JobID, of cluster: ClusterID, state: SavedState) {
@@ -19,9 +21,9 @@ package struct BackupIndex: Hashable, Sendable {
     }
 
     package var keyspace: KeyspaceKind { parts.first?.keyspace ?? .slots }
-    /// The slots that it has.
+    /// The slots that the backup contains.
     package var slots: SlotSet { parts.reduce(SlotSet()) { $0.union($1.slots) } }
-    /// A key in both halves of an open slot counts twice.
+    /// The number of keys. A key in both halves of an open slot counts twice.
     package var keyCount: Int { parts.reduce(0) { min($0 + $1.keyCount, ArchiveCounts.limit) } }
     package var byteCount: Int { parts.reduce(0) { min($0 + $1.byteCount, ArchiveCounts.limit) } }
 }

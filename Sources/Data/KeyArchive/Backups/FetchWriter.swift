@@ -1,21 +1,22 @@
 package import EmberCluster
 package import KeyBackup
 
-/// Writes the streams of one ``BackupPlan/Fetch`` as parts: one for closed slots, and two halves
-/// for an open slot. After an error of the store, the folder may have parts that do not count.
+/// Writes the streams of one ``BackupPlan/Fetch`` as parts of a backup. Ordinary slots make one
+/// part. An open slot makes two halves, one from its source and one from its target. After an error
+/// of the store, the folder may have leftover parts that the backup does not list.
 package final class FetchWriter {
     private let fetch: BackupPlan.Fetch
     private let folder: BackupFolder
     private let location: ArchiveLocation
     private let id: UInt64
-    /// It counts when the target's half has followed.
+    /// The source's half of an open slot. It becomes valid only once the target's half is written.
     private var sourceHalf: BackupPart?
-    /// Takes the present stream.
+    /// The writer for the stream that is being received.
     package private(set) var stream: PartWriter
     /// The parts of the confirmed slots. Empty before the last stream has ended.
     package private(set) var parts: [BackupPart] = []
 
-    /// - Parameter id: Random.
+    /// - Parameter id: A random number that names the part.
     package init(
         _ fetch: BackupPlan.Fetch, of keyspace: KeyspaceKind = .slots, id: UInt64,
         to folder: BackupFolder, in location: ArchiveLocation

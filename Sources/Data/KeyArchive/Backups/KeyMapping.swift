@@ -9,18 +9,19 @@
 package import EmberCluster
 package import RDBFormat
 
-/// The way from the keyspace of a backup to that of the cluster which restores it.
+/// Maps the keys of a backup from its keyspace to that of the cluster which restores it.
 package struct KeyMapping: Hashable, Sendable {
     package let source: KeyspaceKind
     package let target: KeyspaceKind
-    /// Nil if all keys stay in their slots.
+    /// The one database that is restored, or that gets all keys; nil if all keys stay in their
+    /// slots.
     package let database: Database?
 
-    /// Between two sharded clusters.
+    /// The mapping between two sharded clusters.
     package static let slots = KeyMapping(from: .slots, to: .slots, database: nil)
 
-    /// - Parameter database: The one that the operator has named. It is ignored between two sharded
-    ///   clusters; see ``lacks(_:)``.
+    /// - Parameter database: The database that the operator has named. It is ignored between two
+    ///   sharded clusters; see ``lacks(_:)``.
     package init(from source: KeyspaceKind, to target: KeyspaceKind, database: Database?) {
         self.source = source
         self.target = target
@@ -53,7 +54,7 @@ package struct KeyMapping: Hashable, Sendable {
         return mapped
     }
 
-    /// A sentence if the cluster has too few databases.
+    /// The error message if the cluster has too few databases for the restore; nil otherwise.
     ///
     /// - Parameter used: The slots of the backup that have keys.
     package func refusal(of used: SlotSet, byDatabaseCount count: Int) -> String? {
@@ -65,8 +66,8 @@ package struct KeyMapping: Hashable, Sendable {
             + (database == nil ? ", or restore one database at a time" : "")
     }
 
-    /// Sentences that name the databases which a sharded cluster does not get, and say if the
-    /// chosen one is empty.
+    /// Warnings if the chosen database is empty, or if a sharded cluster skips other databases that
+    /// have keys.
     ///
     /// - Parameter used: The slots of the backup that have keys.
     package func warnings(about used: SlotSet) -> [String] {
@@ -85,8 +86,8 @@ package struct KeyMapping: Hashable, Sendable {
     }
 }
 
-/// Makes the RDB file that a cluster must load from a file of a backup, piece by piece. The same
-/// file always gives the same bytes.
+/// Converts an RDB file of a backup, piece by piece, into the file that the target cluster loads.
+/// The same input always gives the same bytes.
 package struct MappedFile {
     private let mapping: KeyMapping
     private var parser: RDBStream

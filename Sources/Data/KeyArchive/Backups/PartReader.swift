@@ -7,7 +7,8 @@ package final class PartReader {
     private let object: ObjectReader
     private let index: PartIndex
 
-    /// Reads the index, which shows that the object has its end.
+    /// Opens the part and reads its index. The index is at the end, so this also detects a
+    /// truncated object.
     package init(
         _ part: BackupPart, of folder: BackupFolder, in location: ArchiveLocation
     ) async throws(ArchiveError) {
@@ -26,7 +27,7 @@ package final class PartReader {
         SlotSet(index.entries.filter { $0.keyCount > 0 }.map { SlotRange($0.slot) })
     }
 
-    /// Calls `body` with the RDB records of the slot, cut anywhere.
+    /// Calls `body` with the RDB records of the slot, in pieces that may end within a record.
     ///
     /// - Returns: The number of their keys.
     @discardableResult
@@ -104,12 +105,12 @@ package final class PartReader {
     }
 }
 
-/// Lets each key of an open slot pass once. The source's half must come first, because its copy
-/// counts, as it does in the cluster.
+/// Removes duplicates among the keys of an open slot, which a backup has in two halves. The
+/// source's half must come first, because its copy of a key wins, as it does in the cluster.
 package struct OpenSlotFilter {
     private let slots: SlotSet
     private var seen: [HashSlot: Set<[UInt8]>] = [:]
-    /// Whether the last key has passed. Its further chunks follow it.
+    /// Whether the last key was kept. Its further chunks are kept or dropped with it.
     private var passes = false
 
     /// - Parameter slots: The slots that come in two halves.

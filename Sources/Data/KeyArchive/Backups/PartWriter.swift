@@ -1,6 +1,6 @@
-// A part of a backup is one object: the RDB records of its slots, ascending, and then from a new
-// frame on a `PartIndex`. An object cannot be cut back. So keys that no node has confirmed stay in
-// it, and the index leaves them out.
+// A part of a backup is one object: the RDB records of its slots in ascending order, and then a
+// `PartIndex`, which begins a new frame. An object cannot be truncated, so keys that no node has
+// confirmed stay in it, and the index leaves them out.
 
 package import EmberCluster
 import KeyBackup
@@ -11,14 +11,14 @@ struct PartIndex: Hashable {
     struct Entry: Hashable {
         let slot: HashSlot
         var position = ObjectPosition()
-        /// Of the plain records.
+        /// The size of the slot's records before compression.
         var byteCount = 0
         var keyCount = 0
-        /// The keys are those at this offset of the shard's stream; 0 if that is not known.
+        /// The offset of the shard's stream at which the keys were read; 0 if it is not known.
         var offset: UInt64 = 0
     }
 
-    /// Ascending. A slot without keys and without an offset has none.
+    /// The entries, ascending by slot. A slot without keys and without an offset has none.
     var entries: [Entry] = []
 }
 
@@ -35,7 +35,7 @@ package final class PartWriter {
     private var confirmedEnd = 0
 
     /// - Parameters:
-    ///   - part: With its id, history, half, keyspace and revision.
+    ///   - part: The part to write, with its id, history, half, keyspace and revision set.
     ///   - slots: The slots that the node was asked for.
     package init(
         _ part: BackupPart, of slots: SlotSet, to folder: BackupFolder, in location: ArchiveLocation
@@ -46,9 +46,9 @@ package final class PartWriter {
         reader = StreamReader(of: slots, in: part.keyspace)
     }
 
-    /// Of the object so far.
+    /// The size of the object so far.
     package var byteCount: Int { object.byteCount }
-    /// Of the records so far, confirmed or not.
+    /// The number of keys received so far, confirmed or not.
     package private(set) var keyCount = 0
     /// Whether the node has confirmed all slots.
     package var isWhole: Bool { reader.isWhole }
@@ -60,20 +60,22 @@ package final class PartWriter {
 
     /// Takes the next bytes of the stream. Call ``upload()`` after each megabyte or so.
     ///
-    /// - Throws: ``ArchiveError/interrupted(_:)`` if they are no such stream. The confirmed slots
-    ///   are still good.
+    /// - Throws: ``ArchiveError/interrupted(_:)`` if the bytes are malformed. The confirmed slots
+    ///   are still valid.
     package func receive(_ bytes: UnsafeRawBufferPointer) throws(ArchiveError) {
         var reader = reader
         do { try reader.read(bytes, handle: take) } catch { throw .interrupted("\(error)") }
         self.reader = reader
     }
 
-    /// After an error, call ``abort()``.
+    /// Uploads the received bytes, as far as they fill a part of the upload. After an error, call
+    /// ``abort()``.
     package func upload() async throws(ArchiveError) { try await object.upload() }
 
     /// Ends the object, whether the stream is whole or not. After an error, call ``abort()``.
     ///
-    /// - Returns: Nil, and nothing is stored, if no slot is confirmed.
+    /// - Returns: The finished part. If no slot is confirmed, nothing is stored and the result is
+    ///   nil.
     package func finish() async throws(ArchiveError) -> BackupPart? {
         part.slots = confirmed
         guard !part.slots.isEmpty else {

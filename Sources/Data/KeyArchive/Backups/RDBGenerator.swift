@@ -19,7 +19,7 @@ package final class RDBGenerator {
     private var parser = RDBStream()
     private var input = InputBytes(RDBFile.header(now: nil))
     private var halves: OpenSlotFilter
-    /// Of the file so far. A key in both halves of an open slot counts once.
+    /// The number of keys in the file so far. A key in both halves of an open slot counts once.
     package private(set) var keyCount = 0
 
     /// - Parameters:
@@ -35,7 +35,8 @@ package final class RDBGenerator {
         halves = OpenSlotFilter(open: .all)
     }
 
-    /// Returns about a megabyte, or one large value of an open slot. Empty after the file's end.
+    /// Returns the next piece of the file: about a megabyte, or one large value of an open slot.
+    /// Empty after the end of the file.
     package func next() async throws(ArchiveError) -> [UInt8] {
         while file.pendingByteCount < Self.pieceByteCount, !hasEnded {
             if let reader, rest > 0 {

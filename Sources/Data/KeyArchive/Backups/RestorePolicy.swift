@@ -13,7 +13,7 @@ package struct RestorePolicy: Sendable {
     /// A glob, as in `SCAN MATCH`; nil for all keys.
     package var pattern: [UInt8]?
     package var slots = SlotSet.all
-    /// As ``KeyMapping`` takes it.
+    /// The database that the operator has named, if any; see ``KeyMapping``.
     package var database: Database?
     package var onConflict = RestoreRequest.Conflict.refuse
     /// See ``RestoreRequest/allowsEviction``.
@@ -31,7 +31,8 @@ package struct RestorePolicy: Sendable {
         keys, restore the users too (emberctl: --with users)
         """
 
-    /// For a request that has not decided about the users, and so may not know of that risk.
+    /// The error for a request that neither restores nor skips the users explicitly, so that its
+    /// sender may not know that the keys would be unprotected.
     package static let leftOpenRefusal =
         """
         the source cluster required authentication, but this cluster does not, so anyone could \
@@ -63,7 +64,8 @@ package struct RestorePolicy: Sendable {
                     must be 0, because both the backup and the cluster are sharded (keyspace slots)
                     """)
         }
-        // Finding out whether the other databases are empty may take a whole replay.
+        // Require a database even if only one has keys, because finding that out may take a whole
+        // replay.
         guard database != nil || source != .databases || target != .slots else {
             throw .invalidArgument(
                 pointer: "/database",
@@ -92,13 +94,14 @@ package struct RestorePolicy: Sendable {
         return mapping
     }
 
-    /// The parts that the restore brings. By default these are all if a whole backup fills a new,
-    /// empty cluster, and none otherwise.
+    /// Which of the users, functions and settings the restore includes. By default it includes all
+    /// of them if a whole backup of another cluster fills an empty one, and none otherwise.
     ///
-    /// Being empty is not enough. A live cluster is empty right after a `FLUSHALL`, but it still
-    /// has its users. Restoring its own backup must not bring back a user or a password that was
-    /// revoked since. Nor must a restore with a rule for conflicts, which is meant for a cluster in
-    /// use: its result would depend on whether a client has written since the flush.
+    /// It is not enough that the cluster is empty. A live cluster is empty right after a
+    /// `FLUSHALL`, but it still has its users, and restoring its own backup must not bring back a
+    /// user or a password that was revoked since. The same holds for a restore with a rule for
+    /// conflicts, which is meant for a cluster in use. Otherwise its result would depend on whether
+    /// a client has written since the flush.
     ///
     /// - Parameters:
     ///   - isForeign: Whether another cluster has made the backup.

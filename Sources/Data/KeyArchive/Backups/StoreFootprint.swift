@@ -9,7 +9,8 @@ package import EmberCluster
 package struct StoreFootprint {
     private static let bucketByteCount = 64
     private static let keysPerBucket = 5
-    /// A larger collection may be an object, whose own size already counts its blocks.
+    /// The largest collection that is assumed to be packed into its key's entry. A larger one may
+    /// be a separate object, whose size already includes the allocator's rounding.
     private static let packedByteLimit = 1_024
     private static let referenceByteCount = 24
 
@@ -38,7 +39,8 @@ package struct StoreFootprint {
         return rest == 0 && buckets.nonzeroBitCount == 1 ? buckets * Self.bucketByteCount : 0
     }
 
-    /// A multiple of 16 bytes, and from 128 bytes to 64 KiB one of four sizes per power of two.
+    /// The size to which the allocator rounds a request up: a multiple of 16 bytes, and from 128
+    /// bytes to 64 KiB one of four sizes per power of two.
     private static func blockSize(for byteCount: Int) -> Int {
         let power = 1 << (Int.bitWidth - 1 - (byteCount - 1).leadingZeroBitCount)
         let step = (129...64 << 10).contains(byteCount) ? power / 4 : 16

@@ -4,12 +4,12 @@
 @_spi(Mutants) package import EmberCluster
 
 extension Catalog {
-    /// Makes this the next manifest.
+    /// Turns this catalog into that of the next manifest.
     ///
     /// - Parameters:
-    ///   - state: Read after the runs were reported, so that it has every job and every change of
-    ///     owners that they show.
-    ///   - runs: At most one for each shard.
+    ///   - state: The cluster state. Read it after the runs were reported, so that it has every job
+    ///     and every change of owners that the runs reflect.
+    ///   - runs: The runs that the primaries have reported, at most one for each shard.
     package mutating func advance(to state: ClusterState, with runs: [StreamRun]) {
         number += 1
         keyspace = state.settings.keyspace
@@ -32,10 +32,11 @@ extension Catalog {
         extendWindow(in: state)
     }
 
-    /// Goes on with a manifest that the log does not know. Its streams end, and its window stays.
+    /// Continues from a manifest that the location has but the log has not recorded. Its streams
+    /// are closed, and its restore window is kept.
     ///
     /// - Parameters:
-    ///   - manifest: The log's last one. Numbers never go back.
+    ///   - manifest: The number of the log's last manifest, so that numbers never go back.
     ///   - now: In Unix milliseconds.
     package mutating func adopt(after manifest: UInt64, at now: Int64) {
         dropFuture(at: now)
@@ -48,8 +49,9 @@ extension Catalog {
         streams.updateAll { $0.isOpen = false }
     }
 
-    /// Ends the window where clocks that were far ahead have been set back. The leader and all
-    /// primaries must agree on that, so that one wrong clock among several costs nothing.
+    /// Drops the end of the window if it was recorded by clocks that were far ahead and have been
+    /// set back since. The leader and all primaries must show the setback, so that one wrong clock
+    /// among several loses no restorable times.
     private mutating func dropFuture(at now: Int64) {
         guard let last = recordedWindow.last, TimeMark.isSetback(from: last.end, to: now),
             let end = setback(after: last)
@@ -86,7 +88,7 @@ extension Catalog {
 
     /// Lists a backup that the location has, and this manifest does not know.
     ///
-    /// - Parameter index: Nil if it cannot be read.
+    /// - Parameter index: The backup's index; nil if it cannot be read.
     mutating func relist(_ id: JobID, after manifest: UInt64, _ index: BackupIndex?) {
         var backup = index.map(ListedBackup.init) ?? ListedBackup(id)
         backup.manifest = manifest
@@ -102,7 +104,8 @@ extension Catalog {
         }
     }
 
-    /// Notes the backups that the ended jobs of a cluster could not read. It may be another one.
+    /// Marks the backups that ended jobs could not read, and unmarks those that were verified.
+    /// `state` may belong to another cluster than this catalog.
     package mutating func noteDamage(foundBy state: ClusterState) {
         for (job, request) in state.endedArchiveJobs where request.reading?.cluster == cluster {
             guard let index = backups.firstIndex(where: { $0.id == request.reading?.backup }) else {
@@ -121,9 +124,9 @@ extension Catalog {
         if case .backup? = error.damagedObject.flatMap(names.kind) { true } else { false }
     }
 
-    /// Whether this manifest says more than that time has passed since the other one.
+    /// Whether this manifest differs from the other one in more than the passage of time.
     package func hasNews(since other: Catalog) -> Bool {
-        // The last writes before a silence cannot be restored until the window has passed them.
+        // A longer window is news if it makes the last writes before an idle period restorable.
         if let end = other.spans.last?.end, spans.last?.end != end,
             streams.contains(where: { $0.head?.last.time ?? .min > end })
         {
@@ -144,15 +147,16 @@ extension Catalog {
             stream.runs[last].run.knownEnd = 0
             stream.runs[last].run.knownTime = 0
         }
-        // A span that has no times yet gets them at once.
+        // Ignore the growth of the last span, unless it is still empty: its first times are news.
         if let last = spans.last, last.start <= last.end { bare.spans[spans.count - 1].end = .max }
         return bare
     }
 
     // MARK: The log
 
-    /// Begins a new part of each run for a new backup. The segments of earlier manifests are older
-    /// than that backup, so retention can drop them when it has become the oldest base.
+    /// Notes the backups that have started, and splits each open run there. The segments before the
+    /// split are older than the backup, so retention can drop them once that backup is the oldest
+    /// base.
     private mutating func noteBackups(in state: ClusterState) {
         let jobs = state.archiveJobs.filter { $0.request.backup != nil }.map(\.id)
         running.removeAll { !jobs.contains($0.id) }
@@ -197,7 +201,8 @@ extension Catalog {
             streams.update(shard) { $0.awaited = tenure.revision }
         }
         let awaitsKeys = state.wasRecovering(tenure.slots, at: index)
-        // If the lost node has come back, all streams go on, and nothing else would end the span.
+        // End the span during a recovery. If the lost node has come back, all streams continue, so
+        // nothing else would end it.
         if awaitsKeys { isSpanOpen = false }
         tenures.append(
             ListedTenure(tenure: tenure, manifest: number, epoch: epoch, awaitsKeys: awaitsKeys))
@@ -247,7 +252,8 @@ extension Catalog {
             stream.runs[last].run = run
             if run.segmentCount > head.segmentCount { stream.runs[last].manifest = number }
         } else {
-            // The primary begins another run when it sees that this one's basis is not the last.
+            // Ignore a run that does not continue the last listed one. Its primary notices that,
+            // and begins another run.
             guard run.basis == stream.head?.id ?? 0, run.manifest >= closingManifest else { return }
             begin(run, in: &stream, state)
         }
@@ -257,9 +263,9 @@ extension Catalog {
     /// Lists a new run, and interrupts the window if the archive lacks writes before it.
     ///
     /// After a gap, later times need a new base. A spare shard is the exception: it has never had a
-    /// slot, and will get each one as a whole copy in the stream. After a start without keys the
-    /// old base will do, because the replay begins with an empty store there. But the last writes
-    /// before that start may be missing, so the span ends.
+    /// slot, and its stream will have a whole copy of each slot that it gets. If the shard has
+    /// restarted without keys, the old base still works, because the replay begins with an empty
+    /// store there. But the last writes before that restart may be missing, so the span ends.
     private mutating func begin(
         _ run: StreamRun, in stream: inout ShardStream, _ state: ClusterState
     ) {
@@ -306,7 +312,7 @@ extension Catalog {
             for end in base.ends {
                 streams.update(end.history.shard) { stream in
                     let last = stream.runs.lastIndex { $0.run.history == end.history } ?? 0
-                    // A shard that has begun anew has other offsets.
+                    // The offset means nothing if the shard has since restarted without keys.
                     guard !stream.runs[(last + 1)...].contains(where: { $0.origin == .empty })
                     else { return }
                     stream.floor = max(stream.floor, end.offset)
@@ -326,8 +332,9 @@ extension Catalog {
         guard times.count == needed.count, let earliest = times.min(), let latest = times.max()
         else { return }
         if isSpanOpen, spans[spans.count - 1].startsFarAfter(latest) {
-            // A shard whose clock was ahead has set that start, and has lost its slots before it
-            // reported a correction. The base has the same time, so the window needs a new one.
+            // The span's start came from a shard whose clock was ahead, and which lost its slots
+            // before it reported a corrected time. The base has that wrong time too, so the window
+            // needs a new base.
             noteGap()
         } else if isSpanOpen {
             var end = earliest
@@ -342,16 +349,16 @@ extension Catalog {
 
     /// Begins a span, if the present epoch has a base.
     ///
-    /// The span starts with the shard that is furthest ahead, because only then is each shard past
-    /// whatever has ended the last span. It ends with the shard that is furthest behind, so it may
-    /// have no times until the next manifest.
+    /// The span starts at the time of the shard that is furthest ahead, because only then is every
+    /// shard past whatever has ended the last span. It ends at the time of the shard that is
+    /// furthest behind, so it may be empty until the next manifest.
     ///
     /// - Parameter reached: The times up to which the archive has the streams of those two shards.
     private mutating func openSpan(reached: ClosedRange<Int64>) {
         guard let baseStart = base(at: .max - 1, in: epoch)?.base?.startTime else { return }
         if hasLeapt(over: reached) { dropTimes(from: reached.lowerBound) }
         let afterLastSpan = spans.last.map { $0.end + 1 } ?? .min
-        // Marks that are far behind say nothing about the times after the window.
+        // Begin no span while a shard's clock is far behind the end of the window.
         if TimeMark.isSetback(from: afterLastSpan, to: reached.lowerBound) { return }
         spans.removeAll { $0.end < $0.start }
         let start = max(baseStart, reached.upperBound, afterLastSpan)
@@ -359,7 +366,7 @@ extension Catalog {
         isSpanOpen = true
     }
 
-    /// Whether the clocks had leapt over these times, and have been corrected.
+    /// Whether the clocks once leapt forward over these times, and have been corrected since.
     ///
     /// The times then lie in a gap of the window, and the span after that gap is far in the future.
     /// If that span stayed, no new one could begin until the real time had passed it.
@@ -373,10 +380,12 @@ extension Catalog {
         return past.end < times.lowerBound
     }
 
-    /// A shard without slots may never archive its last writes. The new owners have them, so a gap
-    /// is better than a window that stands still.
+    /// Stops waiting for the streams of former owners that lag too far behind. A shard without
+    /// slots may never archive its last writes. The new owners have those writes, so a gap is
+    /// better than a window that stops growing.
     private mutating func giveUpFormerOwners(in state: ClusterState, answering: [ShardID]) {
-        // In milliseconds behind the other shards. One that answers may be working off a backlog.
+        // How far a stream may lag behind the others, in milliseconds. A shard that answers gets
+        // more time, because it may be working off a backlog.
         let silentLimit: Int64 = 5_000
         let slowLimit: Int64 = 120_000
         let holders = self.holders(in: state)
@@ -386,7 +395,8 @@ extension Catalog {
         for stream in needed where !holders.contains(stream.id) {
             let limit = answering.contains(stream.id) ? slowLimit : silentLimit
             let known = stream.head?.knownTime ?? spans.last?.end ?? 0
-            // If its clock was far ahead, the others would not pass its last mark for that long.
+            // Also give up a silent shard whose clock was far ahead, because the others would take
+            // that long to pass its last mark.
             let isLostAhead =
                 !answering.contains(stream.id) && TimeMark.isSetback(from: known, to: reached)
             guard reached - known > limit || isLostAhead else { continue }
@@ -395,8 +405,8 @@ extension Catalog {
         }
     }
 
-    /// A backup that waits for the stream of a lost shard would never become a base, and no other
-    /// backup would start while it waits.
+    /// Stops treating a backup as a future base if it waits for the stream of a lost shard. It
+    /// would wait for ever, and no other backup would start meanwhile.
     private mutating func dropHopelessBases(in state: ClusterState, answering: [ShardID]) {
         let expected = neededStreams(in: state).map(\.id) + answering
         for index in backups.indices {
@@ -453,7 +463,7 @@ extension Catalog {
 }
 
 extension RestorableSpan {
-    /// Whether the span has no times yet, and clocks that show this time are far from its start.
+    /// Whether the span is still empty, and its start is far ahead of the given time.
     fileprivate func startsFarAfter(_ time: Int64) -> Bool {
         end < start && TimeMark.isSetback(from: start, to: time)
     }

@@ -12,7 +12,7 @@ package struct ArchiveDamage: Hashable, Sendable {
     package let object: String
     /// A clause that names the object and its fault.
     package let message: String
-    /// The last manifest before the one that first listed it.
+    /// The number of the manifest just before the one that first listed this damage.
     package internal(set) var manifest: UInt64 = 0
 
     package init(of object: String, _ message: String) {
@@ -91,8 +91,9 @@ extension Catalog {
             + streams.flatMap(\.runs).compactMap(\.damage?.cause)
     }
 
-    /// The latest damage, unless a backup on request or by a schedule has followed it. The backup
-    /// that the cluster makes by itself does not count, because somebody must learn of the damage.
+    /// The latest damage to report; nil once a good requested or scheduled backup has followed it.
+    /// A backup that the cluster makes by itself does not clear it, because an operator must learn
+    /// of the damage.
     var unansweredDamage: ArchiveDamage? {
         guard let latest = damage.max(by: { $0.manifest < $1.manifest }) else { return nil }
         let isAnswered = backups.contains {
@@ -101,19 +102,19 @@ extension Catalog {
         return isAnswered ? nil : latest
     }
 
-    /// Whether damage calls for a base after this one.
+    /// Whether there is damage that this backup does not make up for, so that a new base is needed.
     func hasDamage(unrepairedBy backup: ListedBackup) -> Bool {
         guard let base = backup.base, !backup.isDamaged,
             damage.allSatisfy({ $0.manifest <= backup.manifest })
         else { return true }
-        // A backup within a move needs the segments since the move's start, and so may not have got
-        // past the damage. Only one after the move does.
+        // A backup taken during a migration needs the segments since the migration began, which may
+        // include the damaged one. A new base helps only once no slot is moving.
         return quietManifest == number && streams.contains { $0.meetsDamage(at: .max, over: base) }
     }
 
-    /// The least time between two backups that answer damage, in milliseconds. It doubles with each
-    /// discovery. If all new objects are unreadable too, as with a wrong key file, backups without
-    /// a pause would only fill the location.
+    /// The least time between two backups that are made because of damage, in milliseconds. It
+    /// doubles with each discovery. If all new objects are unreadable too, as with a wrong key
+    /// file, backups without a pause would only fill the location.
     var repairDelay: Int64 {
         let repeatCount = max(Set(damage.map(\.manifest)).count - 1, 0)
         return (1_000 << Int64(min(repeatCount, 20))) - 1_000

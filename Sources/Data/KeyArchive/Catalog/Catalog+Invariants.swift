@@ -6,7 +6,7 @@
 import EmberCluster
 
 extension Catalog {
-    /// Begins the ``maintenanceError`` of a ``violation``.
+    /// The text with which ``maintenanceError`` begins if there is a ``violation``.
     package static let inconsistency =
         "archive cleanup is suspended, because the catalog is inconsistent"
 

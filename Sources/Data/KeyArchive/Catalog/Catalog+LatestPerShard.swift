@@ -13,16 +13,16 @@ package struct ShardMoment: Hashable, Sendable {
 }
 
 extension Catalog {
-    /// Moves each cut on to where the data of its shard ends. The result has the time of the
+    /// Advances each shard's cut to the end of its archived data. The result has the time of the
     /// newest shard, so that a restore takes the latest users.
     ///
-    /// A migration needs no rule here: a slot is taken from its new owner only if that shard knew
-    /// of the move at its cut. But a replay follows no change of owners behind a gap. So if there
-    /// is such a change, all shards stay at the end of the window. A shard also stays there if it
+    /// A migration needs no special rule: a slot is taken from its new owner only if that shard
+    /// knew of the move at its cut. But a replay cannot follow a change of owners after a gap, so
+    /// with such a change all shards stay at the end of the window. A shard also stays there if it
     /// has got the slots of a lost shard, and has not archived the end of that recovery.
     ///
     /// - Parameters:
-    ///   - common: The keys at the end of the window.
+    ///   - common: The reading at the end of the window, where all shards have a common time.
     ///   - intactEnds: For damaged runs, the last mark before the damage. A shard stops before a
     ///     damaged run that has none.
     package func latestPerShard(
@@ -37,7 +37,8 @@ extension Catalog {
             guard !held.contains(stream.id) else { return cut }
             return stream.lastCut(after: cut, in: epoch, intactEnds)
         }
-        // Each round takes one shard back, and its slots may then fall to an earlier receiver.
+        // Each round resets one shard to its common cut. Its slots may then belong to an earlier
+        // receiver, which must be checked too.
         while let shard = unfinishedReceiver(at: cuts, after: common.cuts) {
             cuts = cuts.compactMap { cut in
                 cut.shard == shard ? common.cuts.first { $0.shard == shard } : cut
@@ -61,7 +62,8 @@ extension Catalog {
         }
     }
 
-    /// An idle shard archives no marks. Its run says for how long nothing has changed.
+    /// The latest time at which the shard's data was still that of the cut. An idle shard archives
+    /// no marks, but its run records how long nothing has changed.
     func knownTime(at cut: StreamCut) -> Int64 {
         let idle = streams[cut.shard]?.runs.last {
             $0.run.history == cut.history && $0.run.end == cut.offset
@@ -105,7 +107,8 @@ extension Catalog {
 }
 
 extension ShardStream {
-    /// The last mark that follows the cut without a gap or damage, and before a loss of all keys.
+    /// The last mark that a replay can reach from the cut. It stops at a gap, at damage, and where
+    /// the shard has restarted without keys.
     ///
     /// - Parameter cut: Nil for a shard that has begun after the end of the window.
     func lastCut(

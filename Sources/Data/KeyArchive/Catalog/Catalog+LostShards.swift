@@ -1,6 +1,6 @@
-// The keys of a lost shard (see "An operation can close slots to clients" in DataPath/DESIGN.md).
-// The window ends when the first shard stops archiving, and at a gap. A shard that was lost later
-// has newer data, so its own stream is followed to its end.
+// Finds the keys to restore for a lost shard (see "An operation can close slots to clients" in
+// DataPath/DESIGN.md). The window ends when the first shard stops archiving, or at a gap. A shard
+// that was lost later has newer data, so its own stream is followed to its end.
 //
 // The result must not change when the slots get new owners, because the recovery may be repeated.
 
@@ -37,8 +37,8 @@ extension Catalog {
         }
     }
 
-    /// The slots that the shard's own stream has, at its last mark. Nil if that is no later than
-    /// `common`.
+    /// A reading of the lost shard's slots at the last mark of its own stream. Nil if that is no
+    /// later than `common`.
     package func latest(
         of lost: ShardRecoveryRequest.Part, after common: ArchiveReading,
         intactEnds: [ListedRun.ID: StreamCut]
@@ -52,7 +52,7 @@ extension Catalog {
         return own(lost, at: cut, time: time, beside: common)
     }
 
-    /// The slots that the shard's stream has at this cut.
+    /// A reading of those lost slots that the shard's own stream has at this cut.
     package func own(
         _ lost: ShardRecoveryRequest.Part, at cut: StreamCut, time: Int64,
         beside common: ArchiveReading
@@ -60,7 +60,8 @@ extension Catalog {
         let cuts = common.cuts.filter { $0.shard != lost.shard } + [cut]
         let reading = ArchiveReading(common.backup, of: cluster, cuts: cuts, at: time)
         let epoch = backup(common.backup)?.base?.epoch ?? 0
-        // A replay follows no change of owners behind a gap.
+        // Leave out slots that have changed owners after a gap, because a replay cannot follow
+        // that.
         let later = tenures.filter { $0.epoch > epoch && $0.tenure.revision <= lost.revision }
         var slots = SlotSet()
         for share in owners(of: reading).filter({ $0.shard == lost.shard }).flatMap(\.shares) {

@@ -4,14 +4,15 @@
 @_spi(Mutants) package import EmberCluster
 
 extension Catalog {
-    /// So many manifests stay, for readers that have listed them a moment ago.
+    /// The number of recent manifests that are kept, for readers that have just listed them.
     package static let keptManifestCount: UInt64 = 32
 
-    /// Advances the clock by which things age, and returns its time. It follows the leader's clock
-    /// at no more than twice the real speed. So a clock that leaps ahead removes nothing.
+    /// Advances the clock that retention uses, and returns its time. It follows the leader's clock
+    /// at no more than twice the real speed, so that a clock which leaps ahead does not delete
+    /// backups early.
     ///
     /// - Parameters:
-    ///   - elapsed: Since the last call, by a monotonic clock.
+    ///   - elapsed: The time since the last call, by a monotonic clock.
     ///   - now: In Unix milliseconds.
     package mutating func passTime(_ elapsed: Duration, to now: Int64) -> Int64 {
         // A clock that shows a year before 2020 has not been set.
@@ -30,7 +31,7 @@ extension Catalog {
         let expired = state.archive.schedules.flatMap { backups(expiredBy: $0, at: now) }
             .filter { $0 != newestBase && !needs($0) }
         let formerBases = backups.dropLast().filter { $0.origin == .archive && $0.base == nil }
-        // A running backup's job has not ended yet, and would be listed again.
+        // Keep a backup whose job has not ended, because that job would list it again.
         let dropped = Set(expired + formerBases.map(\.id)).subtracting(running.map(\.id))
         backups.removeAll { dropped.contains($0.id) }
         pruneStreams()
@@ -44,7 +45,7 @@ extension Catalog {
         var after = before
         after.prune(for: state, at: now)
         guard before.violation == nil, after.violation == nil else { return nil }
-        // The parts of a backup that has failed may be what has filled the location.
+        // Expire failed backups first, because their parts may be what has filled the location.
         for id in before.running.map(\.id) where backup(id) == nil && state.archiveJob(id) == nil {
             guard state.jobs[id]?.status != .succeeded else { continue }
             return .expire(id, keepsBackup: false)
@@ -116,7 +117,8 @@ extension Catalog {
         for index in backups.indices {
             guard let base = backups[index].base, base.startTime != nil else { continue }
             let hasTimes = base.epoch == epoch || spans.contains { $0.epoch == base.epoch }
-            // Backups that run side by side may end in another order than they begin to serve.
+            // Concurrent backups may finish in another order than that of their start times as
+            // bases.
             let isLater = base.startTime ?? 0 > spans.first?.start ?? .max
             if !hasTimes || index < firstNeeded && !isLater { backups[index].base = nil }
         }
@@ -171,7 +173,8 @@ extension Catalog {
     /// Whether neither this manifest nor any later one lists the object. So even a deposed leader
     /// may remove it. A name that this release does not know is never garbage.
     package func isGarbage(_ name: String) -> Bool {
-        // The state behind this manifest shows all that began before the previous one.
+        // An unlisted object is garbage only if it was begun before the previous manifest. This
+        // manifest is sure to know of all such work, but not of later work.
         func isOld(_ manifest: UInt64) -> Bool { manifest < number - min(number, 1) }
         switch names.kind(of: name) {
         case nil: return false
@@ -189,7 +192,7 @@ extension Catalog {
             if Mutant.unlistedSegmentsSwept.isPlanted { return true }
             guard stream.isLive else { return isOld(manifest) }
             guard let head = stream.head else { return manifest < closingManifest }
-            // A run that can follow the head began after the head was listed.
+            // A run may still be listed only if it began after the head was last listed.
             return head.id == run
                 ? numbers.upperBound <= head.segmentCount : manifest <= head.manifest
         }

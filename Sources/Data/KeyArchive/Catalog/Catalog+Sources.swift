@@ -8,9 +8,10 @@ package struct RestoreSource: Sendable {
     /// Slots that have had the same owner since the same entry.
     package struct Share: Sendable {
         package let slots: SlotSet
-        /// A unit that empties the slot, once it is of this generation, is the drop after a move.
+        /// The generation of the slots. Once a slot has it, a unit that empties the slot is the
+        /// cleanup after a move, which the replay skips.
         package let generation: Revision
-        /// From a mark with this revision on, the slots are another shard's.
+        /// The revision from which another shard owns the slots; `.max` if none does.
         package let until: Revision
     }
 
@@ -57,7 +58,7 @@ extension Catalog {
         return backup
     }
 
-    /// The runs in which a time of the window is found. The last one comes first.
+    /// The runs that may have the shard's mark for a time of the window, the latest first.
     ///
     /// - Parameter start: An earlier time of the window, if `time` may be behind its end.
     package func runs(
@@ -67,12 +68,12 @@ extension Catalog {
         return stream.runs.filter { $0.epoch <= epoch && $0.startTime <= time }.reversed()
     }
 
-    /// A client flushes the shards one after the other. Flushes within so many milliseconds of the
-    /// first one count as one mistake.
+    /// Flushes within this many milliseconds of the first one count as one mistake, because a
+    /// client flushes the shards one after the other.
     package static let flushSpread = FlushRound.spread
 
-    /// If the time is that of a flush, the first flush of each shard from then on within
-    /// ``flushSpread``. Otherwise empty.
+    /// If a shard was flushed at this time, returns the time of each shard's first flush within
+    /// ``flushSpread`` from then. Otherwise the result is empty.
     package func flushes(following time: Int64) -> [ShardID: Int64] {
         let end = min(time + Self.flushSpread, span(at: time)?.end ?? time)
         let near = flushes.filter { time <= $0.time && $0.time <= end }
@@ -82,7 +83,7 @@ extension Catalog {
 
     /// The sources of all slots. The target's halves of open slots come last.
     ///
-    /// - Parameter index: Of the reading's backup.
+    /// - Parameter index: The index of the reading's backup.
     package func sources(
         of reading: ArchiveReading, over index: BackupIndex
     ) throws(ArchiveError) -> [RestoreSource] {
@@ -152,10 +153,12 @@ extension Catalog {
 }
 
 extension Tenure {
-    /// Whether its shards have their keys at their cuts. The cut of an open slot's source may be
-    /// before the opening. But it must have reached the slot's previous tenure.
+    /// Whether the tenure is in effect at the cuts, so that its shards have the keys there. For an
+    /// open slot, the source's cut may be before the opening, but it must have reached the slot's
+    /// previous tenure.
     ///
-    /// - Parameter earlier: Oldest first. Those of former epochs are older than each base.
+    /// - Parameter earlier: The earlier tenures, oldest first. Those of former epochs are ignored,
+    ///   because they are older than every base.
     fileprivate func hasBegun(
         at cuts: [StreamCut], after earlier: [ListedTenure], in epoch: UInt64
     ) -> Bool {
@@ -173,7 +176,8 @@ extension Tenure {
 }
 
 extension ShardStream {
-    /// The stream that led to the cut, from the manifest after the anchor on.
+    /// The ranges of the stream that lead up to the cut, leaving out runs from the anchor manifest
+    /// and before. Nil if no run has the cut.
     fileprivate func ranges(to cut: StreamCut, after anchor: UInt64) -> [RestoreSource.Range]? {
         guard let last = index(of: cut) else { return nil }
         var ranges: [RestoreSource.Range] = []

@@ -7,22 +7,23 @@ package import EmberCluster
 package struct ListedBackup: Identifiable, Hashable, Sendable {
     /// The facts that a replay over the backup needs.
     package struct Base: Hashable, Sendable {
-        /// The runs of later manifests have all effects since the backup, and all copies of slots
-        /// that were moving then.
+        /// A manifest number. The runs of later manifests have all effects since the backup, and
+        /// the whole copies of all slots that were moving then.
         var anchor: UInt64
         /// ``Catalog/epoch`` of the times that it serves.
         var epoch: UInt64
-        /// How far each primary was when it had read its parts.
+        /// The stream position of each primary when it had read its parts.
         var ends: [HistoryPosition]
-        /// It serves from this time on. Nil until the archive has the streams up to ``ends``.
+        /// The earliest time that can be restored from this base. Nil until the archive has the
+        /// streams up to ``ends``.
         package var startTime: Int64?
     }
 
     package let id: JobID
-    /// Its folder is named after this manifest.
+    /// The manifest number in the name of the backup's folder.
     package var manifest: UInt64 = 0
     package var origin = BackupOrigin.request
-    /// In Unix milliseconds.
+    /// When the backup started, finished and was last verified, in Unix milliseconds.
     package var startedAt: Int64 = 0
     package var finishedAt: Int64 = 0
     package var verifiedAt: Int64?
@@ -32,9 +33,9 @@ package struct ListedBackup: Identifiable, Hashable, Sendable {
     package var isPartial = false
     /// Whether a job could not read it, and no verification has succeeded since.
     var hasFailedJob = false
-    /// Nil unless the scrubber has found an object of it that cannot be read.
+    /// The object of this backup that the scrubber could not read, if any.
     package var damage: ArchiveDamage?
-    /// Nil if no effects can be replayed over it.
+    /// What a replay over this backup needs; nil if no effects can be replayed over it.
     package var base: Base?
 
     init(_ id: JobID) { self.id = id }
@@ -53,10 +54,10 @@ package struct ListedBackup: Identifiable, Hashable, Sendable {
     var isGood: Bool { !isDamaged && !isPartial }
 }
 
-/// Times without a gap, for which every slot is complete. Both ends are Unix milliseconds.
+/// A range of times to which every slot can be restored. Both ends are Unix milliseconds.
 package struct RestorableSpan: Hashable, Sendable {
     package var start: Int64
-    /// Before ``start`` in its first moments.
+    /// The last time of the span. It is less than ``start`` while a new span is still empty.
     package var end: Int64
     /// ``Catalog/epoch`` of its bases.
     var epoch: UInt64
@@ -66,10 +67,10 @@ package struct RestorableSpan: Hashable, Sendable {
 package struct ListedState: Hashable, Sendable {
     package let id: UInt64
     let manifest: UInt64
-    /// The last entry that changed one of them.
+    /// The last log entry that changed the users, functions or settings.
     package let revision: Revision
     package internal(set) var time: Int64
-    /// Nil unless the scrubber could not read the object.
+    /// The damage, if the scrubber could not read the object.
     package var damage: ArchiveDamage?
 
     package init(_ id: UInt64, after manifest: UInt64, revision: Revision, at time: Int64) {
@@ -83,7 +84,7 @@ package struct ListedState: Hashable, Sendable {
 /// A tenure in a manifest.
 struct ListedTenure: Hashable, Sendable {
     var tenure: Tenure
-    /// The first one that had it.
+    /// The number of the first manifest that listed the tenure.
     let manifest: UInt64
     let epoch: UInt64
     /// Whether it began during the recovery of a lost shard, so that the slots may lack keys. A
@@ -105,40 +106,42 @@ struct RunningBackup: Hashable, Sendable {
 package struct Catalog: Hashable, Sendable {
     package let cluster: ClusterID
     package internal(set) var keyspace = KeyspaceKind.slots
-    /// Of its manifest; 0 before the first one.
+    /// The number of this catalog's manifest; 0 before the first one.
     package var number: UInt64 = 0
     /// One of ``ArchiveState/writers``.
     package var writer: UInt64 = 0
     /// When it was written, in Unix milliseconds.
     package var time: Int64 = 0
-    /// See ``passTime(_:to:)``; 0 if there is none yet.
+    /// The time of the retention clock; 0 if it is not set yet. See ``passTime(_:to:)``.
     var retentionTime: Int64 = 0
-    /// It has the log's requests up to this index.
+    /// The log index up to which the catalog has applied the log's requests.
     package var appliedIndex: Revision = 0
     /// The last manifest with a gap. No replay crosses it, so later times need a later base.
     package internal(set) var epoch: UInt64 = 0
     /// See ``ArchiveSummary/closingManifest``.
     var closingManifest: UInt64 = 0
-    /// The last manifest at which no slot was moving. Later copies are in later runs as a whole.
+    /// The last manifest at which no slot was moving. The copy of each later move is entirely in
+    /// later runs.
     var quietManifest: UInt64 = 0
     /// The last manifest whose segments retention has dropped.
     var prunedManifest: UInt64 = 0
     /// See ``ArchiveSummary/maintenanceError``.
     package var maintenanceError: String?
     package internal(set) var streams: OrderedTable<ShardStream> = OrderedTable()
-    /// In the order of the log.
+    /// Which shard has owned which slots, in the order of the log.
     var tenures: [ListedTenure] = []
-    /// In the order in which they have ended.
+    /// The finished backups, in the order in which they have ended.
     package internal(set) var backups: [ListedBackup] = []
     var running: [RunningBackup] = []
-    /// Oldest first.
+    /// The named restore points, oldest first.
     package internal(set) var points: [RestorePoint] = []
     package var states: [ListedState] = []
     package internal(set) var spans: [RestorableSpan] = []
     /// Whether the last span still grows.
     package internal(set) var isSpanOpen = false
 
-    /// Each manifest has them all, with a cut for each shard.
+    /// The most restore points that are kept. Each manifest repeats all of them, with a cut for
+    /// each shard.
     package static let pointLimit = 256
 
     package init(of cluster: ClusterID) { self.cluster = cluster }
@@ -180,7 +183,8 @@ package struct Catalog: Hashable, Sendable {
         return last.revision != revision || last.manifest <= backups.last?.manifest ?? 0
     }
 
-    /// The time to which all primaries were set back after the span, if that is far from its end.
+    /// The time to which the clocks of all primaries were set back after the span; nil unless each
+    /// was set back far.
     func setback(after span: RestorableSpan) -> Int64? {
         let times = streams.filter { stream in
             stream.isLive && stream.awaited > 0 && stream.runs.contains { $0.epoch <= span.epoch }
@@ -196,7 +200,7 @@ package struct Catalog: Hashable, Sendable {
         }?.startTime
     }
 
-    /// Whether a primary has shown this time of the window twice, before and after a setback.
+    /// Whether this time occurred twice on some primary, because its clock was set back.
     package func isAmbiguous(_ time: Int64) -> Bool {
         guard let span = span(at: time) else { return false }
         return streams.contains { setback(of: $0, after: span) ?? .max <= time }
@@ -238,7 +242,8 @@ package struct Catalog: Hashable, Sendable {
     /// Whether the manifest lists all marks of the point, and a base for it.
     package func hasRecorded(_ point: RestorePoint) -> Bool {
         guard let epoch = base(at: point.time)?.base?.epoch else { return false }
-        // After a clock was set back, a mark behind a gap may have a time before it.
+        // Check the epoch too: if a clock was set back, a mark after a gap may have a time before
+        // the gap.
         return point.cuts.allSatisfy { cut in
             guard let stream = streams[cut.shard], let index = stream.index(of: cut) else {
                 return false
@@ -247,7 +252,7 @@ package struct Catalog: Hashable, Sendable {
         }
     }
 
-    /// The facts for the log.
+    /// The summary of this catalog that the cluster's log records.
     package var summary: ArchiveSummary {
         var summary = ArchiveSummary()
         summary.manifest = number
@@ -314,7 +319,8 @@ extension ArchiveLocation {
         }
     }
 
-    /// Adds the whole backups that the location has and the catalog lacks. They would be garbage.
+    /// Adds the complete backups that the location has and the catalog lacks. Otherwise they would
+    /// be deleted as garbage.
     package func relistBackups(in catalog: inout Catalog) async throws(ArchiveError) {
         let names = catalog.names
         var cursor: String?

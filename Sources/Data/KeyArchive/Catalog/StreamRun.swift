@@ -3,9 +3,9 @@ package import EmberCluster
 /// The segments that one primary has written one after the other. They are numbered from 0, and
 /// each ends with a mark.
 package struct StreamRun: Hashable, Sendable {
-    /// The stream before a run. The raw values are in manifests.
+    /// What precedes a run in the shard's stream. The raw values are stored in manifests.
     package enum Origin: UInt8, Hashable, Sendable, CaseIterable {
-        /// The run before it, up to this one's start.
+        /// The previous run, which has the stream up to this run's start.
         case continuation
         /// Nothing: the store had no keys.
         case empty
@@ -13,7 +13,7 @@ package struct StreamRun: Hashable, Sendable {
         case gap
     }
 
-    /// Random, and never 0.
+    /// A random number that identifies the run. It is never 0.
     package let id: UInt64
     package let history: History
     /// The last manifest that the primary knew of at the start.
@@ -21,26 +21,27 @@ package struct StreamRun: Hashable, Sendable {
     /// The last run of the shard in that manifest; 0 for none.
     package let basis: UInt64
     package var origin = Origin.gap
-    /// Of a continuation: up to here the primary's stream is that of the basis.
+    /// For a continuation: the offset up to which this primary's stream equals that of the basis.
     package var fork: UInt64 = 0
-    /// Offsets of the stream.
+    /// The stream offsets at which the run starts and ends.
     package var start: UInt64 = 0
     package var end: UInt64 = 0
     package var segmentCount = 0
-    /// Of the objects.
+    /// The total stored size of the segments.
     package var byteCount = 0
     /// The time of its first mark.
     package var startTime: Int64 = 0
     /// The mark at ``end``.
     package var last = TimeMark(.periodic, at: 0, revision: 0)
-    /// From ``end`` to this offset and this time, the stream has only marks that say nothing new.
-    /// So an idle shard costs no objects.
+    /// How far the stream is known beyond ``end``, as an offset and a time. It has only periodic
+    /// marks there, which are not stored, so that an idle shard costs no objects.
     package var knownEnd: UInt64 = 0
     package var knownTime: Int64 = 0
     /// The times of its latest marks before a flush, ascending.
     package var flushes: [Int64] = []
 
-    /// Each manifest repeats them. The audit has the times of earlier flushes too.
+    /// The most flush times that a run keeps, because each manifest repeats them. The audit log has
+    /// the times of earlier flushes too.
     package static let flushLimit = 16
 
     package init(_ id: UInt64, in history: History, after manifest: UInt64, basis: UInt64) {
@@ -61,21 +62,21 @@ package struct ListedRun: Identifiable, Hashable, Sendable {
         let firstSegment: Int
     }
 
-    /// Up to the end of this part.
+    /// The run, from its beginning up to the end of this part.
     package var run: StreamRun
     package var origin: StreamRun.Origin
     package var firstSegment = 0
     /// The stream's offset before the first segment.
     package var start: UInt64
-    /// No mark of this part is earlier.
+    /// The time at which this part starts. None of its marks is earlier.
     package var startTime: Int64
     /// Bytes of the earlier parts.
     var formerByteCount = 0
     /// ``Catalog/epoch`` when it was listed.
     package var epoch: UInt64 = 0
-    /// The last manifest that has begun it, or added segments.
+    /// The last manifest that began this part or added segments to it.
     var manifest: UInt64 = 0
-    /// Nil unless the scrubber has found a segment of this part that cannot be read.
+    /// The first segment of this part that the scrubber could not read, if any.
     package var damage: SegmentDamage?
 
     init(_ run: StreamRun) {
@@ -92,7 +93,7 @@ package struct ListedRun: Identifiable, Hashable, Sendable {
     /// The segments before the first damaged one.
     package var intactSegments: Range<Int> { (0..<(damage?.segment ?? .max)).clamped(to: segments) }
 
-    /// Of its own segments.
+    /// The stored size of this part's own segments.
     package var byteCount: Int { max(0, run.byteCount - formerByteCount) }
 
     /// The part that follows this one, without segments yet.
@@ -111,14 +112,16 @@ package struct ListedRun: Identifiable, Hashable, Sendable {
 /// All that the archive has of one shard's stream.
 package struct ShardStream: Identifiable, Hashable, Sendable {
     package let id: ShardID
-    /// Oldest first. A run may begin before the end of its predecessor, whose rest a failover has
-    /// lost. That rest stays, for the times at which it was served.
+    /// The runs, oldest first. A run may begin before the end of its predecessor, if a failover has
+    /// lost the predecessor's last writes. Those writes stay, so that the times at which they were
+    /// served can be restored.
     package var runs: [ListedRun] = []
     /// Whether the cluster has the shard, and archives it.
     var isLive = false
     /// Whether the next run can go on with the last one.
     var isOpen = false
-    /// A base, or the beginning of the stream, needs the stream up to this offset.
+    /// The lowest offset at which a new run may fork without a gap. A base, or the beginning of the
+    /// stream, needs the stream up to there.
     var floor: UInt64 = 0
     /// The revision at which the shard last got or gave slots.
     var awaited: Revision = 0
@@ -128,10 +131,10 @@ package struct ShardStream: Identifiable, Hashable, Sendable {
     /// The run that a primary may go on with.
     package var head: StreamRun? { isOpen ? runs.last?.run : nil }
 
-    /// The runs before a gap may have the times of a clock that was ahead.
+    /// The runs since the last gap. Earlier ones may have the times of a clock that was ahead.
     var runsSinceGap: ArraySlice<ListedRun> { runs[(runs.lastIndex { $0.origin == .gap } ?? 0)...] }
 
-    /// Whether the archive has the stream until the shard knew its present slots.
+    /// Whether the archived stream reaches the point at which the shard knew its present slots.
     package var isCaughtUp: Bool { head?.last.revision ?? 0 >= awaited }
 
     /// The run that has the mark.
@@ -153,7 +156,8 @@ package struct ShardStream: Identifiable, Hashable, Sendable {
         guard let index = runs.lastIndex(where: { $0.run.history == position.history }) else {
             return isLive && head?.history.since ?? 0 <= position.history.since ? .waiting : .lost
         }
-        // Only a mark behind the position shows that the shard knew its slots of that moment.
+        // A mark after the position is needed, because only that shows which slots the shard knew
+        // it had at that moment.
         var isCovered = runs[index].run.knownEnd > position.offset
         for later in runs[(index + 1)...] where later.firstSegment == 0 {
             // A replay begins anew there, and needs no base.

@@ -8,8 +8,8 @@
 //     CLUSTER/segments/SHARD/MANIFEST-RUN/GROUP/RUN-NUMBER-COUNT    merged, up to that number
 //     CLUSTER/probes/MANIFEST-RANDOM                      shows that all nodes share the location
 //
-// MANIFEST is the last manifest that the writer knew of. So a later manifest can judge whether an
-// object that it does not list may still be listed.
+// MANIFEST is the last manifest that the writer knew of. From it, garbage collection can judge
+// whether an unlisted object may still be listed later.
 
 package import EmberCluster
 
@@ -24,10 +24,11 @@ package struct ArchiveNames: Sendable {
         case probe(after: UInt64)
     }
 
-    /// So many segments share a folder, because a directory is listed as a whole.
+    /// The number of segments in one folder. It is limited because a directory is listed as a
+    /// whole.
     private static let groupSize = 4_096
 
-    /// Ends with `/`, as all folders here do.
+    /// The cluster's top folder. It ends with `/`, as all folders here do.
     package let folder: String
 
     package init(of cluster: ClusterID) { folder = "\(cluster)/" }
@@ -61,7 +62,8 @@ package struct ArchiveNames: Sendable {
         return numbers.count > 1 ? "\(last)-\(UInt64(numbers.count).hexadecimal)" : last
     }
 
-    /// Names a segment inside a merged object. Its frames are tied to the last word.
+    /// Names a segment inside a merged object. The last path component is that of the original
+    /// segment, because the checksums of its frames cover that component.
     package func segment(_ number: Int, of run: StreamRun, within merged: SegmentObject) -> String {
         "\(merged.name)/\(Self.word(number, of: run))"
     }
@@ -88,8 +90,8 @@ package struct ArchiveNames: Sendable {
     /// such condition.
     ///
     /// Primaries write segments and the parts of backups, and the leader lists these without having
-    /// seen them. No primary begins before the first manifest. So a location without manifests is
-    /// not the one that the leader uses.
+    /// seen them. No primary writes before the first manifest exists. So if a primary finds no
+    /// manifests, its location differs from the leader's.
     package static func manifestFolder(requiredBy name: String) -> String? {
         guard let cluster = ClusterID(hex: name.prefix { $0 != "/" }) else { return nil }
         let names = ArchiveNames(of: cluster)
@@ -101,7 +103,7 @@ package struct ArchiveNames: Sendable {
         }
     }
 
-    /// Nil for a name that this release does not write.
+    /// Parses the name of an object; nil for a name that this release does not write.
     func kind(of name: String) -> Kind? {
         guard name.hasPrefix(folder) else { return nil }
         let words = name.dropFirst(folder.count).split(separator: "/")
@@ -133,7 +135,7 @@ package struct ArchiveNames: Sendable {
 
 /// The objects of one backup. The directory of `emberctl backup create` is such a folder too.
 package struct BackupFolder: Hashable, Sendable {
-    /// Below the location.
+    /// The folder's path, relative to the location.
     package let path: String
 
     /// - Parameter path: Empty, or ends with `/`.

@@ -22,13 +22,13 @@ struct Frame {
     static let headByteCount = 22
     private static let magic = Array("EMBA".utf8)
     private static let version: UInt8 = 3
-    /// No writer makes larger frames, so a damaged length allocates little.
+    /// The largest valid frame. The limit keeps a damaged length from causing a huge allocation.
     private static let byteLimit = 4 << 20
 
     let isLast: Bool
     private let key: UInt64
     private let plainByteCount: Int
-    /// With the head and the checksum.
+    /// The stored size of the frame, including its head and checksum.
     let byteCount: Int
 
     /// Reads the head of a frame.

@@ -1,7 +1,8 @@
 import EmberCluster
 package import WireCodec
 
-/// Reads the plain bytes of one object. It returns none before their frame is checked.
+/// Reads the decoded bytes of one object. It returns no byte before the checksum of its frame is
+/// verified.
 package final class ObjectReader {
     /// The largest object of one value: a state with all its functions, or a manifest.
     private static let valueByteLimit = 256 << 20
@@ -72,7 +73,7 @@ package final class ObjectReader {
         return try decode(bytes)
     }
 
-    /// - Parameter bytes: Of this object, which the error names.
+    /// - Parameter bytes: Decoded bytes of this object. An error names the object.
     package func decode<Value: WireCodable>(_ bytes: [UInt8]) throws(ArchiveError) -> Value {
         do { return try Value(wireBytes: bytes) } catch {
             throw .damaged(name, "cannot be read by this release: \(error)")
@@ -93,11 +94,12 @@ package final class ObjectReader {
         return (frame, plain)
     }
 
-    /// Returns fewer bytes only at the end of the object.
+    /// Returns stored bytes, from the read-ahead window if possible. They are fewer than `count`
+    /// only at the end of the object.
     private func fetch(from start: Int, count: Int) async throws(ArchiveError) -> ArraySlice<UInt8>
     {
         if start < windowStart || start + count > windowStart + window.count && !isWindowLast {
-            // Reads grow while they follow each other, because each one waits for the location.
+            // Sequential reads grow in size, because each request costs a round trip.
             let usual = location.sizes.readByteCount
             let isSequential = windowStart...windowStart + window.count ~= start
             let size = max(count, usual, isSequential ? 2 * min(window.count, 2 * usual) : 0)

@@ -48,7 +48,7 @@ package struct StoredObject: Hashable, Sendable {
     package let name: String
     package let byteCount: Int
 
-    /// A listing is bad input, so the size is limited to what no sum overflows with.
+    /// Clamps the size, because a listing is untrusted input and sums of sizes must not overflow.
     package init(_ name: String, byteCount: Int) {
         self.name = name
         self.byteCount = min(max(byteCount, 0), 1 << 40)
@@ -57,11 +57,12 @@ package struct StoredObject: Hashable, Sendable {
 
 /// An object on its way into a store. One task uses it.
 package protocol ObjectUpload: AnyObject {
-    /// All parts but the last have ``ObjectSizes/partByteCount``, because some stores need that.
+    /// Uploads the next part. All parts but the last have ``ObjectSizes/partByteCount`` bytes,
+    /// because some stores require that.
     func append(_ part: [UInt8]) async throws(ArchiveError)
     /// Returns when the object is durable.
     func finish() async throws(ArchiveError)
-    /// Gives the parts up, as far as that works.
+    /// Cancels the upload and discards its parts, ignoring errors.
     func abort() async
 }
 
@@ -71,25 +72,29 @@ package protocol FrameCodec: Sendable {
     /// - Returns: The stored bytes, and the id of their key; 0 if they are not encrypted.
     func encode(_ plain: [UInt8], context: [UInt8]) -> (bytes: [UInt8], key: UInt64)
 
-    /// Whether frames of this key are taken. With keys, 0 is usually not: anybody can write those.
+    /// Whether frames with this key id are accepted. If keys are configured, 0 (unencrypted) is
+    /// usually refused, because anybody can write such frames.
     func accepts(key: UInt64) -> Bool
 
-    /// - Parameter byteCount: Of the plain bytes.
+    /// - Parameter byteCount: The length of the decoded bytes.
     /// - Returns: Nil unless the bytes are what ``encode(_:context:)`` has made.
     func decode(_ stored: [UInt8], key: UInt64, context: [UInt8], byteCount: Int) -> [UInt8]?
 }
 
 /// The sizes of the pieces in which objects are written and read. Tests make them small.
 package struct ObjectSizes: Sendable {
-    /// Of a frame before compression. Higher: better compression, and more is read for one slot.
+    /// The size of a frame before compression. Higher: better compression, but more is read for one
+    /// slot.
     package var frameByteCount = 256 << 10
-    /// Of each part of an upload. S3 needs 5 MiB at least, and takes 10,000 parts.
+    /// The size of each part of an upload. S3 needs at least 5 MiB, and takes at most 10,000 parts.
     package var partByteCount = 8 << 20
-    /// Of one read. Lower: more requests.
+    /// The usual size of one read request. Lower: more requests.
     package var readByteCount = 2 << 20
-    /// Segments are merged in blocks of so many. Each number is a multiple of the one before it.
+    /// The numbers of segments that are merged into one object, level by level. Each number is a
+    /// multiple of the one before it.
     package var mergeCounts = [32, 256, 2_048]
-    /// Blocks with more bytes are not merged. A merged object is written and read in one request.
+    /// The largest merged object. It is limited because a merged object is written and read in one
+    /// request.
     package var mergedByteCount = 16 << 20
 
     package init() {}

@@ -1,8 +1,8 @@
 import EmberCluster
 package import WireCodec
 
-/// Writes one object of any size. It holds about one part in memory, and asks the store nothing
-/// before it has a whole part.
+/// Writes one object of any size. It holds about one part of the upload in memory, and sends the
+/// store no request before it has a whole part.
 package final class ObjectWriter {
     package let name: String
     private let location: ArchiveLocation
@@ -11,7 +11,7 @@ package final class ObjectWriter {
     /// Frames that the store does not have yet.
     private var stored: [UInt8] = []
     private var upload: (any ObjectUpload)?
-    /// Of all frames so far.
+    /// The stored size of all finished frames.
     package private(set) var byteCount = 0
 
     package init(_ name: String, in location: ArchiveLocation) {
@@ -22,7 +22,7 @@ package final class ObjectWriter {
     /// Where the next byte goes.
     var position: ObjectPosition { ObjectPosition(frame: byteCount, skipped: plain.count) }
 
-    /// Call ``upload()`` after each megabyte or so.
+    /// Adds bytes to the object, in memory. Call ``upload()`` after each megabyte or so.
     package func append(_ bytes: UnsafeRawBufferPointer) {
         var rest = bytes[...]
         while !rest.isEmpty {
@@ -35,7 +35,7 @@ package final class ObjectWriter {
 
     package func append(_ bytes: [UInt8]) { bytes.withUnsafeBytes { append($0) } }
 
-    /// The next byte begins a frame.
+    /// Ends the present frame, so that the next byte begins a new one.
     func endFrame(isLast: Bool = false) {
         guard isLast || !plain.isEmpty else { return }
         let frame = Frame.encode(

@@ -10,7 +10,7 @@ import EmberCluster
 package struct SegmentObject: Hashable, Sendable {
     package let name: String
     package let segments: Range<Int>
-    /// As the location stores it.
+    /// The size of the stored object.
     package let byteCount: Int
 
     /// Bytes before each segment of a merged object.

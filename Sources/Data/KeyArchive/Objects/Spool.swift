@@ -1,7 +1,7 @@
 // A replay keeps intermediate results on the node's own disk (see "The archive" in
 // KeyArchive/DESIGN.md). They only save work, so a disk without room is no error.
 
-/// The port to the disk.
+/// Makes temporary files on the node's local disk.
 package protocol ScratchDisk: Sendable {
     /// An empty file that goes away with its last reference, or with the process. Nil if the disk
     /// refuses.
@@ -43,7 +43,7 @@ package struct MemoryScratchDisk: ScratchDisk {
 /// encrypted like the objects that they came from.
 package final class Spool {
     private static let name = "scratch"
-    /// Well below the largest frame that can be read.
+    /// The size of a frame before compression. It is well below the largest that can be read.
     private static let frameByteCount = 2 << 20
 
     private let file: any ScratchFile
@@ -53,7 +53,7 @@ package final class Spool {
     /// The size of the file.
     package private(set) var byteCount = 0
 
-    /// Nil if the disk refuses.
+    /// Makes an empty spool; nil if the disk cannot make a file.
     package init?(on disk: any ScratchDisk, codec: any FrameCodec) {
         guard let file = disk.makeFile() else { return nil }
         self.file = file
@@ -62,7 +62,7 @@ package final class Spool {
 
     package var indices: Range<Int> { records.indices }
 
-    /// - Parameter byteLimit: Of the whole file.
+    /// - Parameter byteLimit: The largest allowed size of the whole file.
     /// - Returns: False if there is no room. The spool is of no use after that.
     package func append(_ record: [UInt8], byteLimit: Int) -> Bool {
         var frames: [Range<Int>] = []
