@@ -15,12 +15,12 @@ extension ClusterEngine {
         return state.settings.effectiveLease ?? settings.leaseLength
     }
 
-    /// The leader counts as missing after this time without a word of it.
+    /// The leader counts as missing when nothing has been heard of it for this long.
     var leaderTimeout: Duration { max(leaseLength, settings.leaseLengthMin) }
 
     /// The longest lease that a former leader may have granted.
     ///
-    /// - Parameter entries: Those of the log that are not applied. This leader will commit them.
+    /// - Parameter entries: The unapplied entries of the log, which this leader will commit.
     func inheritedLeaseLength(after entries: some Sequence<RaftEntry<ClusterCommand>>) -> Duration {
         if Mutant.ownLeaseLengthCounts.isPlanted { return settings.leaseLength }
         var decided = state
@@ -50,7 +50,8 @@ extension ClusterEngine {
         return true
     }
 
-    /// Nil if this node's settings fit the cluster.
+    /// The conflict if the cluster's lease is too short for this node's election timeout; otherwise
+    /// nil.
     var timingConflict: TimingConflict? {
         guard let length = state.settings.effectiveLease, length < settings.leaseLengthMin else {
             return nil

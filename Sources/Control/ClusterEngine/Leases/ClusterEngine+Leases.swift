@@ -17,14 +17,15 @@ extension ClusterEngine {
         if Mutant.sealedServesOn.isPlanted { isSealed = false }
         var isFit = !local.awaitsReadmission && !isFenced && follower.dispute == nil
         if Mutant.unfitServesOn.isPlanted { isFit = true }
-        // Until the applied state names this process, it may lack older entries, too. So some slots
-        // may be of other shards by now.
+        // Until the applied state names this process, it may also lack older entries, such as those
+        // that have moved some of its slots to other shards.
         let isNamed = state.processes[local.id]?.boot == local.boot
         return !isSealed && isRunning && isFit && isNamed
     }
 
-    /// Until when clients' commands wait if there is no lease, and are not refused: the shard's
-    /// primary is being decided, or this node is the primary and expects a lease.
+    /// The instant until which commands wait for a lease instead of being refused. They wait while
+    /// a failover chooses the shard's primary, or while this node is the primary and expects a
+    /// lease.
     package var waitDeadline: Instant {
         guard state.seal == nil, isRunning else { return .zero }
         let failoverEnd = participant.clientDeadline(
@@ -33,23 +34,26 @@ extension ClusterEngine {
         return max(failoverEnd, holder.lapse.deadline)
     }
 
-    /// Call this at the end of each turn.
+    /// Updates how long commands wait if the lease lapses. Call this at the end of each turn.
     mutating func watchLapse(at now: Instant) {
         var key = mayUseLease ? leaseKey : nil
-        // A node whose disk hangs cannot apply the entry that has replaced it.
+        // A node whose disk hangs cannot apply the entry that has replaced it as the primary, so
+        // also check the state that it has fetched from a peer.
         if let preview = follower.preview.state,
             preview.leaseKey(of: local.id, boot: local.boot) != key
         {
             key = nil
         }
-        // A lease lapses at least three fifths of its length after a cut, so this is known by then.
+        // At least three fifths of the lease are left when the network is cut. So half a lease of
+        // silence detects the cut before the lease lapses.
         let silence = holder.delays.history.runningTime(since: holder.lapse.heardAt, at: now)
         holder.lapse.update(
             key, leaseEnd: leaseDeadline, isCutOff: silence >= leaseLength / 2,
             limit: state.settings.leaseLengthMax, at: now)
     }
 
-    /// Whether this process acts for its node: it has begun to, and has not ceased.
+    /// Whether this process acts for its node: it has finished its initial search for a clone, is
+    /// not changing its identity, and has not left.
     private var isRunning: Bool { !isSilent && !local.isAdopting && !local.hasLeft }
 
     /// The lease that this process can hold; nil if this node is no primary.
@@ -57,18 +61,19 @@ extension ClusterEngine {
 
     // MARK: Holder
 
-    /// The keys of this node are not there yet. It asks for no lease until ``endLoading(at:)``:
-    /// otherwise the leader would wait for what this node has, and after a while take somebody with
-    /// less (see "Replicas and failover" in ShardReplication/DESIGN.md).
+    /// Notes that this node is still loading its keys. It asks for no lease until
+    /// ``endLoading(at:)``. Otherwise the leader would wait for this node to report its data, time
+    /// out, and promote a member with less data (see "Replicas and failover" in
+    /// ShardReplication/DESIGN.md).
     package mutating func beginLoading() { dataPath.keys(areLoading: true) }
 
-    /// The keys are read, or given up.
+    /// Notes that loading has finished or was abandoned, and asks for a lease at once.
     package mutating func endLoading(at now: Instant) {
         dataPath.keys(areLoading: false)
         renewLeaseSoon(at: now)
     }
 
-    /// The next request for a lease does not wait for its turn.
+    /// Makes the next lease request due now, instead of at the regular interval.
     mutating func renewLeaseSoon(at now: Instant) {
         holder.askSoon()
         clock.wake(at: now)
@@ -79,12 +84,14 @@ extension ClusterEngine {
             let key = leaseKey, holder.isRequestDue(for: key, at: now),
             let leader, let shard = state.shards[key.shard]
         else { return }
-        // A replica answers clients sooner than the disk.
+        // While the disk holds up clients, let the lease expire: a replica that takes over will
+        // answer them sooner.
         if disk.holdsClients, shard.hasOtherInSync { return }
         if dataPath.mustYieldToReplica(in: shard) { return }
         let id = local.nextRequestID()
         holder.requested(key, as: id, at: now, wallClock: clock.wallTime(at: now))
-        // The leader cannot see that its grants are lost or come too late.
+        // Report missing grants as an outage, because the leader cannot see that its grants are
+        // lost or arrive too late.
         let wait = holder.unansweredSince?.duration(to: now) ?? .zero
         let missesGrants =
             wait >= leaseLength / 2 && holder.deadline(for: key) <= now
@@ -128,7 +135,7 @@ extension ClusterEngine {
     mutating func leaseAsked(
         _ lease: LeaseRequest, as id: UInt64, by peer: PeerIdentity?, at now: Instant
     ) {
-        // The answer says whom to ask instead.
+        // The reply names the leader, so that the primary can ask there.
         guard raft.isLeader else { return reportStanding(to: peer, answering: id, at: now) }
         let node = peer?.node ?? local.id
         guard let key = state.leaseKey(of: node, boot: peer?.boot ?? local.boot),
@@ -155,8 +162,9 @@ extension ClusterEngine {
         }
     }
 
-    /// A primary may have heard of its role before this leader, whose disk may be slower, applies
-    /// the same entry.
+    /// Keeps the request for later if its sender has applied more of the log than this leader. A
+    /// primary may learn of its role before the leader, whose disk may be slower, applies that
+    /// entry.
     private mutating func keepIfEarly(
         _ lease: LeaseRequest, as id: UInt64, by peer: PeerIdentity?
     ) {
@@ -166,7 +174,7 @@ extension ClusterEngine {
 
     private func isEarly(_ lease: LeaseRequest) -> Bool { lease.applied > applied.rawValue }
 
-    /// The leader has applied more of its log.
+    /// Handles the kept lease requests that the leader's applied state has now caught up with.
     mutating func handleEarlyRequests(at now: Instant) {
         for (lease, id, peer) in granter.takeEarly(appliedThrough: applied) {
             leaseAsked(lease, as: id, by: peer, at: now)
@@ -205,8 +213,8 @@ extension ClusterEngine {
             && !controllers.failovers.isDeciding(request.key.shard, since: request.key.primarySince)
     }
 
-    /// The round for some requests has ended. If it has confirmed leadership, nobody else can have
-    /// granted these leases to others.
+    /// Answers the requests that have waited for a round of heartbeats. If the round has confirmed
+    /// this node's leadership, no other leader can have granted these leases to another node.
     mutating func leaseRoundEnded(_ outcome: ReadOutcome, at now: Instant) {
         let requests = granter.endRound()
         if case .ready = outcome {
@@ -217,7 +225,8 @@ extension ClusterEngine {
         if granter.needsRound { beginLeaseRound() }
     }
 
-    /// The shard has changed since the request. The holder must know that, and ask again.
+    /// Refuses a request because the shard has changed. The holder must apply the change and ask
+    /// again.
     private mutating func refuse(_ request: LeaseGranter.Request, at now: Instant) {
         // The answer says which entries the holder lacks. It may have to fetch them itself.
         if let peer = request.peer {
@@ -226,7 +235,8 @@ extension ClusterEngine {
         renewLeaseSoon(at: now)
     }
 
-    /// This node leads now. Its log may hold entries of earlier leaders that end leases.
+    /// Starts granting leases when this node becomes the leader. Its log may hold unapplied entries
+    /// of earlier leaders that end leases, so those entries are scanned.
     mutating func beganToGrant(at now: Instant) {
         granter = LeaseGranter(settings: settings, leadsSince: now)
         let entries = raft.entries(from: applied.next, through: raft.lastIndex)
@@ -236,7 +246,7 @@ extension ClusterEngine {
         }
     }
 
-    /// The leader's log has a new entry.
+    /// Notes a new entry in the leader's log that will end a lease or change an in-sync set.
     mutating func appended(_ command: ClusterCommand, at index: LogIndex) {
         if let key = state.leaseEnded(by: command) { granter.appended(ending: key, at: index) }
         if case .setInSync(let shard, _, _) = command.action {

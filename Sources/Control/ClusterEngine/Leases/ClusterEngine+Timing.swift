@@ -1,5 +1,6 @@
-// The lease is the one setting of time (see "Leases" in ClusterEngine/DESIGN.md). The timings of
-// Raft and gossip follow it, and each node measures whether its own delays fit it.
+// The lease length is the only timing that an operator needs to set (see "Leases" in
+// ClusterEngine/DESIGN.md). The timeouts of Raft and gossip are derived from it, and each node
+// measures whether its own delays are short enough for it.
 
 import EmberCluster
 import GossipProtocol
@@ -18,10 +19,11 @@ struct TimedSettings: Sendable {
         healthLimits = HealthLimits(lease: settings.leaseLength)
     }
 
-    /// Health is judged by the minimum. By a raised lease, the stalls that have raised it would
-    /// look normal.
+    /// Derives the timings from the current lease length, and the health limits from the configured
+    /// minimum. If health were judged by a raised lease, the stalls that caused the raise would
+    /// seem normal.
     ///
-    /// - Returns: Whether the length is new.
+    /// - Returns: Whether the length has changed.
     mutating func follow(_ length: Duration, minimum: Duration) -> Bool {
         healthLimits = HealthLimits(lease: minimum)
         guard length != lease else { return false }
@@ -34,9 +36,10 @@ struct TimedSettings: Sendable {
 extension ClusterEngine {
     /// Gives the machines the timings for the cluster's lease, if that has changed.
     mutating func followLease(at now: Instant) {
-        // After a restart the log on disk has a later length than the applied state.
+        // After a restart, the log on disk may have a newer lease length than the applied state.
         let logged = (recovery.remembered ?? state).settings
-        // A node that has no log yet is not slower than the default, whatever cluster it joins.
+        // A node without a log uses at most the default length, so that its timings are not too
+        // slow for the cluster that it joins.
         let minimum =
             logged.leaseLength ?? min(settings.leaseLength, ClusterSettings.defaultLeaseLength)
         holder.delays.leaseMin = minimum
@@ -50,11 +53,13 @@ extension ClusterEngine {
         granter.follow(settings)
     }
 
-    /// Call this before any timeout is checked. Time in which this process did not run is no
-    /// evidence against its peers, because their messages may wait in its sockets.
+    /// Detects that this process has stalled, and extends the timeouts by the length of the stall.
+    /// Call this before any timeout is checked: peers must not be blamed for silence during the
+    /// stall, because their messages may be waiting in this process's sockets.
     mutating func noteStall(at now: Instant) {
         guard let length = holder.delays.history.ran(at: now) else { return }
-        // A node that starts is busy with its disk, and one that is alone has no failover to fear.
+        // Ignore stalls while the node starts, because it is busy with its disk then, and while it
+        // is alone, because no failover can happen.
         if recovery.isComplete, !dataPath.isLoading, state.nodes.count > 1 {
             holder.delays.stalled(for: length, at: now)
         }

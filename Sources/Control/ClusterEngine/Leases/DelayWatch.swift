@@ -4,11 +4,12 @@ import EmberCluster
 /// renewal is due with three fifths of the lease left, so a slightly longer delay lets the lease
 /// run out.
 ///
-/// Delays that fit a raised lease count too. Otherwise the lease would be lowered while they go on.
+/// Delays count even if the lease has been raised enough to outlast them. Otherwise the lease would
+/// be lowered again while the delays continue.
 struct DelayWatch: Sendable {
     /// Delays of one kind, oldest first.
     private struct Series: Sendable {
-        /// Bounds the memory; the oldest go first.
+        /// The most delays that are kept. The oldest are dropped first.
         private static let countLimit = 32
         private var delays: [(length: Duration, end: Instant)] = []
 
@@ -18,7 +19,8 @@ struct DelayWatch: Sendable {
             _ length: Duration, from start: Instant, to end: Instant, lease: Duration
         ) {
             guard length * 2 > lease else { return }
-            // One pause of the leader delays all requests that wait for it. It counts once.
+            // Overlapping delays count once, because a single pause of the leader delays all
+            // requests that wait for it.
             if let last = delays.last, start < last.end {
                 delays[delays.count - 1].length = max(last.length, length)
                 return
@@ -31,7 +33,8 @@ struct DelayWatch: Sendable {
             delays.removeAll { $0.end.advanced(by: LeaseRisk.window) <= now }
         }
 
-        /// The length that enough delays have reached, if it is too long for the lease.
+        /// The longest length that at least `LeaseRisk.delayCountMin` delays have reached; nil
+        /// unless it is more than half of the lease.
         func excess(over lease: Duration) -> Duration? {
             guard delays.count >= LeaseRisk.delayCountMin else { return nil }
             let length = delays.map { $0.length }.sorted(by: >)[LeaseRisk.delayCountMin - 1]
@@ -46,19 +49,20 @@ struct DelayWatch: Sendable {
     private static let starvedLease = Duration.seconds(3)
 
     var history = StallHistory()
-    /// `lease_ms`.
+    /// The configured lease length (`lease_ms`), without any automatic raise.
     var leaseMin = ClusterSettings.defaultLeaseLength
     private var stalls = Series()
     private var roundTrips = Series()
 
-    /// A stall of ``history`` has just ended. Those shortly before it add to it, because a renewal
-    /// passes through several nodes, and waits for each of them if they all stall that often.
+    /// Records a stall of ``history`` that has just ended. Stalls shortly before it are added to
+    /// its length, because a renewal passes through several nodes, and is delayed at each of them
+    /// if they all stall that often.
     mutating func stalled(for length: Duration, at now: Instant) {
         let total = history.stalledTime(since: now.advanced(by: .zero - length * 3))
         stalls.note(total, from: now.advanced(by: .zero - length), to: now, lease: leaseMin)
     }
 
-    /// A renewal was granted, or the lease has ended without it.
+    /// Records how long a renewal has waited, either until its grant or until the lease ended.
     mutating func waitedForGrant(since start: Instant, at now: Instant) {
         roundTrips.note(start.duration(to: now), from: start, to: now, lease: leaseMin)
     }
@@ -68,7 +72,7 @@ struct DelayWatch: Sendable {
         roundTrips.forget(at: now)
     }
 
-    /// Nil if the recent delays fit a lease of this length.
+    /// The recent delays that endanger a lease of this length; nil if there are too few of them.
     func risk(to lease: Duration) -> LeaseRisk? {
         let stall = stalls.excess(over: lease)
         let roundTrip = roundTrips.excess(over: lease)
@@ -76,8 +80,8 @@ struct DelayWatch: Sendable {
         return LeaseRisk(lease: lease, stall: stall, roundTrip: roundTrip)
     }
 
-    /// The lease that this node asks the leader for; nil if the shortest one is enough. Late grants
-    /// alone ask for nothing, because one sick leader makes them late for all nodes.
+    /// The lease length that this node asks the leader for; nil if `lease_ms` is enough. Late
+    /// grants alone are no reason to ask, because one slow leader makes them late for all nodes.
     func neededLease(isStarved: Bool) -> Duration? {
         let risk = risk(to: leaseMin)
         guard isStarved || risk?.stall != nil else { return nil }

@@ -3,24 +3,25 @@ import EmberCluster
 /// Decides for how long a primary without a lease holds commands instead of refusing them (see
 /// "Timeouts follow the machines" in ClusterEngine/DESIGN.md).
 ///
-/// The answer is ready before the lease lapses. After a stall, an I/O thread may run before the
-/// control thread does, and must not refuse the commands that have arrived meanwhile.
+/// The deadline is computed before the lease lapses, because after a stall an I/O thread may run
+/// before the control thread does, and it must not refuse the commands that have arrived meanwhile.
 struct LapseWatch: Sendable {
     /// When another member was last heard, or this node granted its own lease.
     var heardAt = Instant.zero
-    /// Commands wait until then if there is no lease; zero if they are refused at once.
+    /// The instant until which commands wait if there is no lease; zero if they are refused at
+    /// once.
     private(set) var deadline = Instant.zero
     /// When this node noticed that it has no lease under this key.
     private var lapse: (key: LeaseKey, since: Instant)?
 
-    /// Call this at the end of each turn.
+    /// Recomputes ``deadline``. Call this at the end of each turn.
     ///
     /// - Parameters:
     ///   - key: The lease that this node holds or expects; nil if there is none.
-    ///   - leaseEnd: Zero without a lease.
-    ///   - isCutOff: Whether this node has been running and has heard nobody. It probably has a
-    ///     successor, and its clients should look for that.
-    ///   - limit: `max_lease_ms`.
+    ///   - leaseEnd: When the current lease ends; zero without a lease.
+    ///   - isCutOff: Whether this node has been running but has heard from no other member. It has
+    ///     then probably been replaced, so its clients should search for the new primary.
+    ///   - limit: How long commands may wait after the lease has lapsed (`max_lease_ms`).
     mutating func update(
         _ key: LeaseKey?, leaseEnd: Instant, isCutOff: Bool, limit: Duration, at now: Instant
     ) {

@@ -6,12 +6,12 @@ import EmberCluster
 /// It raises the length at once, because every stall that outlasts the lease can cause a failover.
 /// It lowers the length in steps, and only after a while, because stalls come in waves.
 struct LeaseController: Sendable {
-    /// The stalls must fit the next lower length for this long.
+    /// The length is lowered only after the next lower length has been enough for this long.
     private static let loweringDelay = Duration.seconds(180)
     /// Lengths are multiples of this, in milliseconds, so that few entries are needed.
     private static let granularity: Int64 = 500
 
-    /// Since when the stalls have fitted the next lower length. A new leader begins again.
+    /// Since when the next lower length has been enough. A new leader restarts this timer.
     private var fitsSince: Instant?
 
     /// - Parameter needed: The length that the members' stalls call for; zero without such stalls.

@@ -14,7 +14,7 @@ struct LeaseGranter: Sendable {
         let id: UInt64
         let key: LeaseKey
         let lease: LeaseRequest
-        /// Nil for the leader's own.
+        /// The primary that has asked; nil for the leader's own request.
         let peer: PeerIdentity?
         /// How long the lease will last, if it is granted.
         let length: Duration
@@ -43,7 +43,8 @@ struct LeaseGranter: Sendable {
     private let leadsSince: Instant
     /// No lease of a former leader lasts beyond this instant.
     private var inheritedEnd: Instant
-    /// The lowering of the length that this leader has seen last, and when its leases have ended.
+    /// The revision of the last lowering of the lease length that this leader has seen, and the
+    /// instant by which all leases of the former length have ended.
     private var former: (revision: Revision, end: Instant)?
     private var reports = OrderedTable<Report>()
     /// The round of heartbeats that confirms leadership for `waiting`.
@@ -51,8 +52,8 @@ struct LeaseGranter: Sendable {
     private var waiting: [Request] = []
     /// Requests that came during a round. It began before them, so they need the next one.
     private var queued: [Request] = []
-    /// Whether all requests can wait for the next heartbeat. A primary that renews its lease has
-    /// time. One that may not serve yet has none.
+    /// Whether all requests can wait for the next regular heartbeat. A renewal can wait, but a
+    /// primary that has no lease yet cannot.
     private(set) var canWait = true
     /// Requests from processes that the log does not name yet. The command that names them is
     /// proposed.
@@ -71,7 +72,7 @@ struct LeaseGranter: Sendable {
         inheritedEnd = leadsSince
     }
 
-    /// The timings have changed.
+    /// Takes over the heartbeat interval from changed settings.
     mutating func follow(_ settings: EngineSettings) {
         heartbeatInterval = settings.raft.heartbeatInterval
     }
@@ -104,8 +105,8 @@ struct LeaseGranter: Sendable {
     /// When the shard's lease was last asked for, or else when this node became the leader.
     func lastRequest(for shard: ShardID) -> Instant { reports[shard]?.at ?? leadsSince }
 
-    /// Whether an entry of the log will end the lease. It is not renewed any more, unless the entry
-    /// turns out to change nothing.
+    /// Whether an unapplied entry of the log will end the lease. Such a lease is no longer renewed,
+    /// unless the entry turns out to change nothing.
     func isEnding(_ key: LeaseKey) -> Bool { endings.contains { $0.key == key } }
 
     // MARK: Entries
@@ -116,8 +117,8 @@ struct LeaseGranter: Sendable {
         endings.append((key, index))
     }
 
-    /// If an entry has changed the shard, the state refuses the old primary from now on. If not,
-    /// its renewals go on.
+    /// Forgets the lease-ending entries that have been applied. If such an entry has changed the
+    /// shard, the state itself refuses the old primary from now on. Otherwise renewals resume.
     mutating func applied(through index: LogIndex) {
         if !endings.isEmpty { endings.removeAll { $0.index <= index } }
     }
@@ -128,7 +129,7 @@ struct LeaseGranter: Sendable {
     ///
     /// - Parameters:
     ///   - joinsRound: Whether the heartbeats of the present round have not left yet.
-    ///   - length: For how long it matters how far the shard's stream was.
+    ///   - length: For how long the shard's reported offsets are remembered.
     /// - Returns: Whether a round must begin now.
     mutating func add(
         _ request: Request, joinsRound: Bool = false, remembering length: Duration = .zero,
@@ -172,12 +173,12 @@ struct LeaseGranter: Sendable {
         self.round = round
     }
 
-    /// This node does not lead any more.
+    /// Drops the waiting requests, because this node no longer leads and cannot begin a round.
     mutating func cannotBegin() { waiting = [] }
 
     /// The round has ended.
     ///
-    /// - Returns: The requests that it was for.
+    /// - Returns: The requests that have waited for this round.
     mutating func endRound() -> [Request] {
         defer {
             round = nil
@@ -220,7 +221,8 @@ struct LeaseGranter: Sendable {
         unnamed.append(request)
     }
 
-    /// The log names another process of the node, whose requests can be handled now.
+    /// Removes and returns the requests that have waited for the log to name a new process of the
+    /// node.
     ///
     /// - Parameter node: Nil for the leader itself.
     mutating func takeUnnamed(of node: NodeID?) -> [Request] {

@@ -2,8 +2,8 @@
 
 /// The lease that this process holds (see "Leases" in ClusterEngine/DESIGN.md).
 ///
-/// It counts from the moment when the request was *sent*, on this node's clock. So it ends here
-/// before the leader may count on its end.
+/// The lease counts from the moment when the request was *sent*, on this node's clock. So it always
+/// expires here before the leader considers it expired.
 struct LeaseHolder: Sendable {
     private struct Request: Sendable {
         let id: UInt64
@@ -14,7 +14,7 @@ struct LeaseHolder: Sendable {
     private let drift: ClockDrift
     /// How long an election may take.
     private var electionTime: Duration
-    /// The length of the latest grant. Renewals follow it.
+    /// The length of the latest grant, which determines the renewal interval.
     private var length: Duration
     /// The longest length of all grants.
     private var longest = Duration.zero
@@ -24,15 +24,16 @@ struct LeaseHolder: Sendable {
     private var lastRequest = Instant.zero
     /// When the next request is due at the latest, if the last one was answered.
     private(set) var nextRequest = Instant.zero
-    /// When this node began to serve; nil after the event for the end.
+    /// When this node began to serve; nil once the end of that period has been reported.
     private var servesSince: Instant?
     /// The stalls and round trips that put the lease at risk.
     var delays = DelayWatch()
     var lapse = LapseWatch()
 
-    /// Beyond this number, a request is kept only while its grant would still give a lease.
+    /// The number of unanswered requests that are always kept. Further ones are kept only while a
+    /// grant for them would still give a valid lease.
     private static let requestLimit = 16
-    /// A timer may be this early by the wall clock, in milliseconds.
+    /// How early a timer may fire by the wall clock, in milliseconds.
     private static let tolerance: Int64 = 5
 
     init(settings: EngineSettings) {
@@ -41,14 +42,15 @@ struct LeaseHolder: Sendable {
         length = settings.leaseLength
     }
 
-    /// The timings have changed.
+    /// Takes over the election time from changed settings.
     mutating func follow(_ settings: EngineSettings) { electionTime = settings.leaseLengthMin }
 
     /// Pause between two requests. What is left of a lease when its renewal finds the leader gone
     /// must outlast an election, so a short lease is renewed earlier.
     private var interval: Duration { min(max(length - electionTime, length / 5), length * 2 / 5) }
 
-    /// A node without a lease asks this often. A long lease says that the leader is slow anyway.
+    /// The interval between requests while the lease is missing or about to expire. It grows with
+    /// the lease, because a long lease means that the leader is slow anyway.
     private var urgentInterval: Duration {
         min(max(length / 30, .milliseconds(50)), .milliseconds(300))
     }
@@ -67,8 +69,9 @@ struct LeaseHolder: Sendable {
             && lastRequest.advanced(by: urgentInterval) <= now
     }
 
-    /// The next request is due when the wall clock shows a multiple of the interval. So all
-    /// primaries ask together, and the leader wakes once for them. A wrong clock does no harm.
+    /// Records a sent request and schedules the next one for when the wall clock shows a multiple
+    /// of the interval. So all primaries ask together, and the leader wakes only once for them. A
+    /// wrong wall clock does not affect safety.
     ///
     /// - Parameter wallClock: Milliseconds since 1970.
     mutating func requested(_ key: LeaseKey, as id: UInt64, at now: Instant, wallClock: Int64 = 0) {
@@ -86,26 +89,27 @@ struct LeaseHolder: Sendable {
     /// When the oldest request without an answer was sent.
     var unansweredSince: Instant? { requests.first?.sentAt }
 
-    /// When the last request was sent. A running process sends several per lease length.
+    /// Whether no request was sent for this long. A running primary sends several per lease length.
     func hasBeenSilent(for duration: Duration, at now: Instant) -> Bool {
         lastRequest.advanced(by: duration) <= now
     }
 
-    /// The next request is due now: another leader is known, or this one waits for a report.
+    /// Makes the next request due now, for example because the leader has changed or waits for a
+    /// report.
     mutating func askSoon() { nextRequest = .zero }
 
     /// The leader has granted a request.
     ///
     /// - Parameters:
-    ///   - key: The lease that this process can hold now. The answer to a request for another one
-    ///     is worth nothing.
+    ///   - key: The lease that this process can hold now. A grant for another key is ignored.
     ///   - length: How long the lease lasts after its request.
     /// - Returns: Whether the request is known.
     mutating func granted(
         _ id: UInt64, for key: LeaseKey?, lasting length: Duration, at now: Instant
     ) -> Bool {
         guard let request = requests.first(where: { $0.id == id }) else { return false }
-        // A first grant may have waited for the log, or for the end of another lease.
+        // Measure only renewals, because a first grant may have waited for the log or for the end
+        // of another lease.
         if deadline(for: key) != .zero { delays.waitedForGrant(since: request.sentAt, at: now) }
         requests.removeAll { $0.id <= id }
         guard request.key == key else {
@@ -123,8 +127,9 @@ struct LeaseHolder: Sendable {
         return true
     }
 
-    /// The log names this process now. The leader grants its first requests after that, perhaps
-    /// before this node has heard of it. The log named no other role of this process before.
+    /// Moves pending requests and the lease to the key under which the log now names this process.
+    /// The leader grants the first requests after that entry, perhaps before this node has applied
+    /// it. This is safe because the log gave this process no other role before.
     mutating func named(as key: LeaseKey) {
         func renamed(_ old: LeaseKey) -> LeaseKey {
             old.shard == key.shard && old.boot == key.boot ? key : old
@@ -133,13 +138,13 @@ struct LeaseHolder: Sendable {
         if let lease { self.lease = (renamed(lease.key), lease.until) }
     }
 
-    /// This process gives its lease back. Answers to earlier requests are worth nothing.
+    /// Gives up the lease. Grants for earlier requests are ignored from now on.
     mutating func release() {
         lease = nil
         requests = []
     }
 
-    /// A lease that has run out counts as none.
+    /// Drops the lease if it has expired.
     mutating func forgetOldLease(at now: Instant) {
         if let lease, lease.until <= now { self.lease = nil }
     }
@@ -154,7 +159,7 @@ struct LeaseHolder: Sendable {
     mutating func stoppedServing(with deadline: Instant, at now: Instant) -> Duration? {
         guard let since = servesSince, deadline <= now else { return nil }
         servesSince = nil
-        // The worst delays end in a failover, and no grant measures them.
+        // Record the wait here, because the worst delays end in a failover and never get a grant.
         if let sent = unansweredSince { delays.waitedForGrant(since: sent, at: now) }
         return since.duration(to: now)
     }

@@ -7,11 +7,12 @@ import EmberCluster
 /// cannot serve on its old lease.
 struct LeaseKey: Hashable, Sendable {
     let shard: ShardID
-    /// Changes with the shard's primary, and not when it gets replicas.
+    /// The revision at which the primary took over. Unlike the epoch, it stays the same when the
+    /// shard gets replicas.
     let primarySince: Revision
     let boot: Boot
 
-    /// The process acts for the shard's primary.
+    /// The key for the process `boot` of the shard's primary.
     init(of shard: Shard, boot: Boot) {
         self.shard = shard.id
         primarySince = shard.primarySince

@@ -13,14 +13,17 @@ package struct LeaseTiming: Hashable, Sendable {
     /// The shortest lease that outlasts an election. Shorter election timeouts would take the
     /// ordinary delays of a busy machine for failures.
     package static let leaseMin = Duration.milliseconds(450)
-    /// Longer leases change nothing more, so that an election still ends within a call's timeout.
+    /// The timings stop growing at this lease length, so that an election still ends within the
+    /// timeout of a call.
     private static let scaledLeaseLimit = Duration.seconds(5)
-    /// A node that still has the default election timeout must hear its leader in time.
+    /// The longest heartbeat interval. A node that still has the default election timeout must hear
+    /// its leader in time.
     private static let heartbeatLimit = Duration.milliseconds(200)
 
     package let electionTimeout: Duration
     package let heartbeatInterval: Duration
-    /// Nil up to the default lease: no failover waits for gossip, so faster probes gain nothing.
+    /// The timing of gossip's probes. It is nil (unchanged) up to the default lease, because no
+    /// failover waits for gossip, so faster probes would gain nothing.
     package let probes: Probes?
 
     package struct Probes: Hashable, Sendable {

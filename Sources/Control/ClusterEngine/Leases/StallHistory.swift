@@ -3,12 +3,12 @@ import EmberCluster
 /// The recent times in which this process did not run (see "Timeouts follow the machines" in
 /// ClusterEngine/DESIGN.md).
 ///
-/// A stall is the lateness of a turn. The process may have stopped somewhat earlier, while it was
-/// waiting for its timer anyway.
+/// A stall is measured as the time by which a turn of the engine is late. The process may have
+/// stopped somewhat earlier, while it was waiting for its timer anyway.
 struct StallHistory: Sendable {
-    /// A busy scheduler wakes a sleeping thread sooner than this.
+    /// The shortest delay that counts as a stall. Even a busy scheduler wakes a thread sooner.
     private static let lengthMin = Duration.milliseconds(40)
-    /// Older stalls count as time in which the process ran.
+    /// The most stalls that are kept. Older ones count as time in which the process ran.
     private static let countLimit = 64
 
     /// Oldest first.
@@ -18,7 +18,7 @@ struct StallHistory: Sendable {
     /// The engine has asked for a tick at this instant.
     mutating func expectTurn(by deadline: Instant) { nextTurn = deadline }
 
-    /// The engine runs.
+    /// Notes that a turn of the engine begins, and records a stall if the turn is late.
     ///
     /// - Returns: The length of the stall that ends now; nil if the engine is on time.
     mutating func ran(at now: Instant) -> Duration? {
@@ -36,7 +36,8 @@ struct StallHistory: Sendable {
             .reduce(.zero) { $0 + max($1.lowerBound, start).duration(to: $1.upperBound) }
     }
 
-    /// For how long it has run since the instant. Only this time is evidence against a silent peer.
+    /// For how long the process has run since the instant. Only this time counts as silence of a
+    /// peer.
     func runningTime(since start: Instant, at now: Instant) -> Duration {
         start.duration(to: now) - stalledTime(since: start)
     }

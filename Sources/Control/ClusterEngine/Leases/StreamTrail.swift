@@ -1,7 +1,7 @@
 import EmberCluster
 
-/// How far the stream of a shard was at which time, as its primary has reported with its requests
-/// for a lease. When the primary is gone, this says how old the data of each replica is (see
+/// A history of a shard's replication offset, as its primary has reported it with its lease
+/// requests. When the primary is gone, the history shows how old the data of each replica is (see
 /// "Replicas and failover" in ShardReplication/DESIGN.md).
 struct StreamTrail: Hashable, Sendable {
     private struct Mark: Hashable {
@@ -9,11 +9,13 @@ struct StreamTrail: Hashable, Sendable {
         let at: Instant
     }
 
-    /// A replica's age is exact to this share of the remembered time.
+    /// The number of marks over the remembered time. It sets the precision of a replica's age.
     private static let markCount: Int64 = 10
-    /// More bytes than a primary takes during one lease. Its reports may be wrong.
+    /// Caps the estimated growth, in bytes, because reports may be wrong. No primary writes this
+    /// much during one lease.
     private static let growthLimit = 1e12
-    /// Over a shorter time, one large write would look like a high rate.
+    /// The shortest time over which the write rate is measured. Over a shorter time, one large
+    /// write would seem to be a high rate.
     private static let rateTimeMin = Duration.milliseconds(400)
 
     /// Oldest first.
@@ -23,7 +25,9 @@ struct StreamTrail: Hashable, Sendable {
     /// How far the stream was when the primary was last heard.
     private(set) var end: UInt64 = 0
 
-    /// - Parameter length: Older marks than this are not needed, but for the newest one of them.
+    /// Records an offset that the primary has reported.
+    ///
+    /// - Parameter length: How far back marks are kept. The newest mark before that is kept too.
     mutating func note(_ offset: UInt64, at now: Instant, keeping length: Duration) {
         last = now
         end = offset
@@ -44,8 +48,9 @@ struct StreamTrail: Hashable, Sendable {
         end <= offset ? last : marks.last { $0.offset <= offset }?.at
     }
 
-    /// Bytes that data up to `offset` lacks, if the stream has grown at its last rate until `time`.
-    /// Nil if that data alone is more than twice this growth: then the rate says nothing.
+    /// Estimates how many bytes a replica at `offset` lacks, assuming that the stream has grown at
+    /// its last rate until `time`. Returns nil if the replica is ahead of the last report by more
+    /// than twice the estimated growth, because the rate is then clearly wrong.
     func expectedLoss(behind offset: UInt64, at time: Instant) -> UInt64? {
         let growth = growth(until: time)
         guard offset <= end + 2 * growth else { return nil }

@@ -2,9 +2,9 @@
 // only an operator raises it. This file finds out whether that is possible, and keeps older
 // binaries out.
 //
-// Each stream says which level the speaker's binary knows (`PeerIdentity`). So a survey asks
-// every member a question that all versions answer, and reads the level from the stream of each
-// answer.
+// Each bus connection states the highest level that the sender's binary knows (`PeerIdentity`). So
+// a survey asks every member a question that all versions can answer, and reads the level from the
+// connection on which the answer arrives.
 
 import EmberCluster
 import RaftConsensus
@@ -13,8 +13,8 @@ import WireCodec
 extension ClusterEngine {
     private static let surveyTimeout = Duration.seconds(1)
 
-    /// Records the level when it has risen. To be called after each entry, and now and then for
-    /// snapshots.
+    /// Writes the feature level to the identity file when it has risen. Call this after each entry,
+    /// and periodically, because a snapshot can raise the level too.
     mutating func recordLevel() {
         let level = state.featureLevel
         // This node may not understand what follows in the log.

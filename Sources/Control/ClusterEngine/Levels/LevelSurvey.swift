@@ -4,7 +4,8 @@
 package struct LevelSurvey: Equatable, Sendable {
     package struct Member: Equatable, Sendable {
         package let node: NodeID
-        /// Number of the highest ``FeatureLevel`` that it knows; nil when it did not answer.
+        /// The number of the highest ``FeatureLevel`` that its binary knows; nil if it did not
+        /// answer.
         package let level: Int?
 
         package init(node: NodeID, level: Int?) {
@@ -17,7 +18,7 @@ package struct LevelSurvey: Equatable, Sendable {
     package let members: [Member]
     /// The levels that this node's binary knows, ascending.
     package let levels: [FeatureLevel]
-    /// Index that was applied when the members were asked. Later members were not asked.
+    /// The applied index when the survey began. Members that joined later were not asked.
     package let seen: Revision
 
     package init(members: [Member], levels: [FeatureLevel], seen: Revision) {

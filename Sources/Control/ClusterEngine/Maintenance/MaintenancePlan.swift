@@ -1,8 +1,9 @@
 // The one function that says whether some nodes may stop (see "Maintenances" in
 // ClusterEngine/DESIGN.md). It is pure. Dry runs and the leader's grants both call it.
 //
-// It counts as gone: the nodes themselves, those that are down or have not answered, and those of
-// all maintenances ahead. So a later maintenance passes an earlier one only if it cannot delay it.
+// These nodes count as gone: the nodes to stop, nodes that are down or have not answered, and the
+// nodes of all maintenances ahead in the queue. So a later maintenance overtakes an earlier one
+// only if it cannot delay the earlier one.
 
 @_spi(Mutants) package import EmberCluster
 import GossipProtocol
@@ -21,20 +22,21 @@ package struct MaintenancePlan: Hashable, Sendable {
         /// The node of the maintenance that is still needed.
         package let node: NodeID
         package let error: ClusterError
-        /// Whether it ends when one of the free spares has become a replica of the node's shard.
+        /// Whether the blocker ends once a free spare has become a replica of the node's shard.
         package fileprivate(set) var awaitsSpare = false
     }
 
     /// The nodes to stop, ascending.
     package private(set) var nodes: [NodeID]
-    /// Empty while there are blockers, so that no client is redirected in vain.
+    /// The steps to take now. Empty while there are blockers, so that no client is redirected in
+    /// vain.
     package fileprivate(set) var steps: [Step] = []
     /// The steps that the blockers hold back.
     package fileprivate(set) var deferredSteps: [Step] = []
     /// The spares that are alive, may take over, and are in no maintenance.
     package fileprivate(set) var freeSpareCount = 0
     package fileprivate(set) var blockers: [Blocker] = []
-    /// The risk that the client has accepted, each as a clause.
+    /// The risks that the client has accepted, each as a clause for a message.
     package fileprivate(set) var acceptedRisks: [String] = []
     /// The nodes that stop, and those that must go on running. All are asked before a grant.
     package fileprivate(set) var participants: [NodeID] = []
@@ -49,7 +51,7 @@ package struct MaintenancePlan: Hashable, Sendable {
         self.init(maintenance.request, maintenance.id, view, readings)
     }
 
-    /// The plan of a request. It is the last in order, unless it repeats an open maintenance.
+    /// The plan of a request, which is last in the queue unless it repeats an open maintenance.
     package init(
         for request: MaintenanceRequest, in view: ClusterView,
         readings: MaintenanceReadings = MaintenanceReadings()
@@ -74,12 +76,12 @@ package struct MaintenanceReadings: Sendable {
     /// The process that has answered for each node. A node that is missing counts as down, because
     /// gossip notices a death late. Nil if nobody was asked.
     package var boots: [NodeID: Boot]?
-    /// The replicas whose primary has a link to them. Any other one is about to leave the in-sync
-    /// set, or has not followed a handover yet. Nil if the primaries were not asked.
+    /// The replicas that are connected to their primary. Any other replica is about to leave the
+    /// in-sync set, or has not followed a handover yet. Nil if the primaries were not asked.
     package var linkedReplicas: Set<NodeID>?
-    /// Any node may be missing.
+    /// The memory use that the nodes have reported. Any node may be missing.
     package var memory: [NodeID: NodeMemory] = [:]
-    /// Why these nodes would come back worse than they are now, each as a clause.
+    /// For each node that a restart would leave in a worse state, the reason as a clause.
     package var restartRisks: [NodeID: String] = [:]
 
     package init() {}
@@ -94,7 +96,7 @@ private struct Assessment {
     private let ahead: [Maintenance]
     /// Nodes that are down, have not answered, or may be stopped already.
     private let absent: Set<NodeID>
-    /// These, the nodes of the maintenances ahead, and the plan's own.
+    /// The absent nodes, the nodes of the maintenances ahead, and the nodes of this plan.
     private let gone: Set<NodeID>
     private let due: Set<NodeID>
     /// The index of each node's latest grant.
@@ -137,8 +139,9 @@ private struct Assessment {
     }
 
     mutating func run() {
-        // One script could end its maintenance while the other one stops the node. The nearest one
-        // is named, so that the blockers of a long queue do not change with each end.
+        // Two maintenances must not share a node, or one script could end its maintenance while the
+        // other script stops the node. The blocker names the nearest one in the queue, so that the
+        // blockers of a long queue do not all change whenever a maintenance ends.
         let own = Set(plan.nodes)
         for other in ahead.reversed() {
             guard let shared = other.nodes.first(where: own.contains) else { continue }
@@ -146,14 +149,16 @@ private struct Assessment {
         }
         for node in plan.nodes {
             if let job = state.runningCopy(on: node) { addBlocker(node, .conflictingJob(job.id)) }
-            // No override lifts this, because shards without replicas need one for every restart.
+            // This blocker cannot be overridden. Every restart in a shard without replicas needs an
+            // override anyway, which would then hide this risk too.
             if let risk = readings.restartRisks[node] {
                 addBlocker(node, .notReady("node \(node.short) \(risk)"))
             }
         }
         plan.freeSpareCount = state.nodes.count { !own.contains($0.id) && isFreeSpare($0) }
         let impact = Impact(stopping: gone, in: view)
-        // A shard that is getting its first slots shows only when the moves are through.
+        // A shard that is receiving its first slots appears only in the impact after the running
+        // moves, so compute that impact too.
         let later =
             state.movesUnderWay.isEmpty
             ? nil : Impact(of: .move(MigrationPlan([])), stopping: gone, in: view)
@@ -246,7 +251,8 @@ private struct Assessment {
         }
     }
 
-    /// A primary that is cut off from the leader needs another node to renew its lease.
+    /// Adds a risk if the maintenance would stop the last relay through which a primary that is cut
+    /// off from the leader renews its lease.
     private mutating func judgeRelays() {
         guard let leader = view.leader?.id, !state.cutLinks.isEmpty else { return }
         for shard in state.shards where state.holdsKeys(shard.id) && !gone.contains(shard.primary) {
@@ -267,8 +273,8 @@ private struct Assessment {
 
     private func isFull(_ node: NodeID) -> Bool { readings.memory[node]?.isFull == true }
 
-    /// Among successors of the same rank, the one that will run for longest. In a rolling restart,
-    /// that is one which has had its turn.
+    /// The best successor. Among those of the same rank, it is the one that is likely to run
+    /// longest: in a rolling restart, the node that has been restarted most recently.
     private func best(of candidates: [NodeID]) -> NodeID? {
         func order(_ node: NodeID) -> (rank: SuccessorRank, grantAge: Revision, id: NodeID) {
             var rank = SuccessorRank(of: node, in: state)
@@ -313,7 +319,8 @@ private struct Assessment {
         let clause: String
     }
 
-    /// Why the first of the other nodes cannot stand in.
+    /// Explains why the first unavailable one of these members cannot stand in for the stopped
+    /// nodes.
     private func cause(among members: [NodeID], in shard: Shard? = nil) -> Cause? {
         for node in members {
             if let other = ahead.last(where: { $0.nodes.contains(node) }) {
@@ -327,7 +334,8 @@ private struct Assessment {
         return shard.map(spareCause)
     }
 
-    /// A spare must reach the primary, and also the leader if it is to take the shard over.
+    /// Explains why no spare helps the shard yet. A spare must reach the primary, and also the
+    /// leader if it is to take the shard over.
     private func spareCause(for shard: Shard) -> Cause {
         var peers = [shard.primary]
         if plan.nodes.contains(shard.primary), let leader = view.leader { peers.append(leader.id) }
@@ -358,7 +366,7 @@ private struct Assessment {
 }
 
 extension Maintenance {
-    /// Says that it covers the node, as a clause.
+    /// A clause that says that the node is in this maintenance or waits for it.
     fileprivate func claim(on node: NodeID) -> String {
         """
         node \(node.short) \(state == .granted ? "is in" : "is waiting for") maintenance window \
@@ -368,7 +376,7 @@ extension Maintenance {
 }
 
 extension MaintenanceRequest.Tolerance {
-    /// The blocker that its override lifts.
+    /// A blocker for this risk, which the client can lift with the matching override.
     func blocker(of subject: String, _ message: String) -> Blocker {
         guard let override else { preconditionFailure("no risk has no blocker") }
         return Blocker(code: override, subject: subject, message: message, isOverridable: true)
@@ -392,7 +400,7 @@ extension ClusterView {
             guard health(of: node.id) == .alive, boot(of: node.id) > former.boot else {
                 return false
             }
-            // A primary without replicas has no set to be listed in.
+            // A shard without replicas has no in-sync set, so check that its primary serves.
             let isWhole =
                 shard.replicas.isEmpty
                 ? state.outage(of: shard)?.kind != .unserved : isInSync(node.id, in: shard)

@@ -4,9 +4,9 @@ import GossipProtocol
 /// Whether waiting can make a maintenance possible (see "Maintenances" in ClusterEngine/DESIGN.md).
 /// It supposes that all other maintenances end, and that all members come back and catch up.
 package struct MaintenanceProspect: Hashable, Sendable {
-    /// The shards that the planner gives a spare first, once for each spare.
+    /// The shards to which the planner must first add a spare. A shard is listed once per spare.
     package private(set) var reinforced: [ShardID] = []
-    /// The risk that no waiting avoids, and that the client has not accepted.
+    /// The risks that waiting cannot remove and that the client has not accepted.
     package private(set) var blockers: [Blocker] = []
 
     package init(of request: MaintenanceRequest, in view: ClusterView) {
@@ -37,7 +37,7 @@ package struct MaintenanceProspect: Hashable, Sendable {
         }
         let voters = view.voters
         let left = voters.count { !nodes.contains($0) }
-        // A young cluster is still choosing its voters.
+        // Do not refuse while a new cluster still has fewer voters than its target.
         if request.tolerance < .outage, left < voters.count, left <= voters.count / 2,
             voters.count >= view.raft.voterStatus.voterTarget
         {
@@ -53,8 +53,8 @@ package struct MaintenanceProspect: Hashable, Sendable {
 }
 
 extension ClusterView {
-    /// The spares that these nodes can count on. Some may be under another maintenance now, or be
-    /// the surplus replicas that it has needed.
+    /// The number of spares that a maintenance of these nodes can count on. That includes spares
+    /// under another maintenance, and surplus replicas that were added for another maintenance.
     fileprivate func spareCount(beside nodes: Set<NodeID>) -> Int {
         let granted = state.nodesUnderMaintenance
         let replicaCount = max(

@@ -2,8 +2,9 @@ package import EmberCluster
 
 /// Measures the time to live of open maintenances on one node's own clock.
 ///
-/// A node sees a renewal only after it was asked for. So no maintenance expires early, however the
-/// wall clocks differ. Followers measure too, so that a new leader does not begin anew.
+/// The time counts from when this node sees a renewal, which is after the client asked for it. So
+/// no maintenance expires early, however much the wall clocks differ. Followers measure too, so
+/// that the time does not restart with a new leader.
 package struct MaintenanceTimers: Sendable {
     private var starts: [JobID: (renewal: Revision, time: Instant)] = [:]
 

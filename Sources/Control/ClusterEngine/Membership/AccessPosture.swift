@@ -1,10 +1,10 @@
-// These rules decide which nodes may begin a meeting with a closed node (see "Access" in
-// ClusterService/DESIGN.md).
+// These rules decide which nodes may begin a meeting with a *closed* node, which is one that
+// requires authentication (see "Access" in ClusterService/DESIGN.md).
 //
-// The cluster secret shows that a peer is a node. It does not show who has told that node to meet
-// this one: an open node obeys anybody. That a peer is closed shows nothing either, because a
-// outsider can close an open node with users of its own. But no client can give a node a token
-// file, or the users of another cluster without knowing their passwords.
+// The cluster secret proves that a peer is a node, but not who has asked that node for the meeting,
+// because an open node obeys any client. A closed peer proves nothing either, because an outsider
+// can close an open node by creating users on it. But no client can give a node a token file, or
+// the users of another cluster without knowing their passwords. So these two count as proof.
 
 import EmberCluster
 import WireCodec
@@ -12,9 +12,9 @@ import WireCodec
 /// Whether a client without credentials may change the cluster at this node.
 package enum AccessPosture: Equatable, Sendable {
     case open
-    /// Closed by the log, or by that of a former cluster.
+    /// Credentials are required because of this cluster's log, or the log of a former cluster.
     case closed
-    /// Closed, and the node has a bootstrap token file.
+    /// Credentials are required, and the node has a bootstrap token file.
     case closedByFile
 
     /// Whether a node that has introduced itself as `own` takes part in a meeting that `asker` has
@@ -23,7 +23,8 @@ package enum AccessPosture: Equatable, Sendable {
         if self == .open || asker.isClosedByFile { return true }
         guard asker.credentials != 0 else { return false }
         if asker.credentials == own.credentials { return true }
-        // A removed node has nothing to lose, and nobody can log in there to begin a meeting.
+        // Let a removed node be invited: it has no slots to lose, and nobody can log in there to
+        // begin the meeting from its side.
         return self == .closed && own.slots.isEmpty
             && JoinRule.verdict(left: asker, right: own) == .rightJoins
     }

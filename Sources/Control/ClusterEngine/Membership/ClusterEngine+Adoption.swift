@@ -50,7 +50,8 @@ extension ClusterEngine {
         clock.markDirty(at: now)
     }
 
-    /// Nothing that the machines know of the old cluster is true in the new one.
+    /// Resets all state machines, because nothing that they know of the old cluster holds in the
+    /// new one.
     private mutating func restartMachines(at now: Instant) {
         stateMachine.restart(in: local.cluster)
         recovery = LogRecovery()

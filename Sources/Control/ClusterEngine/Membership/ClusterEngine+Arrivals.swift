@@ -21,7 +21,7 @@ extension ClusterEngine {
             return outbox.reply(.introduced(own), as: id, to: peer)
         }
         if let seal = state.seal {
-            // Both clusters are sealed for each other. The one with the smaller id removes its
+            // If both clusters are sealed for each other, the one with the smaller id removes its
             // seal.
             if seal.target == peer.cluster, local.cluster < peer.cluster {
                 takeBack(seal, .joinRefused(.sealed(target: local.cluster)), at: now)
@@ -84,7 +84,7 @@ extension ClusterEngine {
 }
 
 extension NodeAddress {
-    /// Whether only processes of the same machine can use it.
+    /// Whether the host is a loopback address, which only processes on the same machine can reach.
     fileprivate var isLoopback: Bool {
         host == "::1" || host == "localhost" || host.hasPrefix("127.")
     }

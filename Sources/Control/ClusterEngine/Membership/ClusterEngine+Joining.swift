@@ -14,7 +14,7 @@
 //   6) adopt       The joiner records its new identity and begins an empty log under it.
 //   7) arrive      As a member it commits ``ClusterCommand/arriveNode(_:nonce:)``.
 //
-// A crash at any point is taken up at the last durable step: the seal, or the new identity.
+// After a crash, the join resumes at the last durable step: the seal, or the new identity.
 //
 // Until step 6 the joiner may cancel with ``ClusterCommand/unseal(nonce:)``. It then continues in
 // its own cluster and keeps its slots and keys. It cancels when
@@ -46,7 +46,7 @@ extension ClusterEngine {
             identity: peerIdentity, intent: intent, nodeCount: UInt32(state.nodes.count),
             slots: SlotSet(state.slots.runs.map(\.range)), sealedFor: state.seal?.target,
             canAdmit: state.seal == nil && !isLost(at: now),
-            // A lone node with slots starts backups by itself.
+            // Backup jobs do not count, because a single node with slots starts them by itself.
             isInviting: meetings.isInviting
                 || state.jobs.contains { !$0.status.isEnded && state.archiveJob($0.id) == nil },
             others: someOthers)
@@ -57,7 +57,7 @@ extension ClusterEngine {
         return introduction
     }
 
-    /// Other members of this cluster; voters first, because they know most.
+    /// The addresses of some other members. Voters come first, because they are most up to date.
     private var someOthers: [NodeAddress] {
         let voters = raft.configuration.voters.filter { $0 != local.raftID }
             .compactMap { address(of: $0) }
@@ -108,8 +108,9 @@ extension ClusterEngine {
         return blocker(to: introduction.identity).map { .joinRefused($0) }
     }
 
-    /// Whether a cluster with databases would join another one, or get more than a blank node. Only
-    /// a node itself knows that it has had slots, so both sides check.
+    /// Whether the join must be refused because a cluster with the keyspace `databases` would join
+    /// another cluster, or would admit anything but a blank node. Both sides check this, because
+    /// only a node itself knows whether it has ever had slots.
     ///
     /// - Parameter joining: Whether this node is the one that would join.
     func hasOtherKeyspace(than other: Introduction, joining: Bool) -> Bool {
@@ -193,7 +194,8 @@ extension ClusterEngine {
 
     mutating func continueJoin(at now: Instant) {
         guard let seal = state.seal, let node = state.nodes[local.id] else { return }
-        // A user or a library may have come between the confirmation and the seal, but not later.
+        // A user or a function library may have been added between the confirmation and the seal,
+        // so check again. Nothing can be added after the seal.
         guard
             !state.access.hasCredentials
                 || state.access.credentialDigest == joiner.targetCredentials

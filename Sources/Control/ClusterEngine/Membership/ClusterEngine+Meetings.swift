@@ -22,7 +22,7 @@ extension ClusterEngine {
     mutating func retryMeetings(at now: Instant) {
         for meeting in meetings {
             if meeting.deadline <= now {
-                // A connection that fails leaves a refusal.
+                // If a connection has failed, `lastRefusal` has the more precise error.
                 let missing = ClusterError.notReached(bus: meeting.target.bus, .unanswered)
                 let error = meeting.lastRefusal ?? (guide.isLeaderMissing ? .noLeader : missing)
                 endMeeting(meeting.id, .failure(error))
@@ -33,7 +33,8 @@ extension ClusterEngine {
     }
 
     private mutating func introduceSelf(in meeting: Meeting, at now: Instant) {
-        // A new founder first writes itself into its log. This takes a few milliseconds.
+        // Wait until a new cluster of one has added this node to its log, which takes a few
+        // milliseconds.
         guard state.nodes[local.id] != nil || addresses.hasMembersOnDisk else {
             return clock.wake(by: now.advanced(by: .milliseconds(5)))
         }
@@ -58,7 +59,8 @@ extension ClusterEngine {
         case .rightJoins: expect(introduction.identity, in: id)
         case .alreadyTogether: break
         case .refused(.sealed(let target)):
-            // It will be a member of that cluster in moments, and can be met there.
+            // Keep trying: the node is about to join that cluster, and can then be met as its
+            // member.
             meetings.update(id) { $0.lastRefusal = .joinRefused(.sealed(target: target)) }
         case .refused(let refusal):
             endMeeting(id, .failure(.joinRefused(refusal)))
@@ -100,7 +102,7 @@ extension ClusterEngine {
         }
     }
 
-    /// The other side refuses a request of this meeting. A refusal that may pass ends nothing.
+    /// Handles a refusal by the other side. A retryable refusal does not end the meeting.
     mutating func meetingRefused(_ id: UInt64, _ error: ClusterError) {
         guard meetings[id] != nil else { return }
         if !error.isRetryable { return endMeeting(id, .failure(error)) }

@@ -4,9 +4,9 @@
 //   1) Others detect it. They have seen a later boot of the node; or the leader sees that the node
 //      refuses entries that it had acknowledged. This happens when the disk is a copy that was
 //      made during the node's last boot.
-//   2) The others do not listen to it as a member of the Raft group, and answer it so.
-//   3) The node first records on its disk that its log cannot be trusted. So no restart makes it a
-//      member again by what it learns from then on.
+//   2) The others ignore its Raft messages, and reply that it has been superseded.
+//   3) The node first records on its disk that its log cannot be trusted. So it cannot act as a
+//      Raft member again after a restart, whatever entries it receives meanwhile.
 //   4) It takes no part in the group, and asks to be readmitted: the same node, as a fresh member.
 
 @_spi(Mutants) import EmberCluster
@@ -29,10 +29,11 @@ extension ClusterEngine {
         clock.wake(at: now)
     }
 
-    /// The identity says that this node has joined a cluster, and there is no trace of a log.
-    /// Either the node never had one, because it died as it joined; or it had one, and has voted
-    /// and confirmed entries. A fresh member of the group is right in both cases. A founder whose
-    /// log is lost is no founder any more: its followers have what is left of the cluster.
+    /// Begins a readmission because the identity file says that this node has joined a cluster, but
+    /// there is no log. Either the node never had a log, because it died while joining, or it has
+    /// lost a log with which it voted and acknowledged entries. Returning as a fresh Raft member is
+    /// safe in both cases. The first node of a cluster does the same if its log is lost, because
+    /// its followers have what is left of the cluster.
     mutating func missingLog(at now: Instant) {
         outbox.log(.logMissing)
         if Mutant.lostLogTrusted.isPlanted { return }
@@ -41,7 +42,8 @@ extension ClusterEngine {
         local.beginReadmission(after: local.boot, using: &random)
     }
 
-    /// A founder without its log knows nobody. It can ask the first node that speaks to it.
+    /// Remembers the first peer that contacts this node, if it knows no other. The first node of a
+    /// cluster has no contact address, so it knows nobody after losing its log.
     mutating func acquaint(with peer: PeerIdentity, at now: Instant) {
         guard local.awaitsReadmission, state.nodes.isEmpty, addresses.acquaintances.isEmpty else {
             return
@@ -50,8 +52,8 @@ extension ClusterEngine {
         clock.wake(at: now)
     }
 
-    /// Whether the process that speaks is, or has the disk of, an earlier boot. It gets a reply
-    /// that says so.
+    /// Whether the sender is an earlier boot of its node, or runs on the disk of one. If so, it is
+    /// sent a reply that says so.
     mutating func isOutdated(_ peer: PeerIdentity) -> Bool {
         guard let known = newestBoot(of: peer.node), peer.boot.isOutdated(by: known) else {
             return false
@@ -63,8 +65,8 @@ extension ClusterEngine {
         return true
     }
 
-    /// The member has lost entries that it had acknowledged, whatever its boot epoch says. It gets
-    /// the same reply as if a later boot had been seen.
+    /// Notifies a member that it has lost entries which it had acknowledged. Whatever its boot
+    /// epoch is, it gets the same reply as if a later boot had been seen.
     mutating func reportForgetful(_ member: RaftID) {
         guard let node = addresses.node(of: member), let address = address(of: member)
         else { return }
@@ -72,7 +74,8 @@ extension ClusterEngine {
         outbox.send(.reply(id: 0, .superseded(by: latest.next(nonce: 0))), to: address)
     }
 
-    /// A search for clones comes first, so that two processes do not replace each other for ever.
+    /// Proposes this node's readmission. A search for clones comes first, so that two processes do
+    /// not replace each other for ever.
     mutating func requestReadmission(at now: Instant) {
         guard let nonce = local.readmission?.nonce else { return }
         if isRejoining { return requestRejoin(with: nonce, at: now) }

@@ -2,7 +2,7 @@
 // ClusterEngine/DESIGN.md). It never leaves its cluster, so it keeps the users, and needs neither a
 // seal nor founders. This is a readmission (`ClusterEngine+Readmission`) with another entry.
 //
-//   1) The members let it read the log, and do not listen to it otherwise.
+//   1) The members let it read the log, and ignore its other messages.
 //   2) It applies its own removal, records that its log must not be trusted, and stops its gossip.
 //   3) It proposes ``ClusterCommand/rejoinNode(_:_:nonce:)``, unless a member has its address.
 //   4) It finds its nonce in the log, and adopts its new Raft id.
@@ -30,7 +30,8 @@ extension ClusterEngine {
         // Another process may have rejoined in an entry that is not applied here yet.
         case .findClone: outbox.reply(.clone(.unsure), as: id, to: peer)
         case .propose(let command):
-            // The node makes one change at a time, so it must not wait for an earlier one.
+            // Refuse any other proposal at once. The node makes one change at a time, so an
+            // unanswered one would delay its rejoin.
             guard case .rejoinNode(let node, _, _) = command.action, node == peer.node else {
                 return outbox.reply(.refused(.unknownNode(peer.node)), as: id, to: peer)
             }
@@ -41,13 +42,14 @@ extension ClusterEngine {
 
     // MARK: The node
 
-    /// Whether the planner has ended this node's present membership, by the applied state.
+    /// Whether the applied state says that the planner has removed this node and that it may
+    /// return.
     var isRejoining: Bool {
         guard let tombstone = state.tombstones[local.id] else { return false }
         return tombstone.mayReturn && tombstone.revision > local.raftID.rawValue
     }
 
-    /// Why this node is no member again yet, as a clause; nil unless it is rejoining.
+    /// Why this node is not yet a member again, as a clause; nil unless it is rejoining.
     var rejoiningBlocker: String? {
         guard isRejoining else { return nil }
         let text = "the cluster removed this node because it was down for too long"
@@ -60,7 +62,9 @@ extension ClusterEngine {
             """
     }
 
-    /// - Parameter wasRejoining: ``isRejoining`` before the state has changed.
+    /// Reacts when a change of the state begins or ends this node's rejoining.
+    ///
+    /// - Parameter wasRejoining: The value of ``isRejoining`` before the change.
     mutating func followRemoval(wasRejoining: Bool, at now: Instant) {
         guard !local.isAdopting, isRejoining != wasRejoining else { return }
         clock.wake(at: now)
@@ -76,7 +80,8 @@ extension ClusterEngine {
         raft.abstain(at: now)
     }
 
-    /// It needs no search for clones, because the log takes only one such entry.
+    /// Proposes this node's return as a spare. No search for clones is needed first, because the
+    /// log accepts only one such entry.
     mutating func requestRejoin(with nonce: UInt64, at now: Instant) {
         if let text = rejoiningBlocker, founders.takeLogLine(text, at: now) {
             outbox.log(.notFormed(text))

@@ -5,8 +5,9 @@
 //
 //   1) As long as a forced node is the only voter, it asks all others who leads. If it finds
 //      another leader before it leads itself, the process ends.
-//   2) If they reach each other later, it says so, and leads and follows nobody until the other one
-//      is gone. It serves its own slots, and changes no primaries. Only the other one hears of it.
+//   2) If the two leaders reach each other later, the forced node reports that, and neither leads
+//      nor follows anybody until the other leader is gone. It serves its own slots and changes no
+//      primaries. It reveals its leadership only to the other leader.
 //   3) It sends its log to nobody while any node names another leader.
 
 import EmberCluster
@@ -22,7 +23,7 @@ extension ClusterEngine {
         disks
         """
 
-    /// Whether this node is the only voter because an operator has said so.
+    /// Whether this node is the only voter because of `--force-new-configuration`.
     var isForcedSoleVoter: Bool {
         splitBrain.isForced && !local.awaitsReadmission && !raft.configuration.isJoint
             && raft.configuration.voters == [local.raftID]
@@ -48,8 +49,8 @@ extension ClusterEngine {
         }
     }
 
-    /// Whether the other node may get messages and entries of this node's Raft log. Those of a
-    /// forced node could replace what a majority has decided behind a cut.
+    /// Whether this node may send Raft messages and log entries to the other node. The entries of a
+    /// forced node could overwrite what a majority has committed on the other side of a partition.
     func maySendRaft(to node: NodeID?, at now: Instant) -> Bool {
         !isForcedSoleVoter || node.map { splitBrain.isFree($0, at: now) } ?? false
     }

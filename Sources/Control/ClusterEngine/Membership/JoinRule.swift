@@ -13,7 +13,7 @@ enum JoinRule {
         case refused(JoinRefusal)
     }
 
-    /// `left` asked with its intent, `right` was asked.
+    /// Decides which side joins the other. `left` has asked for the meeting and `right` was asked.
     ///
     /// 1) The larger cluster survives: only a cluster of one can be sealed and taken in.
     /// 2) The cluster that invites survives. If both invite, the one with the smaller id survives.

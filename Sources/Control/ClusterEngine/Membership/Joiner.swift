@@ -1,7 +1,7 @@
 import EmberCluster
 
-/// This node's way into another cluster. It is only in memory; the seal in the log is the durable
-/// part.
+/// The progress of this node's join into another cluster. It is kept only in memory; the seal in
+/// the log is the durable part.
 ///
 ///     alone ──▶ confirming ──▶ sealed: asking one contact after the other ──▶ member
 ///       ▲            │                │
@@ -37,7 +37,7 @@ struct Joiner: Sendable {
     private var declined: (target: ClusterID, reason: ClusterError, until: Instant)?
     /// The ``AccessState/credentialDigest`` that the target has confirmed; 0 after a restart.
     var targetCredentials: UInt64 = 0
-    /// The same for the function libraries.
+    /// The digest of the function libraries that the target has confirmed; 0 after a restart.
     var targetFunctions: UInt64 = 0
 
     private static let confirmationLimit = 8
@@ -58,7 +58,7 @@ struct Joiner: Sendable {
         return confirmations.remove(at: position)
     }
 
-    /// No answer to an earlier question leads to a seal any more.
+    /// Forgets the open questions, so that a late answer to one of them no longer leads to a seal.
     mutating func dropConfirmations() { confirmations = [] }
 
     /// Stores the members to ask. Call this before the seal is proposed.
@@ -75,6 +75,8 @@ struct Joiner: Sendable {
 
     // MARK: Sealed
 
+    /// Decides whether the sealed node asks a contact for admission or gives up.
+    ///
     /// - Returns: Nil while the last request may still be answered.
     mutating func nextStep(
         for seal: ClusterSeal, settings: EngineSettings, at now: Instant
@@ -87,7 +89,7 @@ struct Joiner: Sendable {
         return .ask(contacts.first ?? seal.contact)
     }
 
-    /// Begins with a seal that this process has not seen before.
+    /// Resets the timers and contacts if this process has not seen the seal before.
     private mutating func takeUp(_ seal: ClusterSeal, at now: Instant) {
         guard nonce != seal.nonce else { return }
         nonce = seal.nonce
@@ -130,7 +132,7 @@ struct Joiner: Sendable {
 
     /// The contact answers that it is sealed itself.
     ///
-    /// - Returns: How long it has answered this.
+    /// - Returns: For how long the contact has been giving this answer.
     mutating func blocked(at now: Instant) -> Duration {
         let since = blockedSince ?? now
         blockedSince = since

@@ -1,21 +1,25 @@
 import EmberCluster
 
-/// The answers that a forced node gets when it asks the others who leads.
+/// The answers that a node started with `--force-new-configuration` gets when it asks the other
+/// members who their leader is.
 ///
-/// A node is *free* when it has answered for a while, and in that time no node has named another
-/// leader. Gossip cannot prove that: behind a cut it takes long to find every member dead.
+/// A node is *free* (it follows no other leader) when it has answered for a while, and in that time
+/// no node has named another leader. Gossip cannot prove that, because after a network partition it
+/// takes long to declare every unreachable member dead.
 struct LeaderPoll: Sendable {
     /// Time for a majority to elect a leader, and for a forced node to hear of it.
     static let timeout = Duration.seconds(3)
-    /// A longer silence is a break. The forced node asks several times within it.
+    /// After a longer silence, a node's earlier answers no longer count. The forced node asks
+    /// several times within this limit.
     private static let silenceLimit = Duration.milliseconds(1_500)
 
-    /// The first and the last answer of each node since its last break.
+    /// When each node first and last answered since its last long silence.
     private var answers: [NodeID: (first: Instant, last: Instant)] = [:]
 
     mutating func answered(by node: NodeID, namingOtherLeader: Bool, at now: Instant) {
         if namingOtherLeader {
-            // Nodes outside of the Raft group follow that leader too, but do not name it.
+            // Discard all answers, because nodes outside the Raft group may follow that leader too
+            // without naming it.
             answers = [:]
         } else {
             answers[node] = (unbrokenAnswers(of: node, at: now)?.first ?? now, now)

@@ -6,7 +6,7 @@ import WireCodec
 struct Meeting: Identifiable, Sendable {
     enum Origin: Equatable, Sendable {
         case service(CallID)
-        /// A job wants the node at this index of its targets.
+        /// A job has asked for the meeting, with the node at this index of its targets.
         case job(JobID, target: Int)
     }
 
@@ -24,10 +24,10 @@ struct Meeting: Identifiable, Sendable {
     var begunAt: Revision
     /// The bus address that cannot be reached, and the time of the first failure.
     var failing: (bus: String, since: Instant)?
-    /// Why the last attempt failed; what the caller hears when time runs out.
+    /// Why the last attempt failed. The caller gets this error if the meeting times out.
     var lastRefusal: ClusterError?
 
-    /// The job that asked for it.
+    /// The job that has asked for the meeting; nil if a service call has.
     var job: JobID? {
         if case .job(let id, _) = origin { id } else { nil }
     }
@@ -118,7 +118,8 @@ struct MeetingBook: Sendable {
         meetings.update(id, body)
     }
 
-    /// Indices of the old cluster's log have no meaning in the new one.
+    /// Resets `begunAt` after this node has changed its cluster, because indices of the old log
+    /// have no meaning in the new one.
     mutating func clusterChanged() { meetings.updateAll { $0.begunAt = .max } }
 
     mutating func removeAll(of job: JobID) { meetings.removeAll { $0.job == job } }

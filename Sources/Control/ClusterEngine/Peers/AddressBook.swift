@@ -2,7 +2,7 @@ import EmberCluster
 import RaftConsensus
 import WireCodec
 
-/// Where the members of the cluster are, and which process of each has spoken last.
+/// The addresses of the cluster's members, and the newest process of each that has sent a message.
 ///
 /// The log lists an address for each member. That is not enough: a member may have moved since
 /// then, and after a restart the applied state may list nobody. So the book also keeps what members
@@ -14,7 +14,7 @@ struct AddressBook: Sendable {
     private var heardFrom: [RaftID: NodeAddress] = [:]
     /// Current addresses of listed members whose `updateNode` is not committed yet.
     private var movedTo: [RaftID: NodeAddress] = [:]
-    /// The newest process of each listed member that has spoken.
+    /// The newest process of each listed member that has sent a message.
     private var newestBoots: [RaftID: Boot] = [:]
     /// The members that the log on disk names, known before any entry is applied.
     private var membersOnDisk: [NodeID: RaftID] = [:]
@@ -23,7 +23,7 @@ struct AddressBook: Sendable {
 
     // MARK: The log
 
-    /// The applied state lists other nodes or addresses than before.
+    /// Updates the book after the nodes or addresses in the applied state have changed.
     mutating func list(_ nodes: OrderedTable<ClusterNode>) {
         listed = [:]
         for node in nodes { listed[RaftID(node.raftID)] = node.id }
@@ -49,8 +49,8 @@ struct AddressBook: Sendable {
 
     // MARK: Messages
 
-    /// A message came from a member of the Raft group. Senders choose their names themselves, so
-    /// the number of stored ones is limited.
+    /// Records the address of a Raft member that has sent a message. The table is limited in size,
+    /// because a sender can claim any id.
     mutating func heard(_ member: RaftID, at address: NodeAddress) {
         if heardFrom[member] == nil, heardFrom.count >= WireLimit.raftMemberCount {
             heardFrom = [:]
@@ -58,11 +58,11 @@ struct AddressBook: Sendable {
         heardFrom[member] = address
     }
 
-    /// A listed member has spoken. Answers go to the address that it speaks from. An older process
-    /// of the member is not followed.
+    /// Records the address from which a listed member has sent a message, so that replies go there.
+    /// Messages from an older process of the member are ignored.
     ///
-    /// - Parameter rumored: The newest process that gossip knows. A new process may speak here
-    ///   before there is a rumor of it.
+    /// - Parameter rumored: The newest process that gossip knows. A message from a new process may
+    ///   arrive before gossip knows that process.
     /// - Returns: Whether the log lists another address.
     mutating func follow(
         _ peer: PeerIdentity, listedAs node: ClusterNode, rumored: Boot
@@ -71,7 +71,8 @@ struct AddressBook: Sendable {
         guard peer.boot >= max(newestBoots[member] ?? .none, rumored) else { return false }
         newestBoots[member] = peer.boot
         guard node.address != peer.address else {
-            // It is back where it was, or what the log had to say of a move was not committed.
+            // The member is back at its listed address, or the entry for its move was never
+            // committed.
             movedTo[member] = nil
             return false
         }
@@ -94,7 +95,7 @@ struct AddressBook: Sendable {
         return true
     }
 
-    /// A node that knows nobody remembers the first one that speaks.
+    /// Remembers the first peer that contacts a node which knows no members.
     mutating func acquaint(with address: NodeAddress) { acquaintances = [address] }
 
     // MARK: Queries
@@ -108,14 +109,14 @@ struct AddressBook: Sendable {
         return listed[member].flatMap { nodes[$0]?.address } ?? heardFrom[member]
     }
 
-    /// The newest process of the member that has spoken; ``Boot/none`` if none has.
+    /// The member's newest process that has sent a message; ``Boot/none`` if none has.
     func newestBoot(of member: RaftID) -> Boot { newestBoots[member] ?? .none }
 
     var hasMembersOnDisk: Bool { !membersOnDisk.isEmpty }
 
     func isOnDisk(_ node: NodeID) -> Bool { membersOnDisk[node] != nil }
 
-    /// Members whose address is known from their own messages.
+    /// The number of members whose address is known from their own messages.
     var heardCount: Int { heardFrom.count }
 
     /// Stops the process if the book contradicts the state.

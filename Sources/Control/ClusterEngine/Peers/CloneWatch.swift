@@ -70,8 +70,9 @@ struct CloneWatch: Sendable {
 
     mutating func endSearch() { search = nil }
 
-    /// Another process of this node says that it is alive only when the log names it. So the search
-    /// before a readmission is repeated when the log has admitted one since.
+    /// Restarts the search before a readmission if the log has named another process since the last
+    /// search. A clone answers that it is alive only once the log names it, so the earlier search
+    /// may have missed it.
     ///
     /// - Parameter named: The process that the log names now.
     mutating func searchAgain(ifChanged named: Boot?, at now: Instant) {
@@ -79,7 +80,7 @@ struct CloneWatch: Sendable {
         if searchedBoot != nil, searchedBoot != named { begin(isSilent: false, at: now) }
     }
 
-    /// This node has taken another identity.
+    /// Forgets the search, because this node has taken another identity.
     mutating func restart() {
         search = nil
         searchedBoot = nil
@@ -88,8 +89,8 @@ struct CloneWatch: Sendable {
     /// Whether the search has found nobody, and has asked enough members for long enough.
     ///
     /// - Parameters:
-    ///   - needed: How many members are a majority together with this node. Without one, a process
-    ///     can do no harm.
+    ///   - needed: How many members form a majority together with this node. A clone that reaches
+    ///     no majority can change nothing.
     ///   - leaseLength: How long an ended process may still be remembered as heard.
     func isOver(needed: Int, leaseLength: Duration, at now: Instant) -> Bool {
         guard let search else { return true }
@@ -134,15 +135,17 @@ struct CloneWatch: Sendable {
 
     /// Another process with this node's identity asks.
     ///
-    /// - Returns: Whether it is the first question of this process.
+    /// - Returns: Whether that process differs from the last one refused, so that it is logged
+    ///   once.
     mutating func refuse(_ boot: Boot) -> Bool {
         defer { refused = boot }
         return refused != boot
     }
 
-    /// A process of another node speaks, although a later one is known.
+    /// Notes a message from an outdated process of another node.
     ///
-    /// - Returns: Whether it is another one than the last time.
+    /// - Returns: Whether that process differs from the last one refused, so that it is logged
+    ///   once.
     mutating func refuse(outdated peer: PeerIdentity) -> Bool {
         defer { outdated = (peer.node, peer.boot) }
         return outdated?.node != peer.node || outdated?.boot != peer.boot

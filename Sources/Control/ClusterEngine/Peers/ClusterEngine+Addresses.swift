@@ -1,5 +1,6 @@
-// A node may come back at another address. The log must learn it, but the node cannot say so
-// itself: it has to find the leader first, which sends to the address in the log.
+// A node may restart at another address. The log must record the new address, but the node cannot
+// simply propose it: the node has to find the leader first, and the leader still sends to the old
+// address.
 
 import EmberCluster
 import GossipProtocol
@@ -7,9 +8,8 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// A leader that came back elsewhere, or a member that has found its leader, speaks for itself;
-    /// and every node says which further ports it has, and in which zone and on which host it
-    /// stands.
+    /// Proposes the next entry that brings the log up to date with this node: its zone, host,
+    /// arrival, address or further ports.
     mutating func reportSelf(at now: Instant) {
         guard let node = state.nodes[local.id], state.seal == nil,
             !calls.hasEngineChange
@@ -30,7 +30,8 @@ extension ClusterEngine {
         }
     }
 
-    /// Nil if the log has this node's ports, or if no client would be told of them.
+    /// The entry that records this node's Sentinel ports; nil if the log has them already, or if
+    /// the cluster's keyspace does not use them.
     private func sentinelEntry(for node: ClusterNode) -> ClusterCommand? {
         guard node.sentinelPorts != settings.sentinelPorts, state.settings.keyspace == .databases
         else { return nil }
@@ -39,7 +40,7 @@ extension ClusterEngine {
         return .describeNode(node.id, description)
     }
 
-    /// Nil if the log has this node's label and its address for clients.
+    /// The entry that records this node's host label and client address; nil if the log has both.
     private func descriptionEntry(for node: ClusterNode) -> ClusterCommand? {
         var description = NodeDescription()
         if node.hostLabel != settings.hostLabel { description.host = settings.hostLabel }
@@ -80,8 +81,9 @@ extension ClusterEngine {
         return false
     }
 
-    /// Two members are listed at one address after one of them has come back to where the other had
-    /// taken over. The one that is gone loses the address; it reports a new one when it returns.
+    /// Takes the address away from a dead member if a live member is listed at the same address.
+    /// That happens when a member returns to an address that the other had taken over. The dead
+    /// member reports a new address when it returns.
     mutating func separateAddresses(at now: Instant) -> Bool {
         var gone: [NodeAddress: NodeID] = [:]
         for node in state.nodes where node.address != .none && node.id != local.id {
@@ -96,8 +98,9 @@ extension ClusterEngine {
         return false
     }
 
-    /// A restarted voter must find the others before it knows what is committed: whatever the log
-    /// says of their addresses is good enough to try, and its end is newer than the snapshot.
+    /// Learns the members' addresses from the unapplied entries on disk. A restarted voter must
+    /// reach the others before it knows what is committed. Even an uncommitted address is worth
+    /// trying, because it is newer than the snapshot.
     mutating func previewLog(_ entries: [RaftEntry<ClusterCommand>]) {
         var preview = state
         preview.apply(entries.filter { $0.index > applied })
@@ -109,8 +112,8 @@ extension ClusterEngine {
         addresses.address(of: member, in: state.nodes)
     }
 
-    /// Takes note of where a member speaks from. If the log lists another address, the leader has
-    /// the log say so too.
+    /// Records the address from which a member sends. If the log lists another address, the leader
+    /// proposes the new one.
     mutating func followAddress(of peer: PeerIdentity, at now: Instant) {
         guard let node = state.nodes[peer.node] else {
             if addresses.followMemberOnDisk(peer) { clock.wake(at: now) }

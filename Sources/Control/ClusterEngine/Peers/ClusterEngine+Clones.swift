@@ -44,7 +44,8 @@ extension ClusterEngine {
         return clones.isOver(needed: needed, leaseLength: hearingTime, at: now)
     }
 
-    /// For so long a process counts as heard. A silent process has not applied its log yet.
+    /// For how long after its last message a process counts as recently heard. The lease length
+    /// comes from the log on disk, because a process that is still silent has not applied its log.
     private var hearingTime: Duration {
         let length = recovery.remembered?.settings.effectiveLease ?? leaseLength
         return settings.drift.lengthened(length)

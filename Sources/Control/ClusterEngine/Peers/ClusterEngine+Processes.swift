@@ -57,15 +57,15 @@ extension ClusterEngine {
         return report.hasEnded && report.boot == state.processes[node]?.boot
     }
 
-    /// Whether the sender is dead. Its last heartbeats may arrive after the death notice of its
-    /// witness, and would let it live on.
+    /// Whether the sender is known to have died. Its last heartbeats may arrive after the death
+    /// notice from its witness, and must not make it seem alive again.
     func hasDied(_ peer: PeerIdentity) -> Bool {
         guard let report = gossip.report(of: peer.node) else { return false }
         return report.hasDied && report.boot == peer.boot
     }
 
-    /// Nobody needs to wait for a process that has ended: a leader gets a successor, and so does a
-    /// primary.
+    /// Replaces a process that has ended without waiting for a timeout, whether it was the leader,
+    /// a primary or a relay.
     mutating func processEnded(_ node: NodeID, at now: Instant) {
         if let leader = raft.leader, addresses.node(of: leader) == node {
             raft.leaderEnded(at: now)
@@ -90,7 +90,8 @@ extension ClusterEngine {
         return DeathNotice(packet: packet, receivers: (voters + rest).map(\.address))
     }
 
-    /// The shard with replicas whose primary the log says this process is.
+    /// The shard of which the log names this process as the primary; nil if there is none, or if
+    /// the shard has no replicas.
     func replicatedShard(of node: NodeID, _ boot: Boot) -> Shard? {
         guard state.processes[node]?.boot == boot,
             let shard = state.nodes[node].flatMap({ state.shards[$0.shard] }),

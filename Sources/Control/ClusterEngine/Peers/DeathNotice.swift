@@ -4,9 +4,9 @@ package import GossipProtocol
 /// The message by which others learn that a process has died (see "Leases" in
 /// ClusterEngine/DESIGN.md). Its witness sends it.
 package struct DeathNotice: Hashable, Sendable {
-    /// The offset of its stream end is 0; see ``packet(endingAt:)``.
+    /// The prepared packet, with a stream offset of 0. ``packet(endingAt:)`` fills in the real one.
     package let packet: GossipPacket
-    /// Voters come first, because they decide what follows.
+    /// The members to notify. Voters come first, because they decide on the failover.
     package let receivers: [NodeAddress]
 
     /// The packet as the witness sends it. Only the witness knows the last offset of the stream.

@@ -6,10 +6,12 @@ import WireCodec
 struct RestartWaits: Sendable {
     private var latest: [NodeID: Duration] = [:]
 
-    /// Nil until the node has spoken.
+    /// The wait that the node has announced; nil if it has not connected yet.
     subscript(node: NodeID) -> Duration? { latest[node] }
 
-    /// - Parameter nodes: Only these have a row, which bounds the table.
+    /// Records the wait that a peer has announced.
+    ///
+    /// - Parameter nodes: The members. Other peers are ignored, which bounds the table.
     mutating func heard(_ peer: PeerIdentity, among nodes: OrderedTable<ClusterNode>) {
         guard latest[peer.node] != peer.restartWait, nodes[peer.node] != nil else { return }
         latest[peer.node] = peer.restartWait

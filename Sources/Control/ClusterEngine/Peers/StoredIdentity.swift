@@ -10,7 +10,7 @@ package struct StoredIdentity: WireCodable, Hashable, Sendable {
     package var identity: NodeIdentity
     /// The latest process of this node.
     package var boot: Boot
-    /// Place of the last process that was certainly the only one of the node.
+    /// The kernel and directory of the last process that was known to have no clone.
     package var place: BootPlace
     /// Feature level of the node's cluster, as far as the node has applied it. Nil before its
     /// first entry.
@@ -51,7 +51,7 @@ package struct StoredIdentity: WireCodable, Hashable, Sendable {
             contact: try reader.optional("contact"))
         let epoch = BootEpoch(try reader.number("boot epoch", limit: Int(UInt32.max >> 1)))
         guard reader.remaining > 0 else {
-            // The file is outdated, not damaged. The level lets a node say so.
+            // The file has an old format and is not damaged. The level lets the node report that.
             boot = Boot(epoch: epoch, nonce: 0)
             place = .unknown
             level = .unnamed

@@ -11,7 +11,8 @@ package struct ClusterPlan: Hashable, Sendable {
         package let subject: String
         /// A clause, such as "shard 1a2b3c4d has 1 of 2 copies".
         package let message: String
-        /// Whether nobody has to act on it, so that the cluster is converged despite it.
+        /// Whether the difference is only advice, so that the cluster counts as converged despite
+        /// it.
         package internal(set) var isAdvice = false
     }
 
@@ -68,17 +69,17 @@ package struct ClusterPlan: Hashable, Sendable {
 
         package let code: Code
         package let goal: Goal
-        /// As ``Difference/subject``.
+        /// What is blocked, in the format of ``Difference/subject``.
         package let subject: String
         /// A clause that says what is missing, such as "needs one more node in zone c".
         package let message: String
-        /// Nil unless the code is ``Code/risky``.
+        /// The risk of the step; nil unless the code is ``Code/risky``.
         package internal(set) var risk: Risk?
     }
 
-    /// By goal, the most important first.
+    /// The differences from the spec, ordered by goal, the most important first.
     package internal(set) var differences: [Difference] = []
-    /// In the order in which they are taken.
+    /// The steps, in the order in which they are taken.
     package internal(set) var steps: [Step] = []
     package internal(set) var blockers: [Blocker] = []
     /// The losses of keys that the steps would cause, and that the spec accepts.
@@ -89,13 +90,14 @@ package struct ClusterPlan: Hashable, Sendable {
     /// Whether the cluster matches its spec in all goals that are not off, apart from advice.
     package var isConverged: Bool { differences.allSatisfy(\.isAdvice) }
 
-    /// The blockers that do not pass by themselves.
+    /// The blockers that do not go away by waiting.
     package var lastingBlockers: [Blocker] { blockers.filter { $0.code != .waiting } }
 }
 
 /// The planner's inputs beside the view. They come from the nodes, and any may be missing.
 package struct PlannerReadings: Sendable {
-    /// Empty if the nodes were not asked. Otherwise no keys go to a node that is missing.
+    /// The memory of each node; empty if the nodes were not asked. If they were asked, no keys are
+    /// moved to a node that has not answered.
     package var memory: [NodeID: NodeMemory] = [:]
     /// The memory of the keys of each slot, in bytes.
     package var slotBytes: SlotWeights?

@@ -1,6 +1,6 @@
-// The fourth goal: primaries stand in the preferred zones, and are spread over zones and hosts.
-// Only handovers serve it. They are planned for the cluster as the earlier steps will leave it, and
-// wait for those steps. Otherwise other shards would hand over instead, and later hand back.
+// The fourth goal: primaries are in the preferred zones, and are spread over zones and hosts. Its
+// only steps are handovers. They are planned for the cluster as the earlier steps will leave it,
+// and wait for those steps. Otherwise other shards would hand over instead, and later hand back.
 
 import EmberCluster
 
@@ -20,8 +20,8 @@ extension Planner {
         }
         preferZones()
         guard !restraints.isOperatorFailingOver else { return }
-        // One handover may restore the spread when the probation is over. Until then it would take
-        // a chain of them, in shards that have had no fault.
+        // Wait while a replica is on probation. Afterwards one handover may restore the spread,
+        // whereas now it would take a chain of handovers in shards that have had no fault.
         let replicas = layout.serving.flatMap { layout.groups[$0].replicas }
         guard !replicas.contains(where: { $0.isOnProbation && $0.status != .lost }) else { return }
         var isDeferred = false
@@ -62,6 +62,8 @@ extension Planner {
         }
     }
 
+    /// Plans the handovers that spread the primaries evenly over zones or hosts.
+    ///
     /// - Parameter isDeferred: Set if one handover must wait for an earlier step. All others then
     ///   wait too, because a part of a chain of handovers improves nothing.
     private mutating func spread(over scope: PrimarySpread.Scope, _ isDeferred: inout Bool) {
@@ -87,8 +89,9 @@ extension Planner {
         }
     }
 
-    /// The planner leaves a primary that an operator has chosen or prefers, and a shard whose
-    /// failovers are paused or blocked. An impaired primary has its own rules.
+    /// Whether the planner may hand the shard over for a better spread. It leaves alone a primary
+    /// that an operator has chosen or prefers, and a shard whose failovers are paused or blocked.
+    /// An impaired primary has its own rules.
     private func isMovable(_ group: Layout.Group) -> Bool {
         let restraint = view.state.restraint(on: group.id, at: view.wallMilliseconds)
         return !group.isChanging && !isStuck(group) && group.primary.isUsable
@@ -104,8 +107,9 @@ extension Planner {
             || plan.blockers.contains { $0.code == .risky && $0.subject == group.subject }
     }
 
-    /// A better spread is not worth any risk. So the replica must not have failed lately, must take
-    /// writes, and its clock must agree with that of the primary.
+    /// Whether a handover to the replica is free of risk, which a better spread would not be worth.
+    /// The replica must not have failed lately, must be able to take writes, and its clock must
+    /// agree with that of the primary.
     private func isSound(_ replica: Layout.Member, _ group: Layout.Group) -> Bool {
         let state = view.state
         return !replica.isOnProbation && state.impairments[replica.id] == nil

@@ -28,7 +28,7 @@ extension Planner {
     ///
     /// - Parameters:
     ///   - group: Nil for the primary of a new shard.
-    ///   - lacking: These groups want spares too.
+    ///   - lacking: The indices of the groups that also need spares.
     func bestSpare(
         for group: Layout.Group?, among lacking: [Int] = [], except excluded: Set<NodeID> = []
     ) -> Int? {
@@ -43,12 +43,13 @@ extension Planner {
                 return spare.isUsable && !excluded.contains(spare.id)
                     && group.map { canJoin(spare, $0) } ?? mayBeginShard(spare)
             })
-        // The node may have left this very shard, for a fault that a spare cannot show.
+        // Avoid nodes with a recent defect. Such a node may have left this very shard because of a
+        // fault that does not show while it is a spare.
         choice.prefer { !hasRecentDefect(spares[$0]) }
         choice.minimize { hasRecentDefect(spares[$0]) ? failedTime(of: spares[$0]) : .zero }
         // A copy in another failure domain survives more faults.
         choice.minimize { spares[$0].site.overlap(with: sites).domain }
-        // So does a copy on a second host.
+        // A copy on a second host also survives more faults.
         choice.prefer { position in sites.contains { !$0.isOnHost(of: spares[position].site) } }
         // A failover needs a replica that may take over, that stays up, and whose clock is right.
         choice.prefer { spares[$0].node.promotion != .mustNot }
@@ -57,7 +58,7 @@ extension Planner {
         // A node with a cut link may be unable to take over, or to follow the next primary.
         let cutNodes = Set(view.state.cutLinks.flatMap(\.ends))
         choice.prefer { !cutNodes.contains(spares[$0].id) }
-        // The keys can grow up to the limit of the primary.
+        // Prefer a spare with as much memory as the primary, whose keys can grow up to its limit.
         choice.minimize { max(0, capacity - (readings.memory[spares[$0].id]?.capacity ?? .max)) }
         choice.minimize { spares[$0].site.overlap(with: sites).rest }
         // A node that is a spare already need not wait for an earlier step.
@@ -78,8 +79,9 @@ extension Planner {
         return record.hasShownDefect
     }
 
-    /// For each failure domain, its spares and the lacking groups that have it already. The most
-    /// plentiful domain is taken first, so that the last group still has a choice.
+    /// For each failure domain, the number of its spares plus the members that it already has in
+    /// the lacking groups. The domain with the highest count is used first, so that the last group
+    /// still has a choice.
     private func domainSupply(for lacking: [Int]) -> [Int] {
         var counts = [Int](repeating: 0, count: layout.nameCount)
         for spare in layout.spares where spare.isUsable { counts[spare.domain] += 1 }
@@ -92,7 +94,7 @@ extension Planner {
     /// The replica that should take its shard over.
     func bestSuccessor(among replicas: [Layout.Member]) -> Layout.Member? {
         var choice = Shortlist(replicas)
-        // A handover to any other replica would have to wait.
+        // Prefer a replica that is in sync, because a handover to any other would have to wait.
         choice.prefer { $0.inSync != nil }
         choice.prefer { !$0.isOnProbation }
         choice.minimize { SuccessorRank(of: $0.id, in: view.state) }
@@ -130,7 +132,7 @@ extension Planner {
         choice.prefer { $0.node.promotion == .mustNot }
         choice.prefer { shares(\.host, $0) }
         choice.prefer { !spec.preferredZones.contains($0.node.zone) }
-        // The largest failure domain gives a node back.
+        // Release the node whose failure domain is used by the most other shards.
         choice.minimize { member in
             -others.count { $0.members.contains { $0.domain == member.domain } }
         }
