@@ -9,32 +9,33 @@ struct Layout {
             /// Down, and may still come back within the wait; or under maintenance; or it holds
             /// keys that its primary has lost. The planner neither replaces nor uses such a member.
             case away
-            /// Down for longer.
+            /// Down for longer than the repair wait.
             case lost
         }
 
         let node: ClusterNode
         let site: Site
         let status: Status
-        /// For how long it has been alive without a doubt; nil if it is not.
+        /// For how long the node has been alive without being suspected; nil if it is not alive.
         let aliveFor: Duration?
-        /// For how long it has been down; nil if it is not.
+        /// For how long the node has been down; nil if it is not down.
         let downFor: Duration?
-        /// How the log lists it in the shard that it has in the model; nil unless it is alive and
-        /// has all data.
+        /// The node's entry in the in-sync set of its shard in the model; nil unless the node is
+        /// alive and has all data.
         var inSync: InSyncMember?
-        /// Nil unless an open maintenance covers it.
+        /// The state of the open maintenance that covers the node; nil if there is none.
         let maintenance: Maintenance.State?
         /// Whether a step of the plan changes its role.
         var isTouched = false
         /// Whether it is failing, or has failed a short while ago; see ``FailureRecord``.
         var isOnProbation = false
-        /// Why it is of no use as a replica, although it is not lost; nil if it is of use.
+        /// Why the node is unfit as a replica although it is not lost; nil if it is fit.
         var defect: Defect?
 
         var id: NodeID { node.id }
         var domain: Int { site.domain }
-        /// Whether it counts as a member of the shard to come.
+        /// Whether the node will remain a member of its shard: it is not lost, leaving or
+        /// defective.
         var isStaying: Bool { status != .lost && !node.isLeaving && defect == nil }
         /// Whether it can be given a role.
         var isUsable: Bool { status == .up && !node.isLeaving && defect == nil }
@@ -47,7 +48,7 @@ struct Layout {
         /// The keys of its shard have outgrown its memory limit.
         case tooSmall
 
-        /// The rest of a clause that begins with the node.
+        /// Describes the defect in a message, after the node's name: "keeps failing".
         var predicate: String {
             switch self {
             case .impaired(let cause): cause.predicate
@@ -57,10 +58,11 @@ struct Layout {
         }
     }
 
-    /// A shard. One without slots has replicas, or is about to get some.
+    /// A shard in the model. A group without slots has replicas or is about to get some; otherwise
+    /// its node is a spare.
     struct Group {
         let id: ShardID
-        /// The primary first.
+        /// The members, with the primary first.
         var members: [Member]
         var slotCount: Int
         /// Whether it has slots, or a running migration is bringing it some.
@@ -69,7 +71,7 @@ struct Layout {
         var isChanging = false
         /// Whether a step of the plan concerns it.
         var isTouched = false
-        /// Copies that its primary is sending, or is about to.
+        /// The number of full syncs that its primary is sending, or is about to send.
         var copyCount = 0
 
         var primary: Member { members[0] }
@@ -87,10 +89,11 @@ struct Layout {
     var groups: [Group] = []
     /// Members with no slots and no replicas, also those that are down or leaving.
     var spares: [Member] = []
-    /// No zone, host or domain has this number or a higher one.
+    /// The number of zone, host and domain names. A ``Site`` refers to them by numbers below this.
     let nameCount: Int
     let downCount: Int
-    /// Lost spares that stay members only for their votes. They are no sign of a new failure.
+    /// The number of lost spares that stay members only for their votes. They do not count towards
+    /// a mass failure.
     private(set) var keptVoterCount = 0
     /// Whether slots are on their way, by an operation or by a step of the plan.
     var isMoving: Bool
@@ -100,12 +103,14 @@ struct Layout {
     /// The names of all zones, ascending.
     let zones: [String]
 
-    /// In milliseconds. Ten minutes are enough for tens of gigabytes.
+    /// How long a new replica may take to get in sync, in milliseconds. Ten minutes are enough for
+    /// tens of gigabytes.
     private static let copyTimeLimit = 600_000.0
     /// A shard that refuses writes for lack of a replica waits no longer than this.
     static let urgentWait = Duration.seconds(5)
 
-    /// Running handovers count as done. Running migrations do after ``finishMoves(_:)``.
+    /// Builds the model of the cluster as it is. Running handovers count as done at once, and
+    /// running migrations after ``finishMoves(_:)``.
     init(_ view: ClusterView, _ spec: ClusterSpec, at now: Instant) {
         state = view.state
         let moves = state.movesUnderWay
@@ -135,7 +140,8 @@ struct Layout {
         }
     }
 
-    /// A copy that cannot go on takes nothing of the budget, or it would stop all other repairs.
+    /// Accounts for a running job in the model. A full sync that is stuck does not count against
+    /// the limit of concurrent syncs, or it would stop all other repairs.
     private mutating func follow(_ job: Job, at wallTime: Int64) {
         if case .membership(let change) = job.kind, let index = index(of: change.shard) {
             if Double(wallTime) - Double(job.createdAt) > Self.copyTimeLimit {
@@ -170,7 +176,7 @@ struct Layout {
         handoverCount += 1
     }
 
-    /// The running migrations and this one are through.
+    /// Updates the model as if the running migrations and `plan` had finished.
     mutating func finishMoves(_ plan: MigrationPlan = MigrationPlan([])) {
         let moves = state.movesUnderWay + plan.moves
         guard !moves.isEmpty else { return }
@@ -213,7 +219,8 @@ private struct Census {
 
     var nameCount: Int { sites.nameCount }
 
-    /// Empty for the shard of a node that has not arrived.
+    /// The members of the shard, with the primary first; empty for the shard of a node that is
+    /// still joining.
     mutating func members(
         of shard: Shard, isServing: Bool, _ urgentWait: Duration
     ) -> [Layout.Member] {
@@ -233,7 +240,8 @@ private struct Census {
     ) -> Layout.Member {
         let maintenance = maintenances[node.id]
         let health = maintenance == .granted ? .left : view.health(of: node.id)
-        // This node has no report of itself, and has been up for long enough to lead.
+        // Gossip has no report of this node itself. Since it leads, assume that it has been up for
+        // the repair wait.
         let age = view.members[node.id]?.since.duration(to: time) ?? spec.repairWait
         var isLost = age >= wait && !predecessors.contains(node.id) && maintenance != .granted
         if Mutant.coveredNodeReplaced.isPlanted { isLost = age >= wait }
@@ -254,7 +262,8 @@ private struct Census {
             maintenance: maintenance, isOnProbation: isOnProbation)
     }
 
-    /// A primary may have come back as another process, without its keys.
+    /// Whether the primary has the shard's keys. It may have restarted as another process without
+    /// them.
     private func hasKeys(_ shard: Shard) -> Bool {
         let isFirst = shard.inSync.contains(InSyncMember(node: shard.primary, boot: .none))
         return (isFirst || view.isInSync(shard.primary, in: shard))
@@ -263,7 +272,7 @@ private struct Census {
 }
 
 extension SlotMap {
-    /// Shards without slots are missing.
+    /// The number of slots of each shard. Shards without slots have no entry.
     fileprivate var countsByShard: [ShardID: Int] {
         runs.reduce(into: [:]) { $0[$1.shard, default: 0] += $1.range.count }
     }

@@ -1,11 +1,11 @@
 package import EmberCluster
 
-/// The recent reports of what the slots weigh (see "Planner and impact" in
-/// ClusterEngine/DESIGN.md). Only the leader has them, in memory.
+/// A sliding window of reports on the load of each slot (see "Planner and impact" in
+/// ClusterEngine/DESIGN.md). Only the leader keeps it, in memory.
 ///
-/// A slot keeps its reports when it moves, so a move counts at once and is never counted twice.
-/// A report says nothing of a slot whose primary has changed or restarted since the one before:
-/// its clients were away, or have come back all at once.
+/// A slot keeps its reports when it moves, so a move takes effect at once and its load is never
+/// counted twice. A report omits slots whose primary has changed or restarted since the previous
+/// report, because their clients were away or have come back all at once.
 package struct LoadWindow: Sendable {
     private struct Report {
         let at: Instant
@@ -25,13 +25,14 @@ package struct LoadWindow: Sendable {
         }
     }
 
-    /// All reports of a window must agree before a slot moves. With noise of ±20 %, 13 do so by
-    /// chance about once a year; 5 would do it every day.
+    /// The number of intervals in a window, which so has 13 reports. All of them must show an
+    /// overload before a slot moves. With noise of ±20 %, 13 reports agree by chance about once a
+    /// year; 5 would do so every day.
     private static let intervalCount = 12
 
     package let measure: ClusterSpec.Measure
     package let length: Duration
-    /// Oldest first. Only the first is older than ``length``.
+    /// The reports, oldest first. Only the first one may be older than ``length``.
     private var history: [Report] = []
     private var owners: Owners?
 
@@ -51,7 +52,7 @@ package struct LoadWindow: Sendable {
 
     /// Adds a report. Slots may be missing in it.
     ///
-    /// - Parameter state: As it was when the report had come.
+    /// - Parameter state: The cluster state at the time when the report arrived.
     package mutating func record(_ weights: SlotWeights, in state: ClusterState, at now: Instant) {
         if isStale(at: now) { history = [] }
         let present = Owners(slots: state.slots, shards: state.shards)
@@ -83,7 +84,8 @@ package struct LoadWindow: Sendable {
         readings.loadReports = reports
     }
 
-    /// Whether reports have stopped for long. One question may take seconds.
+    /// Whether no report has arrived for a long time. The limit is generous, because collecting one
+    /// report may take seconds.
     private func isStale(at now: Instant) -> Bool {
         history.last.map { $0.at.duration(to: now) > max(length / 2, .seconds(10)) } ?? false
     }

@@ -1,6 +1,6 @@
 package import EmberCluster
 
-/// A primary or slots that the planner leaves for a time where an operator has put them.
+/// A period in which the planner does not move a primary or slots that an operator has moved.
 package struct OperatorHold: Hashable, Sendable {
     package enum Subject: Hashable, Sendable {
         case primary(ShardID)
@@ -10,10 +10,11 @@ package struct OperatorHold: Hashable, Sendable {
     /// The failover or the migration of the operator.
     package let job: JobID
     package let subject: Subject
-    /// Wall-clock milliseconds since 1970.
+    /// When the hold ends, in wall-clock milliseconds since 1970.
     package let end: Int64
 
-    /// The holds on goals that are not off. Of those with the same subject it has the last one.
+    /// The current holds, for goals that are not off. If several have the same subject, only the
+    /// last one is listed.
     package static func all(in view: ClusterView) -> [OperatorHold] {
         guard let spec = view.state.automation.spec else { return [] }
         var seen = Set<Subject>()

@@ -33,7 +33,8 @@ extension Planner {
         noteShardCount()
     }
 
-    /// Says which differences may pass without a step, and what the steps wait for.
+    /// Adds blockers for the differences that may resolve without a step, and for running
+    /// migrations that steps wait for.
     mutating func noteWaits(in present: Layout) {
         for group in present.groups where group.isServing || spec.shardCount != nil {
             for member in group.members
@@ -99,7 +100,7 @@ extension Planner {
         removeLostSpares()
     }
 
-    /// The members that are copies, or will be without another step.
+    /// The number of members that are copies, or will become copies without another step.
     ///
     /// The planner usually waits for a member that is away, for example under a maintenance. But a
     /// shard that needs a replica to take writes cannot wait, so there such members do not count.
@@ -109,8 +110,8 @@ extension Planner {
 
     /// Whether the group needs a replica to confirm its writes, and none of them is going to.
     ///
-    /// A primary that has lost its keys gets none. It would take writes, and those would be lost if
-    /// the operator then promoted the replica that still has the keys.
+    /// A primary that has lost its keys gets no new replica. With one it would take writes, and
+    /// those would be lost if the operator then promoted the replica that still has the keys.
     private func lacksFollower(_ group: Layout.Group) -> Bool {
         view.state.settings.requiresReplicas && !group.replicas.contains(where: mayFollowSoon)
             && !hasLostKeys(group)
@@ -157,9 +158,10 @@ extension Planner {
         }
     }
 
-    /// A replica that another shard keeps for a later maintenance, which may wait for this one.
+    /// Finds a surplus replica that the group can take from another shard. That shard keeps it for
+    /// a later maintenance, which may itself be waiting for this one.
     ///
-    /// - Parameter nodes: The shards of these keep their surplus.
+    /// - Parameter nodes: The shards of these nodes keep their surplus replicas.
     private func surplus(
         for group: Layout.Group, except nodes: Set<NodeID>
     ) -> (donor: Int, replica: NodeID)? {
@@ -195,7 +197,8 @@ extension Planner {
             if let donor { dissolve(donor, for: .copies, because: reason) }
         }
         guard let spare = bestSpare(for: group, among: lacking) else { return }
-        // Two slow nodes would replace each other for ever.
+        // Do not replace a defective replica by a spare with a recent defect while the shard has
+        // its copies. Otherwise two slow nodes would replace each other for ever.
         if gone?.defect != nil, group.copies.count >= copyCount,
             hasRecentDefect(layout.spares[spare])
         {
@@ -204,7 +207,9 @@ extension Planner {
         add(spare: spare, to: index, for: .copies, because: reason)
     }
 
-    /// Such a shard must not use up all spares, as one would whose keys crash every new replica.
+    /// Whether the group has more defective replicas than it should have copies, so that
+    /// replacements have failed too. It then gets no further spare, because a shard whose keys
+    /// crash every new replica would otherwise use up all spares.
     private func hasFailedReplacement(_ group: Layout.Group) -> Bool {
         group.replicas.count { $0.defect != nil } > copyCount
     }
@@ -222,7 +227,8 @@ extension Planner {
         guard let newest = failed.max(by: { $0.node.revision < $1.node.revision }),
             newest.status == .up, failedTime(of: newest) >= backoff(after: records)
         else { return }
-        // A replica that is not in sync is no copy, so the shard loses none with it.
+        // Dropping a replica that is not in sync costs the shard no copy, so one other copy is
+        // enough.
         let otherCount = group.copies.count { $0.node != newest.id }
         let needed = shard.isInSync(anyOf: [newest.id]) ? copyCount : 1
         guard otherCount >= needed else { return }
@@ -239,8 +245,8 @@ extension Planner {
         handOver(index, to: successor, for: .copies, because: departure(of: group.primary))
     }
 
-    /// Drops the replicas that the group can do without. It waits for one that is away, and keeps a
-    /// surplus until its maintenances are over.
+    /// Drops the replicas that the group does not need. A replica that is away is kept, and so are
+    /// surplus replicas until the group's maintenances are over.
     mutating func trim(_ index: Int) {
         while true {
             let group = layout.groups[index]
@@ -302,10 +308,10 @@ extension Planner {
         return "node \(member.id.short) \(state)"
     }
 
-    /// "one more node", "3 more nodes".
+    /// A number of missing nodes for a message: "one more node", "3 more nodes".
     func more(_ count: Int) -> String { count == 1 ? "one more node" : "\(count) more nodes" }
 
-    /// Where a new member should stand, as the end of a clause.
+    /// Where a new member should be located, as the end of a message: " on another host".
     func whereabouts(beside group: Layout.Group) -> String {
         guard hasZones(group) else { return " on another host" }
         let taken = group.staying.map(\.node.zone)

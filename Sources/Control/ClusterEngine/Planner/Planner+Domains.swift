@@ -9,7 +9,9 @@ extension Planner {
 
     // MARK: Differences
 
-    /// A cluster on one machine can match its spec. Its shards still have their blockers.
+    /// Records a difference for each shard whose members share a failure domain or a host although
+    /// the cluster has others. So a cluster on one machine can match its spec, even though its
+    /// shards still get blockers.
     mutating func noteCrowding() {
         let nodes = (layout.spares + layout.groups.flatMap(\.members)).filter(\.isStaying)
         let domainCount = Set(nodes.map(\.domain)).count
@@ -41,8 +43,9 @@ extension Planner {
 
     // MARK: Steps
 
-    /// The cheapest way comes first. A spare that joins the group copies one node, and a spare that
-    /// frees the replica of another group copies two. An exchange also costs a copy for a while.
+    /// Plans steps that spread each shard over failure domains, trying the cheapest way first.
+    /// Adding a spare takes one full sync. Using a spare to free the replica of another group takes
+    /// two. An exchange also leaves the shard one copy short for a while.
     mutating func separateMembers() {
         for index in layout.serving {
             while canSeparate(layout.groups[index]), replaceReplica(in: index) {}
@@ -50,7 +53,8 @@ extension Planner {
         for index in layout.serving where canSeparate(layout.groups[index]) {
             let group = layout.groups[index]
             if let donor = donor(for: group) {
-                // A later plan must see why the donor has a member too many.
+                // Wait if an earlier step changes this group. Otherwise a later plan could not see
+                // why the donor has an extra member.
                 guard !group.isTouched else { continue }
                 freeReplica(of: donor, because: crowding(of: group))
                 _ = replaceReplica(in: index)
@@ -60,7 +64,8 @@ extension Planner {
         }
     }
 
-    /// Gives the group a spare in a place that it lacks, and drops a replica for it.
+    /// Adds a spare in a failure domain or on a host that the group lacks, and drops a replica in
+    /// return.
     private mutating func replaceReplica(in index: Int) -> Bool {
         let group = layout.groups[index]
         guard let spare = bestSpare(for: group), separates(layout.spares[spare], group),
@@ -82,7 +87,7 @@ extension Planner {
     /// copies, and the loss of the host would have taken all copies of this group anyway.
     private mutating func exchangeReplica(of index: Int) -> Bool {
         let group = layout.groups[index]
-        // A shard that lacks a member would take the released replica.
+        // All shards must be complete, or one that lacks a member would take the released replica.
         guard group.members.areOnOneHost, mayWaitForReplica(group),
             group.members.allSatisfy({ !hasRecentDefect($0) && !isImpaired($0) }),
             layout.groups.allSatisfy({ !$0.isServing || $0.stayingCount >= copyCount }),
@@ -111,8 +116,8 @@ extension Planner {
         return true
     }
 
-    /// Frees the replica of another group, if the best spare would leave this one on a single host.
-    /// This is also how an exchange goes on, which would otherwise take its released replica back.
+    /// Frees a replica of another group if the best spare would leave this group on a single host.
+    /// This also continues an exchange, whose group would otherwise take its released replica back.
     mutating func fetchReplicaFromOtherHost(for index: Int) {
         let group = layout.groups[index]
         guard mayWaitForReplica(group), !group.isTouched, let spare = bestSpare(for: group),
@@ -121,16 +126,18 @@ extension Planner {
         freeReplica(of: donor, because: "\(group.name) needs a replica on another host")
     }
 
-    /// With `sync`, a shard that lacks a replica refuses writes or breaks its promise. And the
-    /// repair of a failure takes the quickest way.
+    /// Whether the group can afford to wait for a better placed replica. With `sync` it cannot,
+    /// because a shard that lacks a replica refuses writes or weakens its guarantee. Nor can a
+    /// group with a failed member, whose repair takes the quickest way.
     private func mayWaitForReplica(_ group: Layout.Group) -> Bool {
         view.state.settings.durability == .async && group.members.allSatisfy(\.isUsable)
             && !group.hasMaintenance
     }
 
-    /// Whether no members or slots are changing, so that exchanges do not overlap, and no member
-    /// has just restarted. A rolling restart may reach the primary next, which needs its replica.
-    /// A spare that is about to return makes the exchange needless.
+    /// Whether the cluster is stable enough for an exchange. No members or slots may be changing,
+    /// so that exchanges do not overlap. No member may have just restarted, because a rolling
+    /// restart may reach the primary next, which then needs its replica. No spare may be away,
+    /// because its return would make the exchange needless.
     private var isQuiet: Bool {
         layout.copyCount == 0 && !layout.isMoving && !view.state.hasOpenMaintenance
             && !layout.spares.contains { $0.status == .away }
@@ -148,20 +155,22 @@ extension Planner {
 
     // MARK: Donors
 
-    /// A group that can take a spare in exchange for a replica which the needy one lacks. It loses
-    /// no failure domain and no second host, and neither group loses a replica that may take over.
+    /// Finds a group that can take a spare and release a replica in a location that `needy` lacks.
+    /// The donor loses no failure domain and no second host, and neither group loses a replica that
+    /// may take over.
     private func donor(for needy: Layout.Group) -> Donor? {
         let sites = Set(layout.spares.lazy.filter(\.isUsable).map(\.site))
         guard !sites.isEmpty else { return nil }
         func helps(_ replica: Layout.Member) -> Bool {
             separates(replica, needy) && !hasRecentDefect(replica)
         }
-        // A group that is on one host gains from the change too, which saves another one.
+        // Try the groups on a single host first. They gain from the change too, which saves another
+        // change later.
         let onOneHost = layout.serving.filter { layout.groups[$0].members.areOnOneHost }
         let spread = layout.serving.filter { !layout.groups[$0].members.areOnOneHost }
         for index in onOneHost + spread {
             var group = layout.groups[index]
-            // This test is cheap, and spares most groups the rankings below.
+            // This cheap test avoids the costly rankings below for most groups.
             let mayHelp = group.replicas.contains { replica in
                 helps(replica) && sites.contains { group.keepsSpread(replacing: replica, by: $0) }
             }
@@ -169,7 +178,8 @@ extension Planner {
             var spare = layout.spares[position]
             spare.inSync = nil
             group.members.append(spare)
-            // Later plans choose the surplus anew. If they chose the spare, it would go in circles.
+            // Later plans choose the surplus replica anew. If they chose the new spare, it would be
+            // added and dropped for ever.
             guard !hasRecentDefect(spare), let freed = surplus(of: group), freed.id != spare.id,
                 helps(freed), layout.groups[index].keepsSpread(replacing: freed, by: spare.site),
                 (spare.node.promotion == .mustNot) == (freed.node.promotion == .mustNot)
@@ -190,7 +200,7 @@ extension Planner {
 
     /// Whether the group has fewer failure domains than it has members, or should have.
     ///
-    /// - Parameter limit: It need have no more than so many.
+    /// - Parameter limit: The most failure domains that are expected of the group.
     private func isCrowded(_ group: Layout.Group, within limit: Int = .max) -> Bool {
         let members = group.members
         let domainCount = members.indices.count { index in
@@ -202,7 +212,8 @@ extension Planner {
         return domainCount < min(group.stayingCount, copyCount, limit)
     }
 
-    /// Whether the node can join the group, and would widen it.
+    /// Whether the node can join the group, and would give it another failure domain or a second
+    /// host.
     func separates(_ member: Layout.Member, _ group: Layout.Group) -> Bool {
         widens(group, member.site) && canJoin(member, group)
     }
@@ -221,7 +232,7 @@ extension Planner {
 }
 
 extension [Layout.Member] {
-    /// Whether one host has all of these members that stay.
+    /// Whether all staying members are on the same host.
     var areOnOneHost: Bool {
         guard let site = first(where: \.isStaying)?.site else { return false }
         return allSatisfy { !$0.isStaying || $0.site.isOnHost(of: site) }

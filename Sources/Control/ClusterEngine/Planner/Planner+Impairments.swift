@@ -9,7 +9,8 @@ extension Planner {
     /// The time over which ``reliefLimit`` counts.
     private static let reliefWindow = Duration.seconds(300)
 
-    /// So many impaired primaries may lose their shards in a short time: those of a whole zone.
+    /// The most impaired primaries that may lose their shards within ``reliefWindow``. A third of
+    /// the shards is enough for a whole zone.
     private var reliefLimit: Int { max(3, (layout.serving.count + 2) / 3) }
 
     // MARK: Replicas and spares
@@ -49,7 +50,8 @@ extension Planner {
             .failedTime(at: view.wallMilliseconds, repairWait: spec.repairWait) ?? .zero
     }
 
-    /// The load may have impaired a former primary, so only the time since its failover counts.
+    /// For how long the replica has been failing. For a former primary only the time since its
+    /// failover counts, because the clients' load may have caused its impairment.
     private func failedTime(ofReplica replica: Layout.Member, in group: Layout.Group) -> Duration {
         guard let record = view.state.failures[replica.id], record.symptom?.isOfPrimary == true,
             let failover = view.state.failovers.last(where: { $0.shard == group.id }),
@@ -59,7 +61,8 @@ extension Planner {
         return min(failedTime(of: replica), .milliseconds(max(0, end - failover.account.beganAt)))
     }
 
-    /// A replica does not enforce its limit, so an excess of a tenth is not worth a copy.
+    /// Whether the shard's keys exceed the replica's memory limit by more than a tenth. A replica
+    /// does not enforce its limit, so a smaller excess is not worth a full sync to another node.
     private func hasOutgrown(_ replica: Layout.Member, _ group: Layout.Group) -> Bool {
         guard let memory = readings.memory[replica.id], !fits(replica, group) else { return false }
         return memory.excess > memory.capacity / 10
@@ -124,8 +127,10 @@ extension Planner {
 
     // MARK: Primaries
 
-    /// - Parameter present: The cluster as it is. Clients suffer now, so a shard is relieved even
-    ///   if other steps will empty it.
+    /// Plans handovers away from primaries that are impaired or out of memory.
+    ///
+    /// - Parameter present: The cluster as it is, without the earlier steps. Clients suffer now, so
+    ///   a shard is relieved even if other steps will empty it.
     mutating func relieveImpairedPrimaries(in present: Layout) {
         if Mutant.impairedPrimaryKept.isPlanted { return }
         let planned = layout
@@ -202,8 +207,9 @@ extension Planner {
         handOver(index, to: successor, for: .primaries, because: reason)
     }
 
-    /// A replica that is well now is better than a primary that is impaired now. One that keeps
-    /// failing, or that has a cut link, is only better than a primary that takes no writes.
+    /// The replicas that may take over from an impaired primary. Any replica that is healthy now is
+    /// better than such a primary. But one that keeps failing, or that has a cut link, qualifies
+    /// only if the primary takes no writes.
     private func healthyReplicas(of group: Layout.Group) -> [Layout.Member] {
         let inSync = group.replicas.filter { $0.inSync != nil }
         let linked = inSync.filter { mayLead($0, group) }
@@ -214,8 +220,9 @@ extension Planner {
         }
     }
 
-    /// A node that freezes every few seconds looks well in between. So after repeated failures, a
-    /// node must stay well for as long as they have lasted together.
+    /// Whether the node has failed repeatedly and has not yet stayed healthy for as long as those
+    /// failures have lasted together. A node that freezes every few seconds seems healthy in
+    /// between.
     private func keepsFailing(_ member: Layout.Member) -> Bool {
         guard let record = view.state.failures[member.id], record.earlierLength > .zero else {
             return false
@@ -238,7 +245,7 @@ extension Planner {
 extension ClusterView {
     /// The entry that brings the ``FailureRecord``s up to date; nil if they are.
     ///
-    /// - Parameter now: On the clock of this view's node.
+    /// - Parameter now: The current time on the clock of the node that made this view.
     package func failureUpdate(at now: Instant) -> ClusterCommand? {
         guard let spec = state.automation.spec else { return nil }
         let granted = state.nodesUnderMaintenance
@@ -264,7 +271,8 @@ extension ClusterView {
         return .automate(.noteFailures(failing, stopped: stopped, at: wallMilliseconds))
     }
 
-    /// A clean stop is taken for a planned restart, until the node's downtime adds up to the wait.
+    /// Whether the node is impaired or dead. A clean stop counts as a planned restart until the
+    /// node's downtime adds up to the repair wait.
     private func hasFault(_ node: NodeID, repairWait: Duration, at now: Instant) -> Bool {
         if state.ownImpairment(of: node) != nil { return true }
         switch health(of: node) {

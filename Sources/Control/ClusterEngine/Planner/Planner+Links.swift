@@ -1,12 +1,12 @@
 // No step may depend on a link that is cut (see "A second route" in ClusterEngine/DESIGN.md).
-// Requests on the bus take a second route, but the log, replication and migrations need the direct
-// one.
+// Requests on the bus can go through a relay, but the log, replication and migrations need the
+// direct link.
 
 import EmberCluster
 
 extension Planner {
-    /// The link that keeps the member from becoming the primary of the group. The members that
-    /// earlier steps add count, and so do those that they drop.
+    /// The cut link that keeps the member from becoming the primary of the group; nil if there is
+    /// none. Links to members that earlier steps add or drop count too.
     func cutLink(againstPromoting member: Layout.Member, in group: Layout.Group) -> CutLink? {
         guard !view.state.cutLinks.isEmpty else { return nil }
         return view.cutLink(againstPromoting: member.id)

@@ -1,8 +1,8 @@
 // The last goal: the shards have about the same load. Memory is a limit, and comes first; see
 // `Planner+Memory.swift`.
 //
-// Slots move when a shard is above the threshold in every report of a window. The moves aim at a
-// quarter of the threshold, so the next small change moves nothing.
+// Slots move when a shard is above the threshold in every report of a window. The moves aim for an
+// imbalance of a quarter of the threshold, so that the next small change in load moves nothing.
 
 @_spi(Mutants) package import EmberCluster
 
@@ -20,7 +20,8 @@ extension Planner {
                 """)
         }
         let typical = ShardLoads(load, shards, held: restraints.heldSlots)
-        // When the load ends, the median stays high for half a window.
+        // Also check the latest report, because the median stays high for half a window after the
+        // load has ended.
         let latest = ShardLoads(
             readings.loadReports.last ?? load, or: load, shards, held: restraints.heldSlots)
         guard !typical.isIdle(by: spec.measure), !latest.isIdle(by: spec.measure) else { return }
@@ -46,7 +47,9 @@ extension Planner {
         return Double(spec.thresholdPercent) / 100
     }
 
-    /// The loads of the shards are about to change then. Steps that nobody takes hold nothing up.
+    /// Whether running migrations or earlier steps are about to change the loads of the shards.
+    /// Steps that the autopilot only advises do not delay automatic balancing, because they may
+    /// never be taken.
     private mutating func isBusyWithOtherMoves() -> Bool {
         if view.state.jobs.contains(where: { $0.status == .running && $0.isForLoad }) {
             differ(.load, wholeCluster, "slots are being migrated to balance the load")
@@ -73,7 +76,8 @@ extension Planner {
         rules.pinned = restraints.heldSlots.union(coolingSlots)
         rules.bytes = spec.measure == .memory ? readings.slotBytes ?? load : readings.slotBytes
         rules.mayDisplace = true
-        // A light shard that can take nothing would keep the shares of the others too small.
+        // Leave out lightly loaded shards that have no room. Counting them would make the target
+        // loads of the other shards too small.
         let usual = rules.bytes?.meanOfLoaded ?? 0
         let full = shards.indices.filter { rooms[$0] <= usual && loads.sums[$0] < loads.mean }
         var untouched = Set(layout.state.shards.map(\.id))
@@ -99,7 +103,8 @@ extension Planner {
             .reduce(SlotSet()) { $0.union($1.slots) }
     }
 
-    /// An overloaded shard must lose half of the threshold, and none may become the new peak.
+    /// Whether the migration helps enough: an overloaded shard must lose at least half of the
+    /// threshold, and no shard may end up above the present peak.
     private func isWorthwhile(
         _ migration: MigrationPlan, _ load: SlotWeights, _ loads: ShardLoads, _ overloaded: [Int],
         _ shards: ShardTable
@@ -182,7 +187,9 @@ private struct ShardLoads {
     private var held: [Double]
     private(set) var mean = 0.0
 
-    /// - Parameter typical: Stands in for the slots that the report lacks.
+    /// Sums the report up by shard.
+    ///
+    /// - Parameter typical: The loads to use for slots that are missing from the report.
     init(
         _ report: SlotWeights, or typical: SlotWeights? = nil, _ shards: ShardTable,
         held heldSlots: SlotSet
@@ -204,7 +211,8 @@ private struct ShardLoads {
         sums.allSatisfy { $0 < measure.idleLimit }
     }
 
-    /// Whether the shard is too far above the least that moves could leave it.
+    /// Whether the shard's load exceeds, by more than the threshold, the lowest load that moves
+    /// could achieve. That is the largest of the mean, its heaviest slot, and its slots on hold.
     func isOverloaded(_ index: Int, beyond threshold: Double) -> Bool {
         sums[index] > max(mean, heaviest[index]?.weight ?? 0, held[index]) * (1 + threshold)
     }
@@ -225,8 +233,8 @@ extension ClusterSpec.Measure {
     /// The measure that the leader requests from the primaries.
     package var slotMeasure: SlotMeasure { self == .cpu ? .cpu : .memory }
 
-    /// No move is worth its cost while all shards are below this: 5 ms of commands per second,
-    /// which are some thousand short ones, or 4 MiB.
+    /// The load below which a shard counts as idle: 5 ms of commands per second (a few thousand
+    /// short commands), or 4 MiB. No slots move while all shards are idle.
     fileprivate var idleLimit: Double { self == .cpu ? 5_000_000 : 4 * 1_024 * 1_024 }
 
     fileprivate var noun: String { self == .cpu ? "CPU time" : "memory" }
@@ -247,7 +255,7 @@ extension SlotWeights {
 }
 
 extension ClusterPlan {
-    /// The slots that the blockers `hot_slot` name.
+    /// The slots that are named by `hot_slot` blockers.
     package var hotSlots: [HashSlot] { blockers.compactMap(\.hotSlot) }
 
     /// Adds the names of its hottest keys to the blocker of the slot.

@@ -1,6 +1,7 @@
-// Memory limits the balance, whatever its measure. A shard above 90 % of its limit gives slots
-// until it is at 80 %, and no move for the load fills a shard beyond 80 %. So neither kind of move
-// calls for the other. Keys that a node may evict do not count: a cache is meant to be full.
+// Memory limits constrain load balancing, whether load is measured in CPU time or memory. A shard
+// above 90 % of its limit gives slots away until it is at 80 %, and no move for load fills a shard
+// beyond 80 %. So neither kind of move triggers the other. Evictable keys do not count, because a
+// cache is meant to be full.
 
 import EmberCluster
 
@@ -8,8 +9,8 @@ extension Planner {
     private static let nearlyFullPercent = 90
     private static let fillPercent = 80
 
-    /// The bytes that a shard may get: the least of its members, and `Int.max` without a limit. It
-    /// is negative above the mark.
+    /// The bytes that the shard can still receive, as limited by its fullest member. It is
+    /// `Int.max` without a limit, and negative if a member is above ``fillPercent``.
     func room(of group: Layout.Group) -> Int {
         group.members.compactMap { readings.memory[$0.id] }
             .map { min($0.room(upTo: Self.fillPercent), $0.diskRoom ?? .max) }.min() ?? .max
@@ -17,7 +18,7 @@ extension Planner {
 
     /// Moves slots from the shards that are nearly full to those with room.
     ///
-    /// - Returns: Whether the balance by load must wait for that.
+    /// - Returns: Whether load balancing must wait for these moves.
     mutating func relieveMemory(_ shards: ShardTable) -> Bool {
         let full = shards.indices.filter {
             memory(of: shards[$0]).map { $0.room(upTo: Self.nearlyFullPercent) < 0 } ?? false
@@ -26,7 +27,8 @@ extension Planner {
         for index in full {
             differ(.load, shards[index].subject, "\(shards[index].name) is nearly out of memory")
         }
-        // A source frees its keys slowly. Until then its memory would call for the move again.
+        // Skip the sources of recent moves. A source frees its keys slowly, and until then its
+        // memory use would trigger the same move again.
         let sources = Set(self.moves(endedWithin: spec.loadWindow).flatMap(\.sources))
         let givers = full.filter { !sources.contains(shards[$0].id) }
         guard let bytes = readings.slotBytes, !givers.isEmpty else {
@@ -54,8 +56,9 @@ extension Planner {
         readings.memory[group.primary.id].flatMap { $0.limit.byteCount > 0 ? $0 : nil }
     }
 
-    /// The highest slots go, next to each other, to the shards with the most room. The largest
-    /// slot stays, so no shard is emptied.
+    /// Chooses the slots that a nearly full shard gives away. Its highest-numbered slots go, in
+    /// contiguous ranges, to the shards with the most room. Its largest slot stays, so that no
+    /// shard is emptied.
     private mutating func relieve(
         _ index: Int, _ shards: ShardTable, _ bytes: SlotWeights, _ rooms: inout [Int]
     ) -> [SlotMove] {
@@ -101,7 +104,8 @@ extension Planner {
         }
     }
 
-    /// The shards of the usual size that all keys need beyond the present ones; nil if none.
+    /// How many more shards of average size are needed to hold all keys; nil if none are, or if a
+    /// shard's limit is unknown.
     private func missingShardCount(_ shards: ShardTable) -> Int? {
         let all = shards.groups.compactMap(memory)
         guard all.count == shards.count else { return nil }
@@ -113,7 +117,7 @@ extension Planner {
 }
 
 extension NodeMemory {
-    /// The bytes until the keys that cannot be evicted take so many percent of the limit.
+    /// The bytes left until the keys that cannot be evicted take this percentage of the limit.
     fileprivate func room(upTo percent: Int) -> Int {
         limit.byteCount > 0 ? room - limit.byteCount / 100 * (100 - percent) : .max
     }

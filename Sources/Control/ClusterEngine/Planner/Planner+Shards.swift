@@ -1,5 +1,6 @@
-// The third goal: as many shards have slots as the spec says. A new shard is formed from spares,
-// and gets slots when it is whole. A shard that is too many is emptied, and then dissolved.
+// The third goal: the number of shards with slots is what the spec says. A new shard is formed from
+// spares, and gets slots when it has all its members. A surplus shard is emptied and then
+// dissolved.
 
 import EmberCluster
 
@@ -38,8 +39,9 @@ extension Planner {
 
     // MARK: Fewer
 
-    /// Shards that lack copies go first, so that no key gets fewer. Then come those with leaving
-    /// members, and those with few slots.
+    /// Plans a migration that empties `count` shards. Shards that lack copies are chosen first, so
+    /// that no key ends up with fewer copies. Then come shards with leaving members, and shards
+    /// with few slots.
     private mutating func empty(_ count: Int, because reason: String) {
         func rank(_ group: Layout.Group) -> (Int, Int, Int, ShardID) {
             let presentCount = min(copyCount, group.members.count { $0.status != .lost })
@@ -53,8 +55,8 @@ extension Planner {
         move(migration, for: .shards, because: reason)
     }
 
-    /// Gives the members of a shard without slots back to the spares. The group stays, without
-    /// members, so that the positions of the others hold.
+    /// Turns the members of a shard without slots into spares. The empty group stays in the layout,
+    /// so that the indices of the other groups remain valid.
     mutating func dissolve(_ index: Int, for goal: Goal, because reason: String) {
         for replica in layout.groups[index].replicas {
             drop(replica.id, from: index, for: goal, because: reason)
@@ -66,10 +68,11 @@ extension Planner {
 
     // MARK: More
 
-    /// Dissolves the shards without slots that cannot become whole, or are not needed. Without a
-    /// number in the spec they are the operator's, and only lose members that are gone.
+    /// Dissolves the shards without slots that cannot get all their members, or are not needed. If
+    /// the spec has no shard count, such shards belong to the operator, and only lose members that
+    /// are gone.
     ///
-    /// - Returns: The positions of the others.
+    /// - Returns: The indices of the groups that are kept.
     private mutating func keepIdleGroups(upTo missing: Int, because reason: String) -> [Int] {
         let idle = layout.idle.filter { !layout.groups[$0].members.isEmpty }.sorted {
             (layout.groups[$1].stayingCount, $0) < (layout.groups[$0].stayingCount, $1)
@@ -88,7 +91,8 @@ extension Planner {
         return kept
     }
 
-    /// The nodes that new shards can have. One is left for each member that may not come back.
+    /// The number of nodes available for new shards. One spare is reserved for each member that is
+    /// away and may not come back.
     private var freeCount: Int {
         let idle = layout.idle.flatMap { layout.groups[$0].members }
         return max(0, (layout.spares + idle).count(where: \.isUsable) - layout.awayCount)
@@ -116,14 +120,17 @@ extension Planner {
         let new = Set(whole.map(\.id))
         let moves = balancingMoves(among: layout.groups.filter(\.isServing) + whole)
         move(MigrationPlan(moves.filter { new.contains($0.target) }), for: .shards, because: reason)
-        // A spare is a shard already, so a group that has got nothing needs no step to undo it.
+        // A spare is already a shard of one node, so a new group that got neither replicas nor
+        // slots becomes a spare again without a step.
         for index in forming where !layout.groups[index].isServing {
             guard layout.groups[index].replicas.isEmpty else { continue }
             layout.spares.append(layout.groups[index].members.removeFirst())
         }
     }
 
-    /// - Parameter lack: The nodes that the new shards need beyond the free ones.
+    /// Adds the blocker that says why not all new shards can be formed.
+    ///
+    /// - Parameter lack: How many nodes the new shards need beyond the free ones.
     private mutating func explainMissingShards(_ forming: [Int], lack: Int) {
         let spares = layout.spares.filter(\.isUsable)
         let partial = forming.map { layout.groups[$0] }.filter { $0.stayingCount < copyCount }

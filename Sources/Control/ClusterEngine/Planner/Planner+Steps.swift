@@ -1,19 +1,22 @@
-// The five kinds of steps. Each changes the model, and says whether it is safe in the cluster as it
-// is. So the goals only choose, and the rules of safety stand here.
+// The five kinds of steps: adding, releasing and removing a member, a handover, and a migration.
+// Each changes the model, and decides whether it is safe in the cluster as it is. So the goals only
+// choose steps, and the safety rules are in this file.
 
 @_spi(Mutants) import EmberCluster
 
 extension Planner {
-    /// Copies that one primary sends at a time.
+    /// The most full syncs that one primary sends at a time.
     private static let copiesPerPrimary = 2
-    /// Handovers at a time. Each pauses the clients of one shard for some milliseconds.
+    /// The most handovers at a time. Each pauses the clients of one shard for some milliseconds.
     private static let handoverLimit = 4
-    /// A node gets a shard when it has been alive for so long, or for the wait if that is shorter.
+    /// A node becomes a primary only after it has been alive for this long, or for the repair wait
+    /// if that is shorter.
     private static let stabilizationTime = Duration.seconds(10)
-    /// An impaired primary may be too slow to hand over. After so many attempts it is not asked.
+    /// After this many failed handovers the failover is forced, because an impaired primary may be
+    /// too slow to take part.
     private static let gracefulAttemptLimit = 2
 
-    /// Copies at a time in the whole cluster.
+    /// The most full syncs at a time in the whole cluster.
     private var copyLimit: Int { max(4, view.state.nodes.count / 20) }
 
     // MARK: Risk
@@ -22,7 +25,9 @@ extension Planner {
         Impact.risks(of: step, on: [shard], in: view, memory: readings.memory)
     }
 
-    /// An impaired primary does not keep its shard because its own clock is behind as well.
+    /// The risks of a handover. If the primary is impaired and only its own clock is wrong, the
+    /// risk that keys expire early is ignored, so that the primary does not keep its shard for that
+    /// reason.
     private func risks(
         ofHandingOver group: Layout.Group, to successor: NodeID, isUrgent: Bool
     ) -> [Risk] {
@@ -71,7 +76,7 @@ extension Planner {
     /// slots must keep as many copies in sync as the spec says.
     ///
     /// - Parameters:
-    ///   - count: Another number of copies that it must keep.
+    ///   - count: The number of copies that the shard must keep, instead of the number in the spec.
     ///   - isDeferred: Whether the step must wait in any case.
     mutating func drop(
         _ id: NodeID, from index: Int, keeping count: Int? = nil, for goal: Goal,
@@ -157,7 +162,7 @@ extension Planner {
             && !isDeferred && (isUrgent || !hasLostKeys(group))
             && accept(risks(ofHandingOver: group, to: successor.id, isUrgent: isUrgent), goal)
         // A forced failover may lose writes, so it needs the same permission as an automatic one.
-        // An attempt that has not helped before is not worth them.
+        // It is not worth that loss if an earlier primary of the shard had the same impairment.
         let isForced =
             isUrgent && setback?.failureCount ?? 0 >= attemptLimit
             && view.state.restraint(on: group.id, at: view.wallMilliseconds) == nil
@@ -218,7 +223,8 @@ extension Planner {
                 would receive
                 """)
         }
-        // Earlier steps may still give a target its replicas, but not more memory or a right clock.
+        // If the step is not ready, only key loss counts as a risk. Earlier steps may still give a
+        // target its replicas, but they cannot give it more memory or a correct clock.
         let risks = Impact.risks(
             of: .move(migration, weights: readings.slotBytes), in: view, memory: readings.memory)
         guard accept(isReady ? risks : risks.filter(\.isKeyLoss), goal) else { return }
@@ -226,14 +232,16 @@ extension Planner {
         layout.finishMoves(migration)
     }
 
-    /// A cache does not refuse keys for which it has no room, so their size must be known first.
+    /// Whether the sizes of the moved slots are known, or not needed. They are needed if a node is
+    /// a cache, because a cache evicts keys instead of refusing those for which it has no room.
     private func isWeighed(_ migration: MigrationPlan) -> Bool {
         let hasCache = readings.memory.values.contains { $0.isCache && $0.limit.byteCount > 0 }
         return !hasCache
             || migration.slots.subtracting(readings.slotBytes?.slots ?? SlotSet()).isEmpty
     }
 
-    /// Keys go only where they have as many copies as they have now, or as the spec says.
+    /// Whether slots may move between the groups now. Both must be stable, and the target must have
+    /// as many copies as the source has now, or as the spec says.
     private func isSafe(from source: Layout.Group?, to target: Layout.Group?) -> Bool {
         guard let source, let target else { return false }
         if Mutant.slotsGoToThinShard.isPlanted { return !target.isChanging }
@@ -255,7 +263,7 @@ extension Planner {
         let impact = Impact(of: .move(migration, weights: bytes), in: view, memory: readings.memory)
         return impact.shards.first { shard in
             guard targets.contains(shard.id), let memory = shard.memory else { return false }
-            // Keys from other shards leave a tenth of the limit to the target's own clients.
+            // A migration must leave a tenth of the limit free for the target's own clients.
             return memory.room < memory.limit.byteCount / 10
                 || shard.members.contains { replica in
                     let limit = readings.memory[replica]?.limit.byteCount ?? 0
@@ -264,7 +272,8 @@ extension Planner {
         }?.id
     }
 
-    /// A node that has missed the question is not taken to have room. Without any readings all are.
+    /// Whether the node has reported its memory. A node that has not is assumed to have no room,
+    /// unless there are no readings at all.
     func hasReading(_ member: Layout.Member) -> Bool {
         readings.memory.isEmpty || readings.memory[member.id] != nil
     }
@@ -274,7 +283,8 @@ extension Planner {
         guard group.isServing, let own = readings.memory[member.id],
             let primary = readings.memory[group.primary.id]
         else { return true }
-        // A cache with the same limit may be a little above it.
+        // Leave out the primary's excess, because a cache may be slightly above its limit and must
+        // still fit on a node with the same limit.
         let needed = primary.byteCount - primary.excess
         let isMember = group.members.contains { $0.id == member.id }
         return needed <= own.capacity

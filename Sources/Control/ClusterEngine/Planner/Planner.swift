@@ -1,16 +1,17 @@
 // The one function from a spec and a cluster to the steps between them (see "Planner and impact" in
 // ClusterEngine/DESIGN.md). It is pure.
 //
-// The planner takes each step in a model of the cluster, so later steps follow from earlier ones.
-// A step is *ready* if it is safe in the cluster as it is, and no earlier step or running operation
-// concerns its shard or its node. Whoever takes a step plans again, so no plan is ever kept.
+// The planner takes each step in a model of the cluster, so later steps follow from earlier ones. A
+// step is *ready* if it is safe in the cluster as it is, and no earlier step or running operation
+// concerns its shard or its node. The caller plans again after each step, so no plan is ever
+// stored.
 
 @_spi(Mutants) package import EmberCluster
 
 extension ClusterPlan {
     /// The plan for the spec. It is empty for goals whose mode is off.
     ///
-    /// - Parameter now: On the clock of the view's node.
+    /// - Parameter now: The current time on the clock of the node that made the view.
     package init(
         for spec: ClusterSpec, in view: ClusterView, readings: PlannerReadings = PlannerReadings(),
         at now: Instant
@@ -32,9 +33,11 @@ struct Planner {
     var layout: Layout
     var plan = ClusterPlan()
 
-    /// Emptied shards give spares, and these repair other shards. That may empty further ones.
+    /// The most passes over the first three goals. Several are needed because emptied shards yield
+    /// spares, which repair other shards, and that may allow further shards to be emptied.
     private static let passLimit = 3
-    /// A slot that has been open for longer was left behind by its tool.
+    /// A slot that has been open for longer than this counts as abandoned by the tool that opened
+    /// it.
     private static let openSlotTimeLimit = Duration.seconds(600)
 
     init(_ spec: ClusterSpec, _ view: ClusterView, _ readings: PlannerReadings, at now: Instant) {
@@ -71,8 +74,8 @@ struct Planner {
         noteShapeDifferences()
         for _ in 0..<Self.passLimit {
             let before = (steps: plan.steps.count, serving: layout.serving.count)
-            // A blocker of an earlier pass may be gone. A delayed handover or exchange is planned
-            // only once.
+            // Drop the blockers of the earlier pass, because they may no longer apply. Keep those
+            // of a delayed handover or exchange, which is planned only once.
             plan.blockers.removeAll {
                 if $0.goal == .failureDomains { return $0.code != .waiting }
                 return $0.goal != .copies || ![.paused, .stepFailed, .risky].contains($0.code)
@@ -84,7 +87,8 @@ struct Planner {
         }
         noteWaits(in: present)
         notePersistentFaults(in: present)
-        // Steps that nobody takes must not hold up the lower goals.
+        // If these steps are only advice, plan the lower goals for the cluster as it is, so that
+        // they do not wait for steps that may never be taken.
         if !view.state.isAutomatic(.copies, by: spec) { layout = present }
     }
 
@@ -102,7 +106,9 @@ struct Planner {
             """)
     }
 
-    /// Many nodes that fail together are a partition or a lost zone. Copies would load the rest.
+    /// Holds back all steps while the autopilot is paused or more than a third of the nodes are
+    /// down. So many failures mean a partition or a lost zone, and new copies would only burden the
+    /// remaining nodes.
     private mutating func applyBrakes(to goal: Goal) {
         let down = layout.downCount - layout.keptVoterCount
         let all = view.state.nodes.count - layout.keptVoterCount
@@ -121,8 +127,9 @@ struct Planner {
         for index in plan.steps.indices { plan.steps[index].isReady = false }
     }
 
-    /// `redis-cli --cluster` reads the roles of the nodes once, and fails if one of them changes.
-    /// So only repairs go on while it moves slots, and for a repair wait afterwards.
+    /// Holds back all steps but repairs while a client moves slots, and for the repair wait
+    /// afterwards. `redis-cli --cluster` reads the roles of the nodes once, and fails if one of
+    /// them changes.
     private mutating func awaitResharding() {
         let state = view.state
         func isRecent(_ time: Int64?, within span: Duration) -> Bool {
@@ -145,8 +152,8 @@ struct Planner {
             """)
     }
 
-    /// Moving slots or primaries would make a restore of lost slots begin again. So only new
-    /// replicas and repairs go on while a lost shard is being recovered.
+    /// Holds back all steps but new replicas and repairs while a lost shard is being recovered,
+    /// because moving slots or primaries would make the restore of its slots begin again.
     private mutating func awaitShardRecovery() {
         guard let recovery = view.state.shardRecoveries.first else { return }
         let held = plan.steps.indices.filter { index in
@@ -174,7 +181,9 @@ struct Planner {
 
     // MARK: The plan
 
-    /// The shape of the cluster counts in the mode `advise` too, because its safety depends on it.
+    /// Records a difference from the spec. For the goals of primaries and load, it is only advice
+    /// unless the autopilot acts on them. Differences in copies, failure domains and shards always
+    /// count, because the cluster's safety depends on them.
     mutating func differ(
         _ goal: Goal, _ subject: String, _ message: String, isAdvice: Bool = false
     ) {
@@ -208,7 +217,7 @@ extension ClusterState {
 }
 
 extension Int {
-    /// "1 slot", "2 slots".
+    /// This number with the noun in the right form: "1 slot", "2 slots".
     func of(_ noun: String, _ plural: String? = nil) -> String {
         "\(self) \(self == 1 ? noun : plural ?? noun + "s")"
     }

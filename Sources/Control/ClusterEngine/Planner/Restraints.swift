@@ -13,14 +13,15 @@ struct Restraints {
     private(set) var heldShards: [ShardID: Int64] = [:]
     /// Slots that an operator has moved.
     private(set) var heldSlots = SlotSet()
-    /// The jobs behind both.
+    /// The operators' jobs that have caused ``heldShards`` and ``heldSlots``.
     private(set) var holds: [OperatorHold] = []
     /// Whether an operator is choosing a primary, or has just done so.
     private(set) var isOperatorFailingOver = false
     private let spec: ClusterSpec
     private let times: [Int64]
 
-    /// An operator who has moved one primary is often about to move or stop further nodes.
+    /// For how long after an operator's failover the planner does not spread primaries. An operator
+    /// who has moved one primary is often about to move or stop further nodes.
     private static let operatorQuietTime = Duration.seconds(300)
 
     init(in view: ClusterView, _ spec: ClusterSpec) {
@@ -44,9 +45,10 @@ struct Restraints {
         }
     }
 
-    /// Nil if the step may be tried now. The delay doubles with each failure.
+    /// Why a step that has failed or was cancelled must wait; nil if it may be tried now. The delay
+    /// doubles with each failure.
     ///
-    /// - Parameter retryCount: So many failures cause no delay.
+    /// - Parameter retryCount: The number of failures that are retried without a delay.
     func delay(after setback: PlannerMemory.Setback?, retryCount: Int = 0) -> Delay? {
         guard let setback else { return nil }
         let job = setback.end.job

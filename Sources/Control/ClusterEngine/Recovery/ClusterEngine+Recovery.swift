@@ -20,10 +20,11 @@ import WireCodec
 extension ClusterEngine {
     /// A survivor that has heard of a leader within this time holds a recovery back.
     package static let leaderSilence = Duration.seconds(5)
-    /// The leader calls so many members at a time that have not followed it yet.
+    /// The leader contacts at most this many members at a time that are not in its timeline yet.
     private static let callLimit = 32
-    /// A forced log begins at a random one of so many indexes. An index names a history of a shard,
-    /// so two sides that were both recovered would otherwise give one name to different keys.
+    /// The range of the random offset at which a forced log begins. A log index names a history of
+    /// a shard, so without the offset, two sides of a partition that were both recovered would give
+    /// the same name to different data.
     private static let indexSpread: UInt64 = 100_000_000
 
     /// Whether this node must neither take part in Raft nor serve.
@@ -44,8 +45,8 @@ extension ClusterEngine {
     // MARK: Survivors
 
     mutating func take(_ step: RecoveryStep, for caller: CallID, at now: Instant) {
-        // The log of a node that has just received or forced a snapshot is ahead of its state. So a
-        // node that has forced an attempt promises no other one in its former timeline.
+        // Refuse while a snapshot that was just received or forced is not applied yet. This keeps a
+        // node that has forced one attempt from promising another in its former timeline.
         guard !isSilent, !local.isAdopting, raft.snapshotPoint.index <= applied else {
             let error = ClusterError.notReady("the node is catching up with the cluster")
             return outbox.answer(caller, .failure(error))
@@ -117,13 +118,15 @@ extension ClusterEngine {
     /// - Parameter wasMember: Whether the former state had this node with its present Raft id.
     mutating func timelineChanged(wasMember: Bool, at now: Instant) {
         local.survivor.entered(state.timeline)
-        // No entry may follow, and the view must not go on showing the former log from the disk.
+        // End the log replay now. Otherwise the view would keep showing the former log from the
+        // disk, because no further entry may arrive.
         recovery.caughtUp()
-        // The terms of the former log may be higher, and would keep the new leader from counting.
+        // Forget the former leader. Terms of the former log may be higher, so the new leader would
+        // be ignored.
         guide = LeaderGuide()
         outbox.log(.timelineChanged(number: state.timeline.number))
         if !local.awaitsReadmission, !isFenced { raft.endAbstention(at: now) }
-        // Only the lost nodes have admitted this one.
+        // Leave if the new timeline does not list this node: its admission was in the lost entries.
         if wasMember, state.nodes[local.id] == nil, !isRejoining { leaveForGood() }
     }
 
@@ -149,13 +152,13 @@ extension ClusterEngine {
             let leads = standing.leader.map { $0.rawValue == state.nodes[peer.node]?.raftID }
             if !isAncestor, leads == true, raft.isLeader { secondLeaderFound(peer, at: now) }
         case .reply: break
-        // The answer names this node's timeline, like any message.
+        // Reply, so that the sender learns this node's timeline, which every message carries.
         default: outbox.reply(.standing(standing(at: now)), as: 0, to: peer)
         }
         return false
     }
 
-    /// The peer's timeline has replaced that of this node.
+    /// Fences this node and fetches a snapshot from a peer whose timeline has replaced this node's.
     private mutating func follow(_ peer: PeerIdentity, _ message: BusMessage, at now: Instant) {
         if local.survivor.hear(of: peer.timeline, at: now) { fence(at: now) }
         // The snapshot may make a primary a replica. As in a failover, its lease must be over by
@@ -171,8 +174,9 @@ extension ClusterEngine {
 
     // MARK: The leader
 
-    /// A lost node that was only cut off may still serve. It must hear of the recovery as soon as
-    /// it can be reached, and gossip tries dead members too rarely for that.
+    /// Contacts members that are not in the new timeline yet. A lost node that was only cut off may
+    /// still serve, so it must learn of the recovery as soon as it can be reached, and gossip tries
+    /// dead members too rarely for that.
     mutating func callAbsentMembers(at now: Instant) {
         guard raft.isLeader, state.timeline != .original, local.survivor.takeCall(at: now) else {
             return

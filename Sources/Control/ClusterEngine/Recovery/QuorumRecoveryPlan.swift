@@ -7,15 +7,16 @@ import RaftConsensus
 package enum QuorumRecoveryPlan: Equatable, Sendable {
     /// The survivor with the newest log becomes the only voter.
     case recover(by: NodeID)
-    /// The same, as soon as no survivor remembers a leader or a node of a later timeline.
+    /// That survivor will recover the quorum, but only when no survivor has recently heard from a
+    /// leader or from a node of a later timeline.
     case waitForLeaderSilence(then: NodeID)
     /// An earlier request for the same nodes has recovered the quorum.
     case done(Job)
     case refuse([Blocker])
 
     /// - Parameters:
-    ///   - state: Of the node that has asked.
-    ///   - reports: Of all members that have answered, also of those that are named as lost.
+    ///   - state: The state of the node that coordinates the recovery.
+    ///   - reports: The reports of all members that have answered, including those named as lost.
     package init(
         for request: QuorumRecoveryRequest, in state: ClusterState,
         reports: [NodeID: SurvivorReport]
@@ -66,8 +67,8 @@ package enum QuorumRecoveryPlan: Equatable, Sendable {
 }
 
 extension SurvivorReport {
-    /// The order of Raft's elections (section 5.4.1). The newest log has every entry that a
-    /// survivor knows to be committed.
+    /// Whether this log is less up to date, as in Raft's elections (section 5.4.1). The newest log
+    /// has every entry that a survivor knows to be committed.
     fileprivate func isOlder(than other: SurvivorReport) -> Bool {
         (last.term, last.index) < (other.last.term, other.last.index)
     }
@@ -83,14 +84,15 @@ extension RaftConfiguration {
 }
 
 extension ClusterState {
-    /// Nil unless the latest recovery of a quorum was for the same nodes.
+    /// The latest quorum recovery if it was for the same lost nodes; otherwise nil.
     fileprivate func lastRecovery(for request: QuorumRecoveryRequest) -> Job? {
         let last = jobs.last { if case .quorumRecovery = $0.kind { true } else { false } }
         return last?.kind == .quorumRecovery(request) ? last : nil
     }
 
-    /// A silent node that still runs could elect another leader with the lost ones. So the operator
-    /// must answer for each silent node, and for no other.
+    /// A blocker if the node is silent but not named as lost, or answers although it is named. A
+    /// silent node that still runs could elect another leader with the lost nodes, so the operator
+    /// must confirm that each silent node is stopped.
     fileprivate func blocker(for node: NodeID, isNamed: Bool, answers: Bool) -> Blocker? {
         guard isNamed == answers else { return nil }
         if Mutant.silentSurvivorIgnored.isPlanted, !answers { return nil }

@@ -6,7 +6,7 @@ package import WireCodec
 /// "Recovering a lost quorum is a request" in ClusterEngine/DESIGN.md). Each step may be repeated,
 /// and each is answered at once with a ``SurvivorReport``.
 package enum RecoveryStep: Hashable, Sendable {
-    /// Changes nothing.
+    /// Only send a report, and change nothing.
     case survey
     /// Stop voting and serving, and carry out no earlier attempt.
     case promise(Timeline)
@@ -17,22 +17,23 @@ package enum RecoveryStep: Hashable, Sendable {
 
 /// The state of one survivor.
 package struct SurvivorReport: Hashable, Sendable {
-    /// Its id in the Raft group. Nil if it does not trust its log, or the log does not list it. It
-    /// can then neither vote nor lead.
+    /// The survivor's id in the Raft group. Nil if it does not trust its log, or the log does not
+    /// list it; it can then neither vote nor lead.
     package var member: RaftID?
     /// The end of its log, committed or not.
     package var last: LogPosition
-    /// The voters at that end.
+    /// The Raft configuration at the end of its log.
     package var configuration: RaftConfiguration
-    /// The members at that end, ascending.
+    /// The members at the end of its log, ascending.
     package var nodes: [NodeID]
-    /// Its process. The log lists another one as in sync if the node has restarted.
+    /// The survivor's current process. If the node has restarted, the in-sync sets in the log list
+    /// an earlier one.
     package var boot = Boot.none
     /// Whether it leads, or has heard of a leader in the last seconds.
     package var hearsLeader = false
     /// Whether it has heard from a node of a later timeline in the last seconds.
     package var hearsSuccessor = false
-    /// The attempt that binds it; nil if none does.
+    /// The recovery attempt that it has promised; nil if there is none.
     package var promise: Timeline?
     /// Whether that promise would outlast a restart.
     package var isPromiseDurable = false

@@ -14,12 +14,12 @@ import EmberCluster
 struct Survivor: Sendable {
     /// The last attempt that this node has promised. It binds until the node's timeline changes.
     private(set) var promise: Timeline?
-    /// The promise that the identity file has.
+    /// The promise that has been written to the identity file.
     private var durablePromise: Timeline?
     /// A later timeline that this node has heard of. Its snapshot is to replace this node's log.
     private(set) var successor: Timeline?
     private var successorHeardAt = Instant.zero
-    /// The members that have spoken in this node's timeline. Only kept after a recovery.
+    /// The members that have sent a message in this node's timeline. Only tracked after a recovery.
     private(set) var followers: Set<NodeID> = []
     private var lastCall = Instant.zero
 
@@ -65,6 +65,8 @@ struct Survivor: Sendable {
         isPromiseDurable && promise == next && bond(in: timeline) == next
     }
 
+    /// Records that a peer is in a later timeline.
+    ///
     /// - Returns: Whether this is the first later timeline that the node hears of.
     mutating func hear(of later: Timeline, at now: Instant) -> Bool {
         successorHeardAt = now

@@ -9,11 +9,13 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// When the leader stalls, all nodes search at once. So each tries fewer in a large cluster.
+    /// How many relays each round of a search tries. It is lower in a large cluster, because all
+    /// nodes search at once when the leader stalls.
     private var relaysPerSearch: Int { state.nodes.count <= 32 ? 5 : 2 }
 
-    /// After a restart these are the members on disk, because catching up may need a relay, and a
-    /// cluster without a quorum applies nothing.
+    /// The members that can be relays or be reached through one. After a restart they come from the
+    /// log on disk, because catching up may need a relay, and a cluster without a quorum applies
+    /// nothing.
     var routableMembers: OrderedTable<ClusterNode> { (recovery.remembered ?? state).nodes }
 
     // MARK: Finding routes
@@ -42,9 +44,10 @@ extension ClusterEngine {
         }
     }
 
-    /// The Raft group comes first, because all nodes have streams to it anyway. Each search goes on
-    /// where the last one has stopped, so every member is tried in the end. Each node begins at
-    /// another member, to spread the load.
+    /// The members to try as relays in this round of a search. The Raft group comes first, because
+    /// all nodes have connections to it anyway. Each round continues where the last one stopped, so
+    /// every member is tried in the end. Each node begins at a different member, to spread the
+    /// load.
     private func relayCandidates(to target: ClusterNode, search: Int) -> [NodeAddress] {
         let usable = routableMembers.filter {
             $0.id != local.id && $0.address != target.address && $0.address != .none
@@ -71,8 +74,8 @@ extension ClusterEngine {
         renewLeaseSoon(at: now)
     }
 
-    /// A datagram of gossip to this member got no answer. That finds the cut links which no request
-    /// uses, such as those of replication.
+    /// Begins to probe the link to a member that has not answered a gossip datagram. This finds cut
+    /// links that no bus request uses, such as those of replication.
     mutating func doubtLink(to node: ClusterNode) {
         let needsHelpers = gossip.report(of: node.id)?.reachedBy == .helper
         guard needsHelpers || isImportantPeer(node), gossip.health(of: node.id)?.isPresent == true
@@ -80,7 +83,7 @@ extension ClusterEngine {
         outbox.routes.expectAnswer(from: node.address)
     }
 
-    /// The leader, or a member of this node's shard.
+    /// Whether the node is the leader, or a member of this node's shard.
     private func isImportantPeer(_ node: ClusterNode) -> Bool {
         RaftID(node.raftID) == leader || node.shard == state.nodes[local.id]?.shard
     }
@@ -123,7 +126,7 @@ extension ClusterEngine {
         dispatch(message, from: origin, through: relay.address, at: now)
     }
 
-    /// Learns from the route that a message has taken.
+    /// Updates the routes according to whether a message has arrived directly or through a relay.
     mutating func noteRoute(
         of message: BusMessage, from peer: PeerIdentity, through relay: NodeAddress?,
         at now: Instant

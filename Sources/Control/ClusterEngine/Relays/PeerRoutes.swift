@@ -7,18 +7,19 @@ import EmberCluster
 ///                    │             │                   │                  │ pings on both routes
 ///     no entry ◀─────┴─────────────┴── direct answer ──┴──────────────────┘
 ///
-/// Only pings try a route. Requests take it after a ping has returned on it while earlier direct
-/// pings have not, so a member that is dead or slow causes no relayed request. The ping must belong
-/// to the present search: a slow relay may deliver the answer to an earlier one while the member
-/// itself stalls.
+/// New routes are tried only with pings. Requests use a relay after a ping has returned through it
+/// while earlier direct pings have not, so a member that is dead or slow causes no relayed request.
+/// The ping must belong to the present search, because a slow relay may deliver the answer to an
+/// earlier search while the member itself stalls.
 struct PeerRoutes: Sendable {
     /// The pings that are due for one member. One of them always goes directly.
     struct Probe: Equatable, Sendable {
         let address: NodeAddress
-        /// Of the pings. It stays the same until the member answers directly.
+        /// The sequence number of the pings. It stays the same until the member answers directly.
         let sequence: UInt64
         let relay: NodeAddress?
-        /// How often other relays were tried before; nil if none must be tried now.
+        /// The number of earlier rounds in the search for another relay; nil if no search is due
+        /// now.
         let search: Int?
         /// Whether ``relay`` is used from now on. Requests before it were probably lost.
         let isNewRoute: Bool
@@ -36,17 +37,21 @@ struct PeerRoutes: Sendable {
         /// A ping has returned through this member. The direct answer may be just behind it.
         var candidate: NodeAddress?
 
-        /// The sequence numbers of gossip stay far below these.
+        /// The sequence number of this route's pings. It counts down from the maximum, so that it
+        /// cannot collide with the sequence numbers of gossip.
         var sequence: UInt64 { .max - number }
     }
 
-    /// So many probes follow each other quickly. Then a silent relay is given up.
+    /// The number of probes that are sent in quick succession. After that, a silent relay is given
+    /// up.
     private static let quickProbeCount = 8
-    /// Times in Raft heartbeats, which follow the lease. A grant may wait for one heartbeat.
+    /// How long an answer may take. This and the next two times are in Raft heartbeats, which scale
+    /// with the lease. It is two because a grant may itself wait for one heartbeat.
     private static let answerHeartbeats = 2
     private static let slowProbeHeartbeats = 10
     private static let idleHeartbeats = 30
-    /// A running engine takes several turns in this time.
+    /// A gap of this length between two turns means that the process was frozen, because a running
+    /// engine takes several turns in this time.
     private static let stallTime = Duration.seconds(1)
 
     private var routes: [NodeAddress: Route] = [:]
@@ -62,7 +67,8 @@ struct PeerRoutes: Sendable {
     /// The member that carries messages for this address; nil if they go directly.
     func relay(to address: NodeAddress) -> NodeAddress? { routes[address]?.relay }
 
-    /// Whether nothing speaks against the direct link.
+    /// Whether the direct link seems to work: it has no relay, and fewer than two unanswered
+    /// probes.
     func isDirect(_ address: NodeAddress) -> Bool {
         routes[address].map { $0.relay == nil && $0.probeCount < 2 } ?? true
     }
@@ -96,7 +102,8 @@ struct PeerRoutes: Sendable {
         }
     }
 
-    /// This process has not run for so long, so direct answers may wait in its sockets.
+    /// Postpones all probes by the length of a stall of this process, because direct answers may be
+    /// waiting in its sockets.
     mutating func stalled(for length: Duration) {
         for (address, route) in routes where route.nextProbe < .distantFuture {
             routes[address]?.nextProbe = route.nextProbe.advanced(by: length)
@@ -106,9 +113,11 @@ struct PeerRoutes: Sendable {
     /// Goes on probing a link although no request needs it.
     mutating func keep(_ address: NodeAddress, at now: Instant) { routes[address]?.usedAt = now }
 
-    /// - Parameter isPong: Only a pong proves that both directions work. Other replies may come
-    ///   without a request, so they end neither a search nor a relay.
-    /// - Returns: Whether a relay has ended.
+    /// Records an answer that has arrived over the direct link.
+    ///
+    /// - Parameter isPong: Whether it is a pong. Only a pong proves that both directions work.
+    ///   Other replies may come without a request, so they end neither a search nor a relay.
+    /// - Returns: Whether the route has stopped using a relay.
     mutating func answeredDirectly(by address: NodeAddress, isPong: Bool) -> Bool {
         guard let route = routes[address], isPong || route.relay == nil && route.probeCount == 0
         else { return false }
@@ -117,7 +126,9 @@ struct PeerRoutes: Sendable {
         return route.relay != nil
     }
 
-    /// - Parameter sequence: Of a pong; nil for another reply.
+    /// Records an answer that has arrived through a relay.
+    ///
+    /// - Parameter sequence: The sequence number if the answer is a pong; otherwise nil.
     mutating func answered(
         by address: NodeAddress, through relay: NodeAddress, sequence: UInt64?,
         heartbeat: Duration, at now: Instant

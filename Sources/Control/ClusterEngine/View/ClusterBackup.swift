@@ -1,12 +1,12 @@
 package import EmberCluster
 import WireCodec
 
-/// The committed state of a cluster at one revision, to be kept outside of it: topology, slots and
-/// jobs. Keys are none of it.
+/// The committed state of a cluster at one revision, to be stored outside the cluster: topology,
+/// slots and jobs. It contains no keys.
 package struct ClusterBackup: Hashable, Sendable {
     package let cluster: ClusterID
     package let revision: Revision
-    /// The state in the wire's form of this version.
+    /// The state, in the wire format of this version.
     package let bytes: [UInt8]
     /// CRC32C of ``bytes``.
     package let checksum: UInt32
@@ -19,7 +19,7 @@ package struct ClusterBackup: Hashable, Sendable {
         checksum = crc32c(bytes)
     }
 
-    /// Takes a backup that was kept, and has come back.
+    /// Recreates a backup from its stored fields. ``state()`` validates them.
     package init(cluster: ClusterID, revision: Revision, bytes: [UInt8], checksum: UInt32) {
         self.cluster = cluster
         self.revision = revision
@@ -27,7 +27,7 @@ package struct ClusterBackup: Hashable, Sendable {
         self.checksum = checksum
     }
 
-    /// The state that was kept.
+    /// Validates the backup and decodes its state.
     ///
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` when something was lost or
     ///   changed, or another version wrote it.

@@ -1,17 +1,18 @@
-// Drivers and the simulator's checkers may see this of the engine, beyond the view.
+// The parts of the engine, beyond the view, that drivers and the simulator's checkers may read.
 
 package import EmberCluster
 package import GossipProtocol
 package import RaftConsensus
 
 extension ClusterEngine {
-    /// It changes when the node joins another cluster, is removed, or is readmitted.
+    /// This node's identity. It changes when the node joins another cluster, is removed, or is
+    /// readmitted.
     package var identity: NodeIdentity { local.identity }
     /// This process. A readmission gives it a later boot.
     package var boot: Boot { local.boot }
     /// The address that this node announces.
     package var address: NodeAddress { local.address }
-    /// The name of this process in the stamps of its changes.
+    /// Identifies this process in its proposals, so that each is applied only once.
     package var proposalClient: ProposalClient { local.proposalClient }
     /// Whether the view that the service layer reads is out of date; see ``makeView()``.
     package var isViewStale: Bool { outbox.isViewStale }
@@ -28,7 +29,7 @@ extension ClusterEngine {
         if raft.isLeader { return raft.id }
         return guide.isLeaderMissing ? nil : leader
     }
-    /// Of the applied state, as of the last whole batch of entries.
+    /// The version of the applied topology, as of the last complete batch of entries.
     package var topologyVersion: TopologyVersion {
         TopologyVersion(
             cluster: local.cluster, revision: stateMachine.topologyHint.revision,
@@ -51,6 +52,6 @@ extension ClusterEngine {
     /// The health of a node by gossip; nil for nodes that are not listed.
     package func health(of node: NodeID) -> MemberHealth? { gossip.health(of: node) }
 
-    /// Nil for nodes that gossip does not know.
+    /// Gossip's report on a node; nil if gossip does not know the node.
     package func gossipReport(of node: NodeID) -> MemberReport? { gossip.report(of: node) }
 }

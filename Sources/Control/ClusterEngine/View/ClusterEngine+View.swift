@@ -5,8 +5,8 @@ import GossipProtocol
 import RaftConsensus
 
 extension ClusterEngine {
-    /// A fresh view; the caller publishes it and then asks ``isViewStale`` again after later
-    /// inputs.
+    /// Makes a new view for the caller to publish. ``isViewStale`` says when the next one is
+    /// needed.
     package mutating func makeView() -> ClusterView {
         outbox.viewWasMade()
         var view = ClusterView(
@@ -43,8 +43,9 @@ extension ClusterEngine {
             voterStatus: voterStatus)
     }
 
-    /// A leader steps down within two election time-outs after the last answers of a quorum. A view
-    /// shows these answers up to one run of the periodic tasks late.
+    /// The instant by which the leader steps down unless a quorum answers again: two election
+    /// timeouts after the quorum's last answers. One interval of the periodic tasks is added,
+    /// because a view may show these answers that late.
     private func quorumDeadline(after contact: Instant) -> Instant {
         // The only voter needs no answer.
         contact == .distantFuture

@@ -1,7 +1,8 @@
 package import EmberCluster
 
-/// Whether a node speaks for a cluster. One that does not is a cluster of its own, or shows a state
-/// that is incomplete. Its lists would be empty, where the truth is "I do not know".
+/// Whether a node can answer questions about a cluster. A node that cannot is a cluster of its own,
+/// or has an incomplete state. Its lists would be empty, although the true answer is "I do not
+/// know".
 package enum Membership: Hashable, Sendable {
     case member
     /// It has `--founders`, and has not joined their cluster yet.
@@ -11,7 +12,7 @@ package enum Membership: Hashable, Sendable {
     /// It was removed or reset, and has got neither peers nor slots since.
     case removed
 
-    /// The answer to a question about the cluster; nil for a member.
+    /// The error with which the node answers questions about the cluster; nil for a member.
     package var refusal: ClusterError? {
         switch self {
         case .member: nil
@@ -29,7 +30,7 @@ package enum Membership: Hashable, Sendable {
 }
 
 extension ClusterView {
-    /// After a restart it follows the state on the disk.
+    /// This node's membership. After a restart it is derived from the state on disk.
     package var membership: Membership {
         let known = remembered ?? state
         if condition.awaitsCluster { return .forming }
@@ -40,7 +41,8 @@ extension ClusterView {
 
     /// Why this node cannot say which keys its cluster has; nil if it can.
     ///
-    /// A node that has lost its disk cannot tell itself from a new one. Neither knows of any slot.
+    /// A node that knows no assigned slot refuses too. It may be a member that has lost its disk,
+    /// which it cannot distinguish from being new.
     package var refusalOfKeys: ClusterError? {
         if let refusal = membership.refusal { return refusal }
         guard (remembered ?? state).slots.assignedCount == 0 else { return nil }

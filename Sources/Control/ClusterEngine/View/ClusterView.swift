@@ -17,11 +17,12 @@ package struct ClusterView: Sendable {
     package let members: OrderedTable<MemberReport>
     package let raft: RaftView
     package let gossip: GossipCounters
-    /// Lifeguard's local health: 0 is well.
+    /// Lifeguard's local health score; 0 means healthy.
     package let localHealthScore: Int
     /// Problems that this node has found in itself.
     package var condition = OwnCondition()
-    /// Milliseconds since 1970, at most some hundred before the view was made.
+    /// The wall-clock time in milliseconds since 1970. It was read at most a few hundred
+    /// milliseconds before the view was made.
     package var wallMilliseconds: Int64 = 0
     /// The latest events of the log, up to ``state``. Nil on a node that keeps none.
     package var history: EventHistory?
@@ -50,9 +51,9 @@ package struct ClusterView: Sendable {
         self.remembered = remembered
     }
 
-    /// The view for people. After a restart, a node without a leader shows the state on its disk,
-    /// marked as stale, instead of an empty cluster. A node whose disk hangs shows the state that
-    /// the others have. No decision may use it.
+    /// The view to show to operators. After a restart, a node without a leader shows the state on
+    /// its disk, marked as stale, instead of an empty cluster. A node whose disk hangs shows the
+    /// state that the others have. No decision may be based on this view.
     package var lastKnown: ClusterView {
         guard preview == nil, let remembered else { return withPreview }
         var view = ClusterView(
@@ -71,7 +72,8 @@ package struct ClusterView: Sendable {
         return view
     }
 
-    /// The log index that this node's reports have reached.
+    /// The log index up to which this node reports the topology: the applied index, or that of
+    /// ``preview`` if it is later.
     package var reportedIndex: Revision { max(raft.applied.rawValue, preview?.revision ?? 0) }
 
     /// The view after the command, for a dry run. Nil unless the command changes the state.
@@ -81,7 +83,7 @@ package struct ClusterView: Sendable {
         return outcome == .changed ? view : nil
     }
 
-    /// Nil until this node has applied its own admission.
+    /// This node's entry in the state; nil until the node has applied its own admission.
     package var selfNode: ClusterNode? { state.nodes[selfID] }
 
     /// The zone of this node, as the log has it. Empty if it has none.
@@ -91,13 +93,14 @@ package struct ClusterView: Sendable {
         TopologyVersion(cluster: state.id, revision: state.revision, hash: topologyHash)
     }
 
-    /// Nil while no leader is known here.
+    /// The Raft leader; nil while this node knows none.
     package var leader: ClusterNode? {
         guard let id = raft.leader else { return nil }
         return state.nodes.first { $0.raftID == id.rawValue }
     }
 
-    /// By gossip. This node is always alive; one without a report is too, unless the view is stale.
+    /// The health of a node according to gossip. This node itself is always alive. A node without a
+    /// report counts as alive, or as suspect if the view is stale.
     package func health(of node: NodeID) -> MemberHealth {
         if node == selfID { return .alive }
         // No health report has arrived since the restart.
@@ -121,9 +124,9 @@ package struct ClusterView: Sendable {
         shard.inSync.contains(InSyncMember(node: replica, boot: boot(of: replica, in: shard)))
     }
 
-    /// Nil if the member is healthy or down. This node does not wait for the log to list its own
-    /// overdue fsync, because the log may be on the same disk. The leader's verdict also counts
-    /// before it is committed, because the disks of most voters may hang.
+    /// The member's impairment; nil if it is healthy or down. This node does not wait for the log
+    /// to list its own overdue fsync, because the log may be on the same disk. The leader's verdict
+    /// also counts before it is committed, because the disks of most voters may hang.
     package func impairment(of node: NodeID) -> Impairment? {
         if let listed = state.impairments[node] ?? condition.pendingImpairments[node] {
             return health(of: node).isPresent ? listed : nil
@@ -134,7 +137,7 @@ package struct ClusterView: Sendable {
         return own
     }
 
-    /// Those of all members, ascending by id.
+    /// The impairments of all members, ascending by node id.
     package var impairments: [Impairment] { state.nodes.compactMap { impairment(of: $0.id) } }
 
     /// Members that are known to be gone. Other nodes may use their addresses now.
@@ -164,7 +167,8 @@ package struct ClusterView: Sendable {
     /// restart brings no deleted library back.
     package var functions: FunctionTable { remembered?.functions ?? state.functions }
 
-    /// False in the first moments of a process or a membership, while ``functions`` is empty.
+    /// Whether ``functions`` is known. It is false in the first moments of a process or a
+    /// membership, when that table is still empty.
     package var knowsFunctions: Bool { (remembered ?? state).nodes[selfID] != nil }
 
     /// How well the slots of a shard are served. This equals the health of its primary, except:
@@ -186,7 +190,7 @@ package struct ClusterView: Sendable {
         raft.leader != nil && state.seal == nil && state.slots.assignedCount > 0
     }
 
-    /// Whether, in addition, every slot has a reachable owner.
+    /// Whether the cluster ``isServing``, and every slot has a reachable owner.
     package var isServingEverything: Bool { isServing && hasFullCoverage }
 
     /// Whether every slot has a reachable owner. A missing leader does not count: the leases
@@ -244,9 +248,9 @@ package struct RaftView: Hashable, Sendable {
     package struct Member: Hashable, Sendable {
         package let id: RaftID
         package let isVoter: Bool
-        /// Known by the leader only.
+        /// The last index that is known to be in the member's log; nil except on the leader.
         package let match: LogIndex?
-        /// Since the last message from it; known by the leader only.
+        /// When the last message from the member arrived; nil except on the leader.
         package let lastContact: Instant?
 
         package init(id: RaftID, isVoter: Bool, match: LogIndex?, lastContact: Instant?) {
@@ -260,7 +264,7 @@ package struct RaftView: Hashable, Sendable {
     package var selfID: RaftID
     package var role: Role
     package var term: Term
-    /// Nil when no leader has been heard of for a lease length.
+    /// The leader; nil if none has been heard of for a lease length.
     package var leader: RaftID?
     package var commit: LogIndex
     package var applied: LogIndex
@@ -270,8 +274,8 @@ package struct RaftView: Hashable, Sendable {
     /// Whether a change of the voters is under way (Raft paper, section 6).
     package var isJoint: Bool
     package var members: [Member]
-    /// On the leader: a quorum follows it until then, unless it answers again. Nil before its first
-    /// answers.
+    /// On the leader, the instant by which it steps down unless a quorum answers again. Nil before
+    /// the first answers of a quorum.
     package var quorumDeadline: Instant?
     package var voterStatus: VoterStatus
 

@@ -16,7 +16,7 @@ package struct EngineSummary: Sendable {
     /// How often gossip has noticed that the process was stopped.
     package let stalls: UInt64
     package let nodeCount: Int
-    /// These three are of the state.
+    /// The revision of the applied state. The next two fields also describe that state.
     package let revision: Revision
     package let isSealed: Bool
     package let hasTombstones: Bool
@@ -24,17 +24,17 @@ package struct EngineSummary: Sendable {
     package let isSilent: Bool
     /// Until when the data path may serve; zero without a lease.
     package let leaseDeadline: Instant
-    /// Nil while `lease_ms` is in force.
+    /// The automatically raised lease length; nil while `lease_ms` is in force.
     package let raisedLease: Duration?
-    /// With its back-off.
+    /// The election timeout, including its back-off.
     package let electionTimeout: Duration
     /// When the engine needs its next tick at the latest.
     package let nextDeadline: Instant
 }
 
 extension ClusterEngine {
-    /// Mutating, though it changes nothing: each question that is put to an engine in a class would
-    /// copy all of it.
+    /// Collects the summary. The method is `mutating` although it changes nothing, because each
+    /// non-mutating call on an engine that is stored in a class would copy the whole engine.
     package mutating func summary() -> EngineSummary {
         EngineSummary(
             identity: local.identity, timeline: state.timeline, isFenced: isFenced,

@@ -6,7 +6,7 @@ package struct OwnCondition: Hashable, Sendable {
     package var isStorageFull = false
     /// Start time of the oldest write that is not durable yet.
     package var writingSince: Instant?
-    /// The write has taken so long that this node should not lead.
+    /// Whether a write to the log has taken so long that this node should not lead.
     package var isDiskHanging = false
     /// The age of an fsync that is overdue, whether or not clients wait for it.
     package var overdueFsync: Duration?
@@ -28,9 +28,10 @@ package struct OwnCondition: Hashable, Sendable {
     package var isAdopting = false
     /// This node has founders, and is not in their cluster yet.
     package var awaitsCluster = false
-    /// This process has applied all that was decided before it began.
+    /// Whether this process has applied every entry that was committed before it started.
     package var knowsPast = false
-    /// This node was forced to lead, and that one leads, too, with a log of its own.
+    /// Another node that leads this cluster with a log of its own, after a forced configuration or
+    /// a quorum recovery; nil if there is none.
     package var secondLeader: NodeID?
     /// A setting of this node does not fit the cluster.
     package var timingConflict: TimingConflict?

@@ -12,7 +12,8 @@ package final class RoutingSnapshot: Sendable {
         case moved(Int)
         /// This node owns the slot, and it or one of its keys is about to leave.
         case paused
-        /// This node owns the slot, and has some of its keys; see ``openRoute(_:)``.
+        /// This node owns the slot, whose keys are being migrated one by one; see
+        /// ``openRoute(_:)``.
         case open
         /// Another shard owns the slot, and no client can be sent to its primary.
         case primaryGone
@@ -21,13 +22,14 @@ package final class RoutingSnapshot: Sendable {
 
     /// The slots whose keys this node's store keeps, as primary or as replica.
     package let owned: OwnedSlots
-    /// ``ClusterSettings/parameters``. A thread applies them before it serves by this routing.
+    /// The cluster's ``ClusterSettings/parameters``. An I/O thread applies them before it serves
+    /// commands with this routing.
     package let parameters: [String: String]
     /// The keyspace as clients see it. After a restart it is known before the log is applied.
     package let keyspace: KeyspaceKind
     /// The databases that clients can select. It is 1 in the keyspace `slots`.
     package let databaseCount: Int
-    /// On the way into another cluster: nothing is served.
+    /// Whether this node is joining another cluster, and therefore serves nothing.
     package let isSealed: Bool
     /// Revision at which this node became the primary of its shard; 0 while it is none.
     package let primarySince: Revision
@@ -40,17 +42,18 @@ package final class RoutingSnapshot: Sendable {
     private static let heldCode = UInt16.max - 1
     private static let openCode = UInt16.max - 2
     private static let goneCode = UInt16.max - 3
-    /// The slot is here, and in one of the ``closures``.
+    /// The code of a slot that this node owns, and that is in one of the ``closures``.
     private static let closedCode = UInt16.max - 4
     /// The slots of the whole cluster that are closed to clients. Nearly always empty.
     package let closures: [ClosedRoute]
-    /// The open slots in which this node has a part.
+    /// The open slots whose migration involves this node.
     private let openRoutes: OrderedTable<OpenRoute>
     /// Whether commands for some slots of this node wait.
     package let hasPausedSlots: Bool
-    /// Slots that this node has asked the log for. Their source may hear the answer first.
+    /// Slots that this node has proposed to take over. Their source may learn of the decision
+    /// before this node does.
     package let claimed: SlotSet
-    /// The other primaries.
+    /// The other primaries, to which clients are redirected.
     private let targets: [RedirectTarget]
 
     /// Makes the values of ``owners``, and collects the targets that they refer to.
@@ -82,11 +85,14 @@ package final class RoutingSnapshot: Sendable {
         }
     }
 
-    /// No client is sent to a primary that is gone. Its address may now belong to a node of another
-    /// cluster, or to this node. Clients that keep their slot map find the primary when it returns.
+    /// Builds the routing from a cluster state.
+    ///
+    /// No client is redirected to a primary that is gone, because its address may now belong to a
+    /// node of another cluster, or to this node. Clients that keep their slot map find the primary
+    /// when it returns.
     ///
     /// - Parameters:
-    ///   - number: Of the topology; see ``OwnedSlots/number``.
+    ///   - number: The sequence number of the topology; see ``OwnedSlots/number``.
     ///   - member: This node's id in the Raft group.
     ///   - address: The address that this node announces.
     ///   - absent: Members that are known to be gone.
@@ -140,7 +146,8 @@ package final class RoutingSnapshot: Sendable {
         keyspace = settings.keyspace
         databaseCount = keyspace == .databases ? settings.databaseCount : 1
         isSealed = state.seal != nil
-        // ``Shard/primarySince`` may change without the revision, and nobody publishes that here.
+        // Use `configEpoch`, because ``Shard/primarySince`` may change without a new revision, and
+        // no new routing is published then.
         primarySince = isPrimary ? shard?.configEpoch ?? 0 : 0
         isReplica = shard.map { $0.primary != selfID } ?? false
         replicated = isReplica ? Self.bits(of: runs, in: shard?.id) : []
@@ -156,7 +163,8 @@ package final class RoutingSnapshot: Sendable {
         }
     }
 
-    /// The same routing, in which of the slots of this node exactly `slots` are held.
+    /// A copy of this routing in which exactly `slots`, as far as this node owns them, are held
+    /// (see ``isHeld(_:)``).
     package func holding(_ slots: SlotSet, claiming claimed: SlotSet) -> RoutingSnapshot {
         RoutingSnapshot(self, holding: slots, claiming: claimed)
     }
@@ -183,7 +191,8 @@ package final class RoutingSnapshot: Sendable {
         targets = other.targets
     }
 
-    /// The store keeps and counts imported keys like those of the shard's own slots.
+    /// The slots whose keys the store keeps: those of the shard, and the open slots that it is
+    /// importing.
     private static func keptSlots(
         of shard: ShardID?, importing imports: [OpenSlot], in state: ClusterState
     ) -> SlotSet {
@@ -209,7 +218,7 @@ package final class RoutingSnapshot: Sendable {
         !replicated.isEmpty && replicated[slot.index / 64] & 1 << UInt64(slot.index % 64) != 0
     }
 
-    /// By the topology alone, without the lease.
+    /// Where a command for the slot goes according to the topology. The lease is not checked.
     package func route(_ slot: HashSlot) -> Route {
         switch owners[slot.index] {
         case 0: .unassigned
@@ -226,8 +235,8 @@ package final class RoutingSnapshot: Sendable {
         now < deadline && !isSealed
     }
 
-    /// Whether this node owns the slot, and no operation has closed it: the one question of the hot
-    /// path.
+    /// Whether this node owns the slot and can serve it without further routing checks. The hot
+    /// path checks only this.
     @inline(__always)
     package func isServedHere(_ slot: HashSlot) -> Bool { owners[slot.index] == 1 }
 
@@ -252,7 +261,8 @@ package final class RoutingSnapshot: Sendable {
     /// Whether commands for this slot wait while one of its keys is sent to another server.
     package func isHeld(_ slot: HashSlot) -> Bool { owners[slot.index] == Self.heldCode }
 
-    /// Nil unless the slot is open, and this node has a part in that.
+    /// This node's part in the migration of an open slot; nil if the slot is not open, or does not
+    /// involve this node.
     package func openRoute(_ slot: HashSlot) -> OpenRoute? { openRoutes[slot] }
 
     /// The latest ``OpenRoute/opening``; 0 without open slots.
@@ -263,7 +273,8 @@ package final class RoutingSnapshot: Sendable {
     package func target(_ index: Int) -> RedirectTarget { targets[index] }
 }
 
-/// A node as redirects name it. Each client stays with its own kind of port.
+/// The address of a node in a redirect. TLS clients are sent to its TLS port, and others to its
+/// plain port.
 package struct RedirectTarget: Sendable {
     private let plain: String
     private let tls: String
@@ -274,7 +285,7 @@ package struct RedirectTarget: Sendable {
         tls = node.address(forTLS: true).resp
     }
 
-    /// `host:port`.
+    /// The address as `host:port`.
     package func text(forTLS isTLS: Bool) -> String { isTLS ? tls : plain }
 }
 
@@ -302,7 +313,7 @@ package struct OpenRoute: Identifiable, Sendable {
     }
 
     package let id: HashSlot
-    /// ``OpenSlot/opening``.
+    /// Identifies this opening of the slot; see ``OpenSlot/opening``.
     package let opening: Revision
     package let role: Role
     /// The target's primary; nil if it is gone.
