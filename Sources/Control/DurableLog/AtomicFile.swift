@@ -23,7 +23,9 @@ package struct AtomicFile<Storage: Disk> {
     private let oldestVersion: UInt32
     private let payloadByteLimit: Int
 
-    /// - Parameter oldestVersion: The oldest version that can be read; nil for `version`.
+    /// Refers to the file without accessing the disk.
+    ///
+    /// - Parameter oldestVersion: The oldest format version that can be read; nil means `version`.
     package init(
         _ name: String, on disk: Storage, version: UInt32 = 1, oldestVersion: UInt32? = nil,
         payloadByteLimit: Int = 64 << 10
@@ -35,25 +37,25 @@ package struct AtomicFile<Storage: Disk> {
         self.payloadByteLimit = payloadByteLimit
     }
 
-    /// Returns when the new content is durable.
+    /// Replaces the file's content with the value, and returns when that is durable.
     package func write(_ value: some WireCodable) throws(LogError) {
         try write { $0.value(value) }
     }
 
-    /// Returns when the new content is durable.
+    /// Replaces the file's content with what `payload` writes, and returns when that is durable.
     package func write(_ payload: (inout WireWriter) -> Void) throws(LogError) {
         try prepare(payload)
         try commit()
     }
 
-    /// Nil when the file was never written.
+    /// Reads and decodes the file; nil if it was never written.
     package func read<Value: WireCodable>(
         as type: Value.Type = Value.self
     ) throws(LogError) -> Value? {
         try read { (reader) throws(WireError) in try reader.value(as: Value.self) }
     }
 
-    /// Nil when the file was never written.
+    /// Reads the file and decodes it with `decode`; nil if it was never written.
     package func read<Value>(
         _ decode: (inout WireReader) throws(WireError) -> Value
     ) throws(LogError) -> Value? {
@@ -93,7 +95,7 @@ package struct AtomicFile<Storage: Disk> {
         }
     }
 
-    /// Lets the prepared content take the file's place.
+    /// Replaces the file with the prepared content, and makes the rename durable.
     func commit() throws(LogError) {
         try onDisk { () throws(DiskError) in
             try disk.rename(temporaryName, to: name)
@@ -159,5 +161,5 @@ package struct AtomicFile<Storage: Disk> {
 private let atomicFileMagic: [UInt8] = Array("EMBRFILE".utf8)
 private let atomicFileHeaderByteCount = 24
 
-/// Ends the name of a file that is not yet what it will be.
+/// The suffix of a file that is still being written, and will be renamed when it is complete.
 let temporarySuffix = ".tmp"

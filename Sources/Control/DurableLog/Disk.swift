@@ -1,23 +1,24 @@
 /// One flat directory of files: all that durable state needs from the world.
 ///
-/// A reference: copies of a log share it. The names it is given contain no separator. It has one
-/// user at a time and returns when the operation is done. What an operation promises after a crash:
+/// It is a reference type, so copies of a log share it. File names contain no path separator. It
+/// has one user at a time, and each call blocks until it is done. After a crash:
 ///
 ///   - Written bytes survive whole, in part (any subset of sectors) or not at all, until
 ///     ``flush(_:)`` of the file returns.
-///   - Names created, renamed or removed survive or not, each for itself, until
+///   - Each creation, rename or removal may survive or not, independently of the others, until
 ///     ``flushDirectory()`` returns.
 package protocol Disk: AnyObject {
     /// Names of all files, in any order.
     func list() throws(DiskError) -> [String]
 
-    /// Nil when there is no such file.
+    /// The size of a file in bytes; nil if there is no such file.
     func byteCount(of name: String) throws(DiskError) -> Int?
 
-    /// Up to `count` bytes, fewer where the file ends.
+    /// Reads up to `count` bytes; fewer if the file ends before.
     func read(_ name: String, from offset: Int, count: Int) throws(DiskError) -> [UInt8]
 
-    /// The same for a second user, on another thread. The first one may remove the file meanwhile.
+    /// Like ``read(_:from:count:)``, but safe to call from a second thread. The main user may
+    /// remove the file meanwhile.
     func readConcurrently(_ name: String, from offset: Int, count: Int) throws(DiskError) -> [UInt8]
 
     /// Makes an empty file; one that exists is emptied.
@@ -31,10 +32,10 @@ package protocol Disk: AnyObject {
 
     func truncate(_ name: String, to byteCount: Int) throws(DiskError)
 
-    /// Replaces a file that has the new name.
+    /// Renames a file, replacing any file that has the new name.
     func rename(_ name: String, to newName: String) throws(DiskError)
 
-    /// A file that is not there is no error.
+    /// Removes a file. It is no error if the file does not exist.
     func remove(_ name: String) throws(DiskError)
 
     /// Returns when the names are on stable storage.
@@ -58,7 +59,7 @@ extension Disk {
     }
 }
 
-/// The bytes of a volume.
+/// The available and the total space of a volume, in bytes.
 package struct DiskSpace: Hashable, Sendable {
     package let available: Int
     package let total: Int
@@ -97,7 +98,7 @@ package struct DiskError: Error, Hashable, Sendable {
     }
 
     package let operation: Operation
-    /// Empty when the operation concerns the directory.
+    /// The name of the file; empty if the operation concerns the directory.
     package let file: String
     package let reason: Reason
 

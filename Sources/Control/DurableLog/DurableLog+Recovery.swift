@@ -6,7 +6,7 @@ import WireCodec
 
 /// The content of a log when it was opened.
 package struct RecoveredLog<Command: Sendable & Equatable>: Equatable, Sendable {
-    /// There was none: the node starts for the first time, or its directory was emptied.
+    /// Whether no log was found: the node starts for the first time, or its directory was emptied.
     package var isNew: Bool
     /// The log lacks something that the node had promised. The owner of the directory sets this;
     /// recovery cannot know it.
@@ -15,9 +15,9 @@ package struct RecoveredLog<Command: Sendable & Equatable>: Equatable, Sendable 
     package var isForced = false
     package var hardState: HardState
     package var snapshot: SnapshotToInstall?
-    /// Consecutive, those after the snapshot.
+    /// The consecutive entries after the snapshot.
     package var entries: [RaftEntry<Command>]
-    /// The damage that a crash had left, and that was repaired. For the node's own log.
+    /// The repairs of damage from a crash, to be reported in the node's log output.
     package var repairs: [LogRepair]
 
     /// Whether nothing was ever written into it, or all of that is gone.
@@ -26,13 +26,14 @@ package struct RecoveredLog<Command: Sendable & Equatable>: Equatable, Sendable 
     }
 }
 
-/// A trace of a crash, and what became of it.
+/// Something that a crash has left behind, and how recovery has repaired it.
 package enum LogRepair: Hashable, Sendable {
-    /// The last flush had not ended; what there was of it was cut off.
+    /// The last flush was incomplete, and its partial record was cut off.
     case cutTornTail(file: String, offset: Int, byteCount: Int)
-    /// A snapshot had been taken over and got its name only now.
+    /// A received snapshot was already installed, but still had its temporary name, and was
+    /// renamed.
     case finishedSnapshot(file: String)
-    /// Unfinished, or replaced by something newer.
+    /// A file was removed, because it was unfinished or had been replaced by a newer one.
     case removed(file: String)
 }
 
@@ -50,9 +51,9 @@ extension LogRepair: CustomStringConvertible {
 extension DurableLog {
     /// Opens the log of a directory, or makes a new one where there is none.
     ///
-    /// A record damaged by an unfinished flush is cut off. It is the last of all, without an intact
-    /// record behind it, and was never reported durable. Any other damage or gap is an error that
-    /// names file and offset, and changes nothing.
+    /// A record that an unfinished flush has damaged is cut off. Such a record is the very last
+    /// one, has no intact record after it, and was never reported as durable. Any other damage or
+    /// gap throws an error that names the file and offset, and no file is changed.
     package static func open(
         on disk: Storage, settings: LogSettings = LogSettings()
     ) throws(LogError) -> (log: Self, recovered: RecoveredLog<Command>) {
@@ -98,7 +99,7 @@ extension DurableLog {
     }
 }
 
-/// One reading of a directory, step by step.
+/// The steps that recover a log from the files of a directory.
 struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
     typealias Log = DurableLog<Storage, Command>
 
@@ -127,7 +128,7 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
 
     private var activeName: String { LogSegment.name(segments[segments.count - 1].sequence) }
 
-    // MARK: 1) Which files there are
+    // MARK: 1) Finding the files
 
     mutating func find() throws(LogError) {
         let names = try onDisk { () throws(DiskError) in try disk.list() }
@@ -154,9 +155,10 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
             || SnapshotFile(name: stem, on: disk) != nil
     }
 
-    /// The newest segments back to one that restarts the log, or to a gap in the numbers. What lies
-    /// before the gap was being dropped when a crash came; if it is missed, no snapshot will reach
-    /// the base of the first segment taken.
+    /// Selects the newest segments, back to one that restarts the log or to a gap in the numbers.
+    /// Segments before a gap were being dropped when a crash came. If the gap is a lost segment
+    /// instead, recovery fails later, because no snapshot reaches the base of the first selected
+    /// segment.
     private mutating func selectSegments(_ sequences: [UInt64]) throws(LogError) {
         var rest = sequences.sorted()[...]
         while let sequence = rest.last {
@@ -187,7 +189,7 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
         }
     }
 
-    // MARK: 2) What they say
+    // MARK: 2) Replaying the segments
 
     mutating func replay() throws(LogError) {
         for position in segments.indices {
@@ -285,8 +287,8 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
         }
     }
 
-    /// Whether nothing has been written there yet. If it had been and was lost, then before it was
-    /// reported durable, or the head of the next segment reveals the loss.
+    /// Whether the bytes are all preallocated zeros. If a record was written there and lost, then
+    /// either it was never reported as durable, or the head of the next segment reveals the loss.
     private func isRoom(_ bytes: Slice<UnsafeRawBufferPointer>) -> Bool {
         bytes.allSatisfy { $0 == 0 }
     }
@@ -313,7 +315,7 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
         tornByteCount = bytes.count - end.offset
     }
 
-    // MARK: 3) Which snapshot the log builds on
+    // MARK: 3) Choosing the snapshot
 
     mutating func chooseSnapshot() throws(LogError) {
         let base = shape.base
@@ -346,7 +348,7 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
         isSnapshotUnnamed = true
     }
 
-    // MARK: 4) Making it so
+    // MARK: 4) Repairing the files
 
     /// Reads the snapshot, puts the files in order, and makes durable what was read.
     mutating func finish() throws(LogError) -> SnapshotToInstall? {
@@ -358,8 +360,8 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
                 .cutTornTail(file: name, offset: end.offset, byteCount: tornByteCount))
             try onDisk { () throws(DiskError) in try disk.truncate(name, to: end.offset) }
         }
-        // The process before may have died of a failed flush, with pages that look written and are
-        // not. Written once more, they are.
+        // Write the last record again and flush it. The previous process may have died of a failed
+        // flush, which leaves pages in the cache that seem written but are not on the disk.
         let last = lastRecord
         try onDisk { () throws(DiskError) in
             try disk.write(last.bytes, to: name, at: last.offset)

@@ -4,13 +4,13 @@ package import WireCodec
 
 /// The Raft log, vote and snapshot of one node as files of a ``Disk``.
 ///
-/// Keeps what Raft calls persistent state (figure 2 of the paper; compaction: thesis, chapter 5):
-/// votes and entries are one ordered stream, a truncation and the entries in its place are one
-/// record, a snapshot is durable before what it replaces goes, and nothing is reported durable that
-/// was not flushed.
+/// It keeps what Raft calls persistent state (figure 2 of the paper; compaction: thesis, chapter
+/// 5). Votes and entries form one ordered stream. A truncation and the entries that replace the
+/// truncated ones are one record. A snapshot is durable before the files that it replaces are
+/// removed. Nothing is reported as durable before it has been flushed.
 ///
-/// Behind the stream a segment holds zeros, a stretch at a time: to overwrite them costs a flush
-/// less than to make the file longer.
+/// A segment is preallocated with zeros after its last record, one stretch at a time, because a
+/// flush after overwriting is cheaper than one that makes the file longer.
 ///
 ///     log-…1  log-…2  log-…3      segments of the stream of writes, the last one active
 ///     snapshot-INDEX-TERM         at most one, apart from moments
@@ -24,12 +24,12 @@ package import WireCodec
 package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
     /// Where the stream ends.
     struct End {
-        /// In the active segment.
+        /// The byte offset in the active segment.
         var offset: Int
-        /// Behind it the segment is zeros up to here.
+        /// The offset up to which the segment is preallocated with zeros.
         var room: Int
         var checksum: UInt32
-        /// Of the next record.
+        /// The number of the next record.
         var number: UInt64
     }
 
@@ -41,13 +41,13 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
 
     let disk: Storage
     let settings: LogSettings
-    /// Ascending, consecutive, never empty.
+    /// The segments on disk, with consecutive ascending numbers; never empty.
     private(set) var segments: [Segment]
     private(set) var end: End
     private(set) var durable: LogShape
     private var accepted: LogShape
     private var queued: [RaftWrite<Command>] = []
-    /// Of the snapshot on disk.
+    /// The last entry of the snapshot on disk; nil if there is no snapshot.
     private(set) package var snapshotPoint: SnapshotPoint?
     private var hasFailed = false
 
@@ -66,7 +66,7 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
 
     /// Term and vote as recovery would find them now.
     package var durableHardState: HardState { durable.hardState }
-    /// Of the last entry that recovery would find now.
+    /// The index of the last entry that recovery would find now.
     package var durableIndex: LogIndex { durable.lastIndex }
 
     /// Whether recovery would find nothing.
@@ -85,8 +85,8 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
 
     /// Accepts a write; it is durable after the next ``flush()``. Touches no file.
     ///
-    /// A write that no Raft core makes (a gap between entries, a term that goes back) is a fault of
-    /// ours and ends the process, because recovery would refuse it.
+    /// An invalid write (a gap between entries, or a term that decreases) is a bug of the caller.
+    /// It ends the process, because recovery would refuse the resulting log.
     package mutating func append(_ write: RaftWrite<Command>) {
         guard !write.isBarrier else { return }
         if let point = write.snapshot?.point {
@@ -116,10 +116,11 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
         }
     }
 
-    /// Makes a snapshot of the local state machine durable, in place of the one before. An older
-    /// one is ignored. An equally old one counts, because the state may have been wrong.
+    /// Makes a snapshot of the local state machine durable, replacing the previous snapshot. An
+    /// older snapshot is ignored. One at the same index replaces the previous one, because that
+    /// state may have been wrong.
     ///
-    /// - Parameter snapshot: Of an entry that is durable here.
+    /// - Parameter snapshot: A snapshot whose last entry is durable in this log.
     package mutating func saveSnapshot(_ snapshot: SnapshotToInstall) throws(LogError) {
         let point = snapshot.point
         guard point.index >= (snapshotPoint?.index ?? .zero), point.index > .zero else { return }
@@ -147,7 +148,8 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
 
     // MARK: Steps
 
-    /// Remembers a failure that cannot be repaired, so that nothing is tried after it.
+    /// Runs `body`, unless an earlier call has failed for good. An error that is not retryable
+    /// makes all later calls fail.
     private mutating func final(
         _ body: (inout Self) throws(LogError) -> Void
     ) throws(LogError) {
@@ -170,7 +172,7 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
             to: &writer, number: end.number, previousChecksum: end.checksum
         ) { writer in
             for write in queued {
-                // Half the limit, so that one more write fits.
+                // Stop at half the limit, so that the last write still fits into the record.
                 guard write.snapshot == nil, writer.count < LogRecord.payloadByteLimit / 2
                 else { break }
                 write.encodeForLog(into: &writer)
@@ -215,7 +217,7 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
         self.end = end
     }
 
-    /// Lets a received snapshot take the place of the log, in one step with the rest of its write.
+    /// Replaces the whole log with a received snapshot, atomically with the rest of its write.
     private mutating func restart(
         from snapshot: SnapshotToInstall, with write: RaftWrite<Command>
     ) throws(LogError) {
@@ -229,11 +231,11 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
         try file.prepare(snapshot)
         let end = try Self.prepareSegment(head, with: write, after: end, on: disk)
         try onDisk { () throws(DiskError) in try disk.flushDirectory() }
-        // 2) The segment gets its name: from here on recovery takes the new state.
+        // 2) Rename the segment. From here on, recovery finds the new state.
         try Self.commitSegment(head, on: disk)
-        // 3) So does the snapshot; recovery would do the same.
+        // 3) Rename the snapshot. After a crash, recovery would finish this step.
         try file.commit()
-        // 4) What they replace goes.
+        // 4) Remove the old segments and the old snapshot.
         let obsolete = segments
         segments = [Segment(sequence: head.sequence, lastIndexMax: .zero)]
         self.end = end
@@ -251,8 +253,8 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
         try remove(SnapshotFile(obsolete, on: disk).name)
     }
 
-    /// A name that a crash brings back is removed at the next start, so the directory is not
-    /// flushed.
+    /// Removes a file without flushing the directory. If a crash brings the file back, it is
+    /// removed at the next start.
     private func remove(_ name: String) throws(LogError) {
         try onDisk { () throws(DiskError) in try disk.remove(name) }
     }

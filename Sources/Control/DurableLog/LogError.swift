@@ -38,7 +38,8 @@ extension LogError {
     package init(_ error: DiskError) {
         switch (error.reason, error.operation) {
         case (.noDescriptor, _): self = .noDescriptor(error)
-        // A flush that finds no space has lost written bytes, as any failed flush.
+        // A full disk is retryable only before the flush. A flush that finds no space has lost
+        // written bytes, like any failed flush.
         case (.full, .create), (.full, .write), (.full, .truncate): self = .diskFull(error)
         case (.full, _), (.failed, _): self = .disk(error)
         }
@@ -46,7 +47,7 @@ extension LogError {
 
     static func damaged(file: String, offset: Int, _ error: WireError) -> LogError {
         let why = "\(error.field): \(error.reason)"
-        // The checksum was right, so the bytes are as they were written.
+        // The checksum was right, so an unknown kind is not damage: a later version wrote it.
         if case .unknownKind = error.reason { return .unknownRecord(file: file, why: why) }
         return .damaged(file: file, offset: offset + error.offset, why: why)
     }

@@ -10,15 +10,16 @@ import WireCodec
 //       12      8  number of the record: one more than the record before it
 //       20      n  payload
 //
-// A record is what one flush makes durable, however many writes were waiting: only then does an
-// intact record behind a damaged one prove that the damaged one had been flushed, since the disk
-// may have kept any part of an unfinished flush.
+// Each flush writes exactly one record, however many writes were waiting. The disk may keep any
+// part of an unfinished flush. So only with one record per flush does an intact record after a
+// damaged one prove that the damaged record had been flushed, and is not a torn write.
 
-/// Where and what a record is in the bytes of its segment.
+/// The position and header fields of a record within the bytes of its segment.
 struct LogRecord {
     static let headerByteCount = 20
 
-    /// Payload of one record; a single larger write is a fault of ours.
+    /// The largest payload of a record, in bytes. A single write that is larger is a bug of the
+    /// caller.
     static let payloadByteLimit = 64 << 20
 
     let offset: Int
@@ -28,7 +29,7 @@ struct LogRecord {
     let payloadByteCount: Int
 
     var payloadOffset: Int { offset + Self.headerByteCount }
-    /// The offset behind it.
+    /// The offset just after the record.
     var end: Int { payloadOffset + payloadByteCount }
 
     /// The intact record that starts at `offset`; nil when there is none.
@@ -76,8 +77,8 @@ struct LogRecord {
 
     /// The first intact record behind `offset` that comes later in the stream than `number`.
     ///
-    /// Tries every offset: the length of a damaged record is not to be trusted. Its number
-    /// distinguishes a record from chance bytes before a checksum is computed.
+    /// It tries every offset, because the length field of a damaged record cannot be trusted.
+    /// Checking the record number first rules out random bytes without computing a checksum.
     static func successor(
         in bytes: UnsafeRawBufferPointer, behind offset: Int, laterThan number: UInt64
     ) -> LogRecord? {

@@ -12,12 +12,13 @@ import WireCodec
 //
 // head: varint sequence, bool restarts, base index, optional base term, hard state.
 //
-// The head repeats what earlier segments said, so that they can be removed: the vote, and the entry
-// behind which the log goes on. A head that *restarts* voids all earlier segments: a received
-// snapshot, whose last entry is the base, took the place of the whole log.
+// The head repeats the state that earlier segments have built up, so that they can be removed: the
+// vote, and the *base*, which is the entry after which this segment continues. A head that
+// *restarts* invalidates all earlier segments, because a received snapshot, whose last entry is the
+// base, has replaced the whole log.
 //
-// A segment gets its name by a rename after its head is flushed, so a damaged head is never the
-// trace of a crash.
+// A segment is renamed to its final name only after its head has been flushed, so a crash can never
+// leave a damaged head.
 
 /// An entry by index and term; the term is nil where the log does not reach back to it.
 struct LogPosition: Hashable, Sendable {
@@ -64,13 +65,15 @@ enum LogSegment {
     static let version: UInt32 = 1
     static let preambleByteCount = 12
 
-    /// Preamble and head are never longer: the head is six numbers of at most ten bytes.
+    /// An upper bound for the size of preamble and head. The head is six numbers of at most ten
+    /// bytes each.
     static let headByteCountMax = preambleByteCount + LogRecord.headerByteCount + 64
 
-    /// `log-` and the sequence in hexadecimal, so that names sort as the segments follow.
+    /// The file name: `log-` and the sequence number in hexadecimal, so that names sort in the
+    /// order of the segments.
     static func name(_ sequence: UInt64) -> String { namePrefix + sequence.hexadecimal }
 
-    /// Nil for other files.
+    /// The sequence number in a segment's file name; nil for other files.
     static func sequence(ofName name: String) -> UInt64? {
         guard name.hasPrefix(namePrefix) else { return nil }
         return number(inName: name.dropFirst(namePrefix.count))

@@ -4,10 +4,10 @@ package struct LogSettings: Hashable, Sendable {
     /// later and take longer to read at a start; smaller ones cost two flushes more often.
     package var segmentByteLimit: Int
 
-    /// Zeros that are written behind the stream when it has come to the end of those before.
-    /// Default 256 KiB, about a thousand small writes: their flushes need not record a new size,
-    /// which saves a third of the time of each. More is read and checked at every start; less is
-    /// written more often.
+    /// How many bytes of zeros are preallocated whenever the records reach the end of the segment
+    /// file. Default 256 KiB, or about a thousand small writes. Their flushes need not record a new
+    /// file size, which saves a third of the time of each. Higher: more is read and checked at
+    /// every start. Lower: zeros are written more often.
     package var roomByteCount: Int
 
     package init(segmentByteLimit: Int = 8 << 20, roomByteCount: Int = 256 << 10) {

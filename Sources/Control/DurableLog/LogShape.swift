@@ -28,7 +28,7 @@ struct LogShape: Equatable {
     /// The last entry, or the base.
     var last: LogPosition { LogPosition(index: lastIndex, term: term(at: lastIndex)) }
 
-    /// Nil for entries that the log does not hold, unless it is the base.
+    /// The term of an entry or of the base; nil if the log does not have that index.
     func term(at index: LogIndex) -> Term? {
         if index == base.index { return base.term }
         guard index > base.index, index <= lastIndex else { return nil }
@@ -37,9 +37,9 @@ struct LogShape: Equatable {
 
     func holds(_ point: SnapshotPoint) -> Bool { term(at: point.index) == point.term }
 
-    /// Follows a write that holds no snapshot.
+    /// Applies a write. A snapshot in the write must be handled by the caller.
     ///
-    /// - Returns: Nil, or why no correct log contains such a write here.
+    /// - Returns: Why the write is invalid at this point of the log; nil if it is valid.
     mutating func follow<Command>(_ write: RaftWrite<Command>) -> String? {
         if let index = write.truncateFrom { truncate(from: index) }
         for entry in write.entries {
@@ -56,9 +56,8 @@ struct LogShape: Equatable {
     private mutating func truncate(from index: LogIndex) {
         guard index <= lastIndex else { return }
         guard index > base.index else {
-            // The entries up to here were rewritten later in the stream, and the segment with the
-            // first version was removed: a snapshot covers it, and the term before it is not
-            // needed.
+            // The truncation reaches back into a segment that has been removed, so the base moves
+            // back. A snapshot covers these entries, so the term of the new base is not needed.
             base = LogPosition(index: index == .zero ? .zero : index.previous, term: nil)
             lastIndex = base.index
             runs = []

@@ -24,7 +24,8 @@ private enum Part {
 
 extension RaftWrite where Command: WireCodable {
     func encodeForLog(into writer: inout WireWriter) {
-        // More entries than a reader takes in one list go on as further writes of the same record.
+        // A reader limits the entries in one list, so a longer list is split into several writes
+        // within the same record.
         var rest = entries[...]
         var truncation = truncateFrom
         if Mutant.truncationNotRecorded.isPlanted { truncation = nil }

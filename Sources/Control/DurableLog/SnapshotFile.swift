@@ -4,15 +4,16 @@ import WireCodec
 
 /// A snapshot on disk: the point, a varint length, and the state in an ``AtomicFile``.
 ///
-/// The name states the point, so that recovery can choose without reading. A snapshot under its
-/// final name is always part of the log's history; one that was received and not yet taken over has
-/// the temporary name.
+/// The file name contains the index and term, so that recovery can choose a snapshot without
+/// reading it. A snapshot under its final name is always part of the log's history. One that was
+/// received but is not installed yet has the temporary name.
 struct SnapshotFile<Storage: Disk> {
     let index: LogIndex
     let term: Term
     private let file: AtomicFile<Storage>
 
-    /// 1 MiB is more than the point of the largest configuration takes.
+    /// The largest payload: the state, plus 1 MiB for the snapshot point, which is enough for the
+    /// largest configuration.
     private static var byteLimit: Int { WireLimit.snapshotByteCount + 1 << 20 }
 
     init(_ point: SnapshotPoint, on disk: Storage) {
@@ -27,7 +28,7 @@ struct SnapshotFile<Storage: Disk> {
             payloadByteLimit: Self.byteLimit)
     }
 
-    /// Nil for the names of other files.
+    /// Parses the name of a snapshot file; nil for the names of other files.
     init?(name: String, on disk: Storage) {
         let parts = name.split(separator: "-", omittingEmptySubsequences: false)
         guard parts.count == 3, parts[0] == "snapshot",

@@ -12,16 +12,16 @@ public enum GossipAction: Hashable, Sendable {
     case streamPing(NodeID, sequence: UInt64)
     /// Another member has become alive, suspect or dead here, or has left.
     case healthChanged(MemberEvent)
-    /// A newer process of the member speaks: whatever the old one held is void.
+    /// The member has restarted, so whatever its previous process held is void.
     case restarted(NodeID, boot: Boot, previous: Boot, at: Instant)
     /// Somebody knows a newer topology, or another one of the same revision, which is a fault.
     /// Repeated at most once a second for one hint.
     case topologyHeard(TopologyHint, from: NodeID)
-    /// The member says that it is elsewhere than the log lists it. The list stays authoritative
-    /// here.
+    /// The member announces another address than the listed one. The listed address stays
+    /// authoritative here.
     case addressDiffers(NodeID, listed: NodeAddress, heard: NodeAddress)
-    /// The node answers on a stream but neither directly nor through helpers, three probes in a
-    /// row: datagrams are blocked. Said once, until a datagram gets through again.
+    /// Datagrams to the node are blocked: in three probes in a row it has answered on a stream, but
+    /// neither directly nor through helpers. Reported once, until a datagram gets through again.
     case datagramsLost(NodeID)
     /// Others know a later boot epoch of this node than its own. Either its disk is older than its
     /// last process, or a second process has its id. See ``GossipCore/adopt(boot:at:)``.
@@ -36,7 +36,7 @@ public struct MemberEvent: Hashable, Sendable {
     public let id: NodeID
     /// The health before the change.
     public let old: MemberHealth
-    /// Always different from ``old``.
+    /// The health after the change; always different from ``old``.
     public let new: MemberHealth
     /// The process of the member that the new health refers to.
     public let boot: Boot
@@ -64,7 +64,8 @@ public struct MemberEvent: Hashable, Sendable {
 
 /// Totals since the start, for metrics. They never fall.
 public struct GossipCounters: Hashable, Sendable {
-    /// Probes begun. One that a stall or a removal voids counts as neither acked nor failed.
+    /// Probes begun. A probe that is cancelled by a stall or a removal counts as neither acked nor
+    /// failed.
     public internal(set) var probesSent: UInt64 = 0
     /// Probes that were answered, by any ``ProbePath``.
     public internal(set) var probesAcked: UInt64 = 0
@@ -80,7 +81,7 @@ public struct GossipCounters: Hashable, Sendable {
     public internal(set) var suspicions: UInt64 = 0
     /// Members that became dead here, whoever declared it.
     public internal(set) var deaths: UInt64 = 0
-    /// Deaths that this node found out itself.
+    /// Deaths that this node declared itself, because its own suspicion timed out.
     public internal(set) var deathsDeclared: UInt64 = 0
     /// Independent accusations that shortened a suspicion.
     public internal(set) var confirmations: UInt64 = 0
@@ -88,13 +89,14 @@ public struct GossipCounters: Hashable, Sendable {
     public internal(set) var recoveries: UInt64 = 0
     /// Accusations of this node that it answered with a higher incarnation.
     public internal(set) var refutations: UInt64 = 0
-    /// Late ticks that voided what they would have timed out.
+    /// Ticks that came so late that the probe under way was cancelled and suspicions restarted.
     public internal(set) var stalls: UInt64 = 0
     /// Datagrams of every kind, whether they arrived or not.
     public internal(set) var packetsSent: UInt64 = 0
     /// Datagrams of every kind, ignored ones included.
     public internal(set) var packetsReceived: UInt64 = 0
-    /// Packets under this node's own id, for another target, or acks and nacks of nothing.
+    /// Packets that were ignored: those sent under this node's own id, pings for another target,
+    /// and acks or nacks that match no probe.
     public internal(set) var packetsIgnored: UInt64 = 0
     /// Rumors in datagrams and records in push/pull exchanges, whether they were news or not.
     public internal(set) var rumorsReceived: UInt64 = 0
@@ -105,6 +107,6 @@ public struct GossipCounters: Hashable, Sendable {
     /// Messages of push/pull exchanges that came from other nodes.
     public internal(set) var syncsReceived: UInt64 = 0
 
-    /// All zero.
+    /// Creates counters that are all zero.
     public init() {}
 }

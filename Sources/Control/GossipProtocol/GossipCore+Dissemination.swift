@@ -1,13 +1,16 @@
 @_spi(Mutants) import EmberCluster
 
-/// Spreads this node's topology hint, and picks those of other nodes that the owner must hear of.
+/// Spreads this node's topology hint, and decides which hints of other nodes are reported to the
+/// owner of the ``GossipCore``.
 struct TopologyNews: Sendable {
     private(set) var hint = TopologyHint.none
-    /// Packets that the hint has yet to ride on before it is no longer news.
+    /// How many more packets must carry the hint before it no longer counts as news.
     private(set) var transmissionsLeft = 0
     private var reported: (revision: Revision, at: Instant)?
 
-    /// - Returns: Whether the hint is newer than the last one.
+    /// Replaces this node's hint.
+    ///
+    /// - Returns: Whether the new hint has a higher revision than the last one.
     mutating func set(_ new: TopologyHint) -> Bool {
         defer { hint = new }
         return new.revision > hint.revision
@@ -19,7 +22,9 @@ struct TopologyNews: Sendable {
 
     mutating func stopSpreading() { transmissionsLeft = 0 }
 
-    /// - Returns: Whether the owner must hear of the hint now.
+    /// Compares another node's hint with this node's.
+    ///
+    /// - Returns: Whether the hint must be reported now, because it is newer or has another hash.
     mutating func heard(_ other: TopologyHint, at now: Instant) -> Bool {
         let isDifferent = other.revision == hint.revision && other.hash != hint.hash
         guard other != .none, other.revision > hint.revision || isDifferent else { return false }
@@ -33,8 +38,8 @@ struct TopologyNews: Sendable {
     }
 }
 
-/// How news travels (SWIM, 4.1): on every packet that goes out anyway, and in rounds of its own
-/// while there is any.
+/// Dissemination (SWIM, 4.1): news is piggybacked on every outgoing packet, and is also sent in
+/// dedicated rounds of gossip for as long as there is any.
 extension GossipCore {
     /// Queues news for the others, and starts a round at once if none has gone out just now.
     mutating func enqueue(_ rumor: GossipRumor, at now: Instant) {
@@ -54,11 +59,12 @@ extension GossipCore {
         if !hasNews { gossipAt = nil }
     }
 
-    /// Rumors, or a topology that others may not have heard of.
+    /// Whether there are rumors to send, or a topology that others may not have heard of.
     var hasNews: Bool { !rumors.isEmpty || topology.transmissionsLeft > 0 }
 
-    /// Sends one packet, filled with rumors. One to a suspect or dead member opens with what it is
-    /// accused of, however often that was sent: it must learn of it to refute (Lifeguard, IV-C).
+    /// Sends one packet, filled with rumors. A packet to a suspect or dead member begins with the
+    /// accusation against that member, however often it was sent before, because the member must
+    /// learn of it to refute it (Lifeguard, IV-C).
     mutating func send(
         _ body: GossipPacket.Body, to receiver: NodeID, owing owed: GossipRumor? = nil
     ) {
@@ -84,7 +90,8 @@ extension GossipCore {
             transmissionLimit: transmissionLimit, except: opening)
     }
 
-    /// One round of gossip, to members present and to those dead so recently that they may not be.
+    /// Sends one round of gossip to random members. Recently dead members are included, because
+    /// they may still be alive.
     mutating func gossipIfDue(at now: Instant) {
         guard let due = gossipAt, due <= now else { return }
         let window = timing.gossipToDead
@@ -112,8 +119,8 @@ extension GossipCore {
     ) -> Bool {
         guard let position = members.position(of: sender) else { return true }
         if boot > members[position].boot {
-            // A new process speaks. It announces itself to the others, with its address, so this is
-            // not passed on.
+            // The sender has restarted. This rumor is not passed on, because the new process
+            // announces itself to the others, with its address.
             let alive = GossipRumor(
                 subject: sender, boot: boot, incarnation: .zero,
                 claim: .alive(members.listedAddress(at: position)))
@@ -152,7 +159,8 @@ extension GossipCore {
             claim: claim)
     }
 
-    /// This node if it accuses the suspect itself, else the first accuser.
+    /// The accuser to name in a rumor: this node if it accuses the suspect itself, or else the
+    /// first accuser.
     private func spokesman(against suspect: NodeID) -> NodeID {
         guard let accusers = suspicions[suspect]?.accusers, !accusers.contains(selfID) else {
             return selfID

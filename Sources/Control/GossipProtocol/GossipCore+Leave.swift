@@ -4,7 +4,8 @@ extension GossipCore {
     ///     member ──▶ leaving ──▶ departed
     enum Presence: Equatable, Sendable {
         case member
-        /// Until `deadline` at the latest, or `goneAt` once the leave has been announced.
+        /// The node is leaving. It departs at `goneAt`, which is set once the leave has been
+        /// announced, or at `deadline` at the latest.
         case leaving(deadline: Instant, goneAt: Instant?)
         case departed
     }

@@ -7,9 +7,10 @@ extension GossipCore {
     ///              ▲─ ack ───┘           │
     ///              ▲─ ack, or accuse ────┘
     enum Probing: Sendable {
-        /// Alone, or leaving.
+        /// The node does not probe, because it is alone or leaving.
         case off
-        /// Until the next probe begins. After an answered probe, the next one may wait a little.
+        /// Waiting for the next probe to begin. After an answered probe, the next one may begin a
+        /// little late.
         case idle(until: Instant, mayWait: Bool = false)
         case direct(Probe)
         case indirect(Probe)
@@ -17,8 +18,8 @@ extension GossipCore {
 
     struct Probe: Sendable {
         let target: NodeID
-        /// The doubted standing. If the target has refuted it meanwhile, the verdict must not touch
-        /// it.
+        /// The target's standing when the probe began. A failed probe accuses only this standing,
+        /// so the accusation has no effect if the target has refuted it meanwhile.
         let standing: MemberStanding
         let sequence: UInt64
         let sentAt: Instant
@@ -28,14 +29,14 @@ extension GossipCore {
         var nackers: [NodeID] = []
     }
 
-    /// A probe on another's behalf.
+    /// An indirect probe that this node makes as a helper for another node.
     struct Relay: Sendable {
         let requester: NodeID
         let requesterSequence: UInt64
         let target: NodeID
-        /// Of this node's own ping to the target.
+        /// The sequence number of this node's own ping to the target.
         let sequence: UInt64
-        /// nil once sent.
+        /// When the nack is due; nil once it has been sent, or if Lifeguard is off.
         var nackAt: Instant?
         let endsAt: Instant
 
@@ -53,8 +54,8 @@ extension GossipCore {
 
     // MARK: Inputs
 
-    /// Probes this member next, at once if no probe is under way: a hint from elsewhere, such as a
-    /// refused connection, hurries suspicion but does not replace the probe.
+    /// Probes this member next, at once if no probe is under way. Use it for outside evidence, such
+    /// as a refused connection. That speeds up a suspicion, but does not replace the probe.
     public mutating func hurryProbe(of id: NodeID, at now: Instant) {
         guard let position = members.position(of: id), members[position].health.isPresent else {
             return
@@ -132,14 +133,15 @@ extension GossipCore {
         } else if let index = relays.firstIndex(where: {
             $0.sequence == acked && $0.target == sender
         }) {
-            // After a nack too: a late ack still shows that the target is alive.
+            // Pass the ack on even after a nack, because a late ack still shows that the target is
+            // alive.
             let relay = relays.remove(at: index)
             send(.ack(sequence: relay.requesterSequence), to: relay.requester)
         } else if let reconnect, reconnect.sequence == acked, reconnect.target == sender {
             self.reconnect = nil
             requestSync(with: sender)
         } else {
-            // Late, doubled, or of a probe that was voided.
+            // The ack is late, a duplicate, or for a probe that was cancelled.
             counters.packetsIgnored += 1
         }
     }
@@ -193,7 +195,7 @@ extension GossipCore {
             settings.indirectProbeCount, except: members.position(of: timedOut.target)
         ) { $0.health == .alive }
         probe.helpers = helpers.map { members.id(at: $0) }
-        // A tick that is a little late must not take its lateness out of the helpers' time.
+        // Give the helpers their full time, even if this tick is a little late.
         let helpersNeed = timing.probeInterval - timing.probeTimeout
         probe.endsAt = max(probe.endsAt, now.after(helpersNeed))
         probing = .indirect(probe)
@@ -220,8 +222,9 @@ extension GossipCore {
         }
     }
 
-    /// Reports a member that several probes in a row reached by stream only, once until a datagram
-    /// gets through. One that has only just come, or come back, may still be busy with that.
+    /// Reports a member that several probes in a row have reached only by stream. It is reported
+    /// once, until a datagram gets through again. A member that has just joined or returned gets a
+    /// grace period, because it may still be busy.
     private mutating func noteStreamOnly(_ position: Int, at now: Instant) {
         let id = members.id(at: position)
         let graceEnd = members[position].since.advanced(by: Self.datagramsLostGrace)
@@ -232,14 +235,15 @@ extension GossipCore {
         if member.probes == Self.datagramsLostProbeCount { emit(.datagramsLost(id)) }
     }
 
-    /// One lost datagram in a hundred makes two probes in a hundred fail; three in a row of one
-    /// member are no chance.
+    /// After this many stream-only probes in a row, a member's datagrams count as blocked. A loss
+    /// of 1 % makes 2 % of the probes fail, so three in a row for one member are no coincidence.
     static let datagramsLostProbeCount = 3
     static let datagramsLostGrace = Duration.seconds(10)
 
-    /// Blames the target, and this node itself for every helper that should have said *nack* and
-    /// was not heard. (The Lifeguard paper adds one for the failure itself as well; as in
-    /// memberlist, a failure that all helpers confirm says nothing against this node.)
+    /// Accuses the target of a failed probe, and worsens this node's local health by one for each
+    /// helper whose *nack* is missing. The Lifeguard paper also adds one for the failure itself. We
+    /// follow memberlist instead, where a failure that all helpers confirm does not count against
+    /// this node.
     private mutating func failProbe(_ probe: Probe, at now: Instant) {
         counters.probesFailed += 1
         let missed = probe.helpers.count - probe.nackers.count
@@ -263,7 +267,8 @@ extension GossipCore {
         relays.removeAll { $0.endsAt <= now }
     }
 
-    /// No verdict on the probe under way, if any: begins afresh at once.
+    /// Cancels the probe under way, if any, without accusing its target. The next probe begins at
+    /// once.
     mutating func voidProbe(at now: Instant) {
         switch probing {
         case .direct, .indirect: probing = .idle(until: now)
@@ -303,7 +308,8 @@ extension GossipCore {
         return nil
     }
 
-    /// Follows the members to their new positions; those who are new join at random positions.
+    /// Updates the probe order after the members' positions have changed. New members are inserted
+    /// at random turns.
     mutating func moveProbeOrder(_ moves: [Int?]) {
         var isKept = [Bool](repeating: false, count: members.records.count)
         var walked = 0

@@ -43,7 +43,7 @@ extension GossipCore {
         members.positions.count { members[$0].health == health }
     }
 
-    /// How long the current probe interval is, as local health has it.
+    /// The current time between two probes, which grows with the local health score.
     public var probePeriod: Duration {
         GossipFormulae.probePeriod(interval: settings.probeInterval, healthScore: healthScore)
     }

@@ -22,7 +22,8 @@ extension GossipCore {
         }
     }
 
-    /// Rumors about the unlisted are no business of this node until the log lists them.
+    /// Remembers an *alive* rumor about a node that is not a member yet, for use when the log lists
+    /// it.
     private mutating func keepAside(_ rumor: GossipRumor) {
         guard rumor.health == .alive else { return }
         if let known = candidates[rumor.subject] {
@@ -45,7 +46,7 @@ extension GossipCore {
         } else if rumor.standing == believed {
             let heard = members.heardAddress(at: position)
             guard heard != address, isFirstHand || heard == nil else { return }
-            // Its boot was known from a packet's header, which does not say where it is.
+            // The boot was known only from a packet's header, which has no address.
             noteAddress(address, at: position)
             enqueue(rumor, at: now)
         }
@@ -65,7 +66,7 @@ extension GossipCore {
     private mutating func applySuspect(
         _ rumor: GossipRumor, by accuser: NodeID, at position: Int, _ now: Instant
     ) {
-        // Only members may accuse: the forgotten must not confirm anything.
+        // Only members may accuse, so that a removed node cannot confirm a suspicion.
         guard accuser != rumor.subject, accuser == selfID || members.contains(accuser) else {
             return
         }
@@ -74,8 +75,9 @@ extension GossipCore {
             confirmSuspicion(rumor, by: accuser, now)
         } else if rumor.standing > believed {
             if believed.health == .dead, believed.boot == 0 || believed.boot == rumor.boot {
-                // An accusation is no sign of life. The death is not passed on, because others may
-                // still wait for the member to refute in this incarnation.
+                // The member stays dead, because an accusation does not show that it is alive. The
+                // death is not passed on, because others may still wait for the member to refute in
+                // this incarnation.
                 let death = GossipRumor(
                     subject: rumor.subject, boot: rumor.boot, incarnation: rumor.incarnation,
                     claim: .dead(accuser: accuser))
@@ -94,7 +96,7 @@ extension GossipCore {
         switch suspicion.confirm(by: accuser, at: now) {
         case .known: return
         case .noted:
-            // Surplus accusations of others end here. A node always gossips its own.
+            // Surplus accusations by others are not passed on, but a node always gossips its own.
             if accuser == selfID { enqueue(rumor, at: now) }
         case .counted:
             counters.confirmations += 1
@@ -115,9 +117,9 @@ extension GossipCore {
                 of: subject, by: accuser, minimum: minimum, maximum: minimum,
                 confirmationsWanted: 0, at: now)
         }
-        // All but the subject and the first accuser, as far as they take part; this node is one of
-        // them, or the first accuser. Counting the dead as well, the last survivors of a failure of
-        // many would wait for confirmations from nobody.
+        // Any present member but the subject and the first accuser can confirm. `presentCount`
+        // excludes this node, so only one is subtracted. If dead members counted, the survivors of
+        // a mass failure would wait for confirmations that cannot come.
         let confirmers = members.presentCount - 1
         return Suspicion(
             of: subject, by: accuser, minimum: minimum,
@@ -143,7 +145,7 @@ extension GossipCore {
 
     // MARK: Change of standing
 
-    /// The one place where what is believed of a member changes: only to something fresher.
+    /// Replaces the belief about a member with a rumor, which must be fresher.
     mutating func adopt(_ rumor: GossipRumor, at position: Int, _ now: Instant) {
         let old = members[position].standing
         precondition(rumor.standing > old, "\(rumor) is no news after \(old)")
@@ -163,8 +165,8 @@ extension GossipCore {
         if isChange { noteChange(to: rumor, from: old.health, accusers, now) }
     }
 
-    /// All who accuse the member of the incarnation that the rumor is about, those known before
-    /// first.
+    /// All accusers of the incarnation that the rumor is about, with the rumor's own accuser last
+    /// if it is new.
     private func accusers(joining rumor: GossipRumor, after old: MemberStanding) -> [NodeID] {
         guard let accuser = rumor.accuser else { return [] }
         guard rumor.standing.concernsSameIncarnation(as: old),
@@ -193,8 +195,8 @@ extension GossipCore {
 
     // MARK: About this node
 
-    /// Answers what is said about this node. Only it may raise its incarnation, and it must do so
-    /// to stay alive.
+    /// Reacts to a rumor about this node. An accusation is refuted by raising the incarnation,
+    /// which only the node itself may do.
     private mutating func answer(_ rumor: GossipRumor, at now: Instant) {
         noteOwnBoot(rumor.boot)
         if Mutant.accusationNotRefuted.isPlanted, rumor.health != .alive { return }
@@ -203,7 +205,8 @@ extension GossipCore {
         if case .alive(let claimed) = rumor.claim {
             let isOwnRumor = rumor.incarnation == incarnation && claimed == address
             if rumor.incarnation >= incarnation, !isOwnRumor {
-                // A previous process that lost this count, or somebody who guessed the address.
+                // This node did not start that rumor. It comes from a previous process, or has a
+                // guessed address, so override it.
                 incarnation = rumor.incarnation.next
                 announceSelf(at: now)
             }
@@ -213,12 +216,12 @@ extension GossipCore {
             adjustHealthScore(by: 1)
             announceSelf(at: now)
         } else {
-            // Refuted before, but not heard there.
+            // The accusation was refuted before, but the sender has not heard the refutation.
             remindOfSelf(at: now)
         }
     }
 
-    /// The owner hears once of each later boot epoch under its own id.
+    /// Reports a later boot under this node's own id to the owner, once for each such boot.
     mutating func noteOwnBoot(_ heard: Boot) {
         guard heard > bootHeard else { return }
         bootHeard = heard
@@ -235,7 +238,8 @@ extension GossipCore {
         enqueue(ownRumor, at: now)
     }
 
-    /// Says again what was said, unless it is still being said: no message may breed more than one.
+    /// Announces this node again, unless its announcement is still queued. So one incoming message
+    /// never causes more than one new rumor.
     private mutating func remindOfSelf(at now: Instant) {
         if !rumors.contains(ownRumor) { announceSelf(at: now) }
     }

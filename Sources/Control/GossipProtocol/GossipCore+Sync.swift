@@ -1,9 +1,10 @@
 @_spi(Mutants) public import EmberCluster
 
-/// The exchange of full states over a stream: on joining, once in a while, and with a dead member
-/// that answers. It repairs what rumors missed and merges the halves of a healed partition.
+/// Push/pull: the exchange of full states over a stream. It runs on joining, periodically, and with
+/// a dead member that answers. It repairs what rumors have missed, and merges the halves of a
+/// healed partition.
 extension GossipCore {
-    /// The exchange that a newcomer repeats until somebody replies.
+    /// The first push/pull of a node, which it repeats until somebody replies.
     struct FirstSync: Sendable {
         var at: Instant
         var isRepeated = false
@@ -11,8 +12,8 @@ extension GossipCore {
 
     /// Takes one message of an exchange, and answers it; see ``GossipSync``.
     ///
-    /// A remote *dead* counts only as an accusation by the sender, so that a live member can still
-    /// refute; a remote *left* is final.
+    /// A record that says *dead* counts only as an accusation by the sender, so that a live member
+    /// can still refute it. A record that says *left* is final.
     public mutating func receive(_ sync: GossipSync, at now: Instant) {
         guard sync.sender != selfID else { return noteOwnBoot(sync.boot) }
         counters.syncsReceived += 1
@@ -70,7 +71,7 @@ extension GossipCore {
             incarnation: record.standing.incarnation, claim: claim)
     }
 
-    /// Of everything this node believes, itself included.
+    /// The digest of this node's beliefs about all members, including itself.
     var digest: MembershipDigest {
         var digest = members.digest
         digest.add(ownRumor.standing, isAddressKnown: true, of: selfID)
@@ -108,7 +109,8 @@ extension GossipCore {
 
     mutating func syncIfDue(at now: Instant) {
         if let first = firstSync, first.at <= now {
-            // Three at first, since those listed may be gone; then one at a time until one replies.
+            // Ask three members at first, because some may be gone. Then ask one at a time until
+            // one replies.
             for peer in pickMembers(first.isRepeated ? 1 : 3, where: \.health.isPresent) {
                 requestSync(with: members.id(at: peer))
             }
@@ -125,7 +127,7 @@ extension GossipCore {
 
     // MARK: Reconnecting
 
-    /// The last ping to one of the dead.
+    /// The last ping that was sent to a dead member.
     struct Reconnect: Sendable {
         let target: NodeID
         let sequence: UInt64
@@ -136,10 +138,10 @@ extension GossipCore {
         reconnectAt = now.advanced(by: settings.reconnectInterval)
     }
 
-    /// Pings one of the dead, now and then and for ever: without it, two halves that have given
-    /// each other up would never merge. The ping carries the accusation; an ack leads to an
-    /// exchange. It goes over a stream as well: where datagrams are lost, that is the only way
-    /// back.
+    /// Periodically pings a dead member, and never gives up. Otherwise two halves of a partition
+    /// that have declared each other dead would never merge. The ping carries the accusation, and
+    /// an ack leads to a push/pull. The ping also goes over a stream, which is the only way back
+    /// where datagrams are blocked.
     mutating func reconnectIfDue(at now: Instant) {
         guard let due = reconnectAt, due <= now else { return }
         let deadCount = members.deadCount
@@ -149,7 +151,8 @@ extension GossipCore {
         }
         reconnectAt = now.advanced(by: settings.reconnectInterval)
         let presentCount = 1 + members.presentCount
-        // All present share the work: about one attempt for each of the dead in an interval.
+        // The present members share the work, so that each dead member gets about one attempt per
+        // interval.
         guard Int.random(in: 0..<presentCount, using: &generator) < deadCount else { return }
         for position in pickMembers(1, where: { $0.health == .dead }) {
             let target = members.id(at: position)

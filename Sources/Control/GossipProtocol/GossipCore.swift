@@ -11,29 +11,31 @@
 ///     for action in core.drainActions() { carryOut(action) }
 ///     wake(at: core.nextDeadline)
 ///
-/// The list of members comes from the log by ``setMembers(_:at:)`` and never from gossip: rumors
-/// about others are kept aside. Its verdicts are accusations. They start a failover and prove
-/// nothing.
+/// The list of members comes from the log through ``setMembers(_:at:)``, and never from gossip;
+/// rumors about unlisted nodes are only kept for later. The detector's verdicts are accusations:
+/// they may start a failover, but they prove nothing.
 public struct GossipCore: Sendable {
     /// This node. It need not be in the list of members.
     public let selfID: NodeID
     /// The address that this node announces.
     public let address: NodeAddress
-    /// Only ``setProbing(interval:timeout:)`` changes them.
+    /// The settings in force. Only ``setProbing(interval:timeout:)`` changes them.
     public private(set) var settings: GossipSettings
     /// This process. Only ``adopt(boot:at:)`` changes it.
     public internal(set) var boot: Boot
-    /// Of this node; rises when it refutes.
+    /// This node's incarnation. It rises whenever the node refutes an accusation.
     public internal(set) var incarnation = Incarnation.zero
-    /// Local health: 0 is well, each point makes the probe interval one interval longer.
+    /// Lifeguard's local health score. 0 means healthy, and each point adds one probe interval to
+    /// the time between probes.
     public internal(set) var healthScore = 0
-    /// Pass them to the next machine of this process, so that metrics do not fall back.
+    /// Totals for metrics. Pass them to the next `GossipCore` of this process, so that the metrics
+    /// never decrease.
     public internal(set) var counters: GossipCounters
 
     var members: MemberTable
-    /// The newest *alive* rumor about each of those that are not listed yet.
+    /// The newest *alive* rumor about each node that is not listed yet.
     var candidates = OrderedTable<Candidate>()
-    /// One for each suspect and for no other.
+    /// Exactly one suspicion for each suspect member.
     var suspicions = SuspicionTable()
     /// Members whose last probes were answered over a stream only.
     var streamOnly = OrderedTable<StreamOnly>()
@@ -43,7 +45,7 @@ public struct GossipCore: Sendable {
     var bootHeard: Boot
     var generator: SplitMix64
     private(set) var timing: GossipTiming
-    /// How often a rumor is sent, among as many members as are listed.
+    /// How often a rumor is sent, given the present number of members.
     private(set) var transmissionLimit = 1
     private var actions: [GossipAction] = []
 
@@ -91,13 +93,14 @@ public struct GossipCore: Sendable {
         members = MemberTable(selfID: selfID)
         rumors = RumorQueue(countLimit: settings.rumorQueueLimit)
         self.generator = SplitMix64(seed: generator.next())
-        // Acks to a previous process must not match, so numbering starts anywhere but near the end.
+        // Start at a random number, so that acks to a previous process do not match. The shift
+        // keeps it far from overflow.
         sequence = self.generator.next() >> 8
     }
 
     // MARK: Inputs
 
-    /// Takes a packet of a peer, whose sender the owner has authenticated as far as it does.
+    /// Handles a packet from a peer. Authenticating the sender is up to the owner.
     public mutating func receive(_ packet: GossipPacket, at now: Instant) {
         counters.packetsReceived += 1
         guard packet.sender != selfID else {
@@ -125,7 +128,8 @@ public struct GossipCore: Sendable {
     ) {
         switch body {
         case .ping(let sequence, let target):
-            // Answered whatever the sender's boot: the answer shows it what is believed of it.
+            // Answer even an outdated boot, because the answer shows it what this node believes
+            // about it.
             receivePing(sequence, target: target, from: sender, isOfThisBoot: isOfThisBoot)
         case .pingRequest(let sequence, let target):
             receivePingRequest(sequence, target: target, from: sender, at: now)
@@ -145,8 +149,8 @@ public struct GossipCore: Sendable {
     /// Does whatever is due. Ticks too early or too many are harmless.
     ///
     /// A tick that comes more than two probe intervals after ``nextDeadline`` shows that this
-    /// process was stopped. Nothing that would have run out meanwhile does: the answers may lie
-    /// unread.
+    /// process was stalled. Probes and suspicions then do not time out, because their answers may
+    /// be waiting unread in the socket.
     public mutating func tick(at now: Instant) {
         let deadline = nextDeadline
         guard deadline <= now else { return }
@@ -199,9 +203,9 @@ public struct GossipCore: Sendable {
         }
     }
 
-    /// Takes it that every member has been heard of and is well, in this boot, and has heard of
-    /// this node: the state of a cluster after quiet hours. For simulations of large clusters,
-    /// whose first minute would otherwise cost more than what is to be seen.
+    /// Assumes that every member is alive with this boot and has heard of this node, as in a
+    /// cluster that has been stable for hours. Simulations of large clusters use this to skip their
+    /// first minute, which would cost more than the rest of the run.
     package mutating func assumeAcquainted(boot: Boot, at now: Instant) {
         precondition(boot.epoch >= 1, "boot epoch 0 means not heard of")
         for position in members.positions where members[position].boot == 0 {
@@ -239,10 +243,11 @@ public struct GossipCore: Sendable {
         return actions
     }
 
-    /// As ``drainActions()``, into an array that the caller empties and brings again: nothing is
-    /// allocated once both have grown.
+    /// Like ``drainActions()``, but appends to an array that the caller empties and passes again.
+    /// So nothing is allocated once both arrays have grown.
     ///
-    /// - Returns: ``nextDeadline``. To ask for it through a reference would copy the machine.
+    /// - Returns: ``nextDeadline``, because reading that property through a reference would copy
+    ///   the whole machine.
     public mutating func drainActions(into batch: inout [GossipAction]) -> Instant {
         if batch.isEmpty {
             swap(&actions, &batch)
@@ -262,7 +267,8 @@ public struct GossipCore: Sendable {
 
     // MARK: Membership
 
-    /// Those who were spoken of before they were listed are known already.
+    /// Applies the remembered rumors about nodes that have now been listed, and forgets these
+    /// rumors.
     private mutating func dropKnownCandidates() {
         for candidate in candidates.elements {
             guard let position = members.position(of: candidate.id) else { continue }
@@ -288,7 +294,8 @@ public struct GossipCore: Sendable {
 
     private mutating func startTimers(at now: Instant) {
         guard presence == .member else { return }
-        // At a random phase, so that nodes started together do not probe in step.
+        // Start at a random phase, so that nodes that were started together do not probe at the
+        // same time.
         probing = .idle(until: now.advanced(by: randomDelay(below: settings.probeInterval)))
         firstSync = FirstSync(at: now)
         syncAt = now.advanced(by: randomDelay(below: syncPeriod))
@@ -343,7 +350,8 @@ public struct GossipCore: Sendable {
         }
         let all = members.records.count
         if all > 8 * count {
-            // Among many nearly all qualify, so that a few draws find enough.
+            // In a large cluster nearly all members qualify, so a few random draws usually find
+            // enough.
             for _ in 0..<(4 * count) where picked.count < count {
                 take(Int.random(in: 0..<all, using: &generator))
             }
@@ -360,7 +368,7 @@ public struct GossipCore: Sendable {
 }
 
 extension GossipCore {
-    /// Somebody the log does not list (yet), who is said to be alive.
+    /// A node that is rumored to be alive, but that the log does not list yet.
     struct Candidate: Identifiable, Sendable {
         let rumor: GossipRumor
         var id: NodeID { rumor.subject }

@@ -16,11 +16,12 @@ package enum GossipFormulae {
     }
 
     /// The shortest suspicion: `multiplier * max(1, log10 n) * probeInterval` (Lifeguard, IV-B),
-    /// and at least `stallTolerance * (log10 n - 1)`, of which no more than one whole counts.
+    /// and at least `stallTolerance * min(1, log10 n - 1)`.
     ///
-    /// The second part is ours. How long a process may be stopped does not depend on n, but what
-    /// a wrong verdict costs does: where one of five is gone, others wait for it; among hundreds
-    /// there is always one that is only slow. So it comes in between ten members and a hundred.
+    /// The second bound is our addition. The length of a process's stalls does not depend on n, but
+    /// the cost of a wrong verdict does. In a cluster of five, fast detection matters most; among
+    /// hundreds there is always some node that is merely slow. So the bound is phased in between
+    /// ten members and a hundred.
     package static func suspicionMinimum(
         multiplier: Int, memberCount: Int, probeInterval: Duration,
         stallTolerance: Duration = .zero
@@ -67,8 +68,8 @@ package enum GossipFormulae {
         return base * factor
     }
 
-    /// To the nearest nanosecond; neither argument is negative. (`rounded()` would need the C
-    /// library.)
+    /// Multiplies a duration and rounds to the nearest nanosecond. Neither argument may be
+    /// negative. (`rounded()` would need the C library.)
     static func scaled(_ duration: Duration, by factor: Double) -> Duration {
         .nanoseconds(Int64(Double(duration.wholeNanoseconds) * factor + 0.5))
     }

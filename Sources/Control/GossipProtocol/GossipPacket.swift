@@ -1,6 +1,6 @@
 public import EmberCluster
 
-/// Where the sender stands in the topology: enough to see that one of two nodes lags.
+/// The version of the sender's topology, which is enough to see that one of two nodes is behind.
 public struct TopologyHint: Hashable, Sendable {
     /// `ClusterState.revision` at the sender.
     public var revision: Revision
@@ -10,7 +10,7 @@ public struct TopologyHint: Hashable, Sendable {
     /// The sender says nothing about its topology.
     public static let none = TopologyHint(revision: 0, hash: 0)
 
-    /// Hints matter only to owners that replicate a topology. Others keep ``none``.
+    /// Creates a hint. Hints matter only to owners that replicate a topology; others keep ``none``.
     public init(revision: Revision, hash: UInt64) {
         self.revision = revision
         self.hash = hash
@@ -21,13 +21,15 @@ public struct TopologyHint: Hashable, Sendable {
 public struct GossipPacket: Hashable, Sendable {
     /// The messages of a probe (SWIM, 3.1; *nack*: Lifeguard, IV-A).
     public enum Body: Hashable, Sendable {
-        /// Are you there? A process that is not `target` must not answer.
+        /// Asks `target` whether it is alive. A process that is not `target` must not answer.
         case ping(sequence: UInt64, target: NodeID)
-        /// Ask `target` for me; pass its answer on as an ack of `sequence`, or send a nack in time.
+        /// Asks a helper to ping `target`, and to pass the answer on as an ack of `sequence`, or
+        /// else to send a nack in time.
         case pingRequest(sequence: UInt64, target: NodeID)
         /// Answers the ping, or the ping request, with this number.
         case ack(sequence: UInt64)
-        /// From a helper: I am well and tried, and have heard nothing from the target yet.
+        /// Sent by a helper that has pinged the target and has no answer yet. It shows the prober
+        /// that the helper itself is reachable.
         case nack(sequence: UInt64)
         /// Nothing but rumors.
         case gossip
@@ -37,17 +39,18 @@ public struct GossipPacket: Hashable, Sendable {
     public var sender: NodeID
     /// The sender's process. A later one than the receiver knows shows a restart.
     public var boot: Boot
-    /// The sender's; see ``GossipCore/setTopologyHint(_:at:)``.
+    /// The sender's topology hint; see ``GossipCore/setTopologyHint(_:at:)``.
     public var topologyHint: TopologyHint
-    /// The receiver applies the rumors first, then this.
+    /// The probe message. The receiver handles it after the rumors.
     public var body: Body
-    /// At most ``rumorCountLimit``.
+    /// The piggybacked rumors; at most ``rumorCountLimit``.
     public var rumors: [GossipRumor]
-    /// Only in the ``GossipCore/deathNotice`` of a primary: where the stream of its shard has
-    /// ended. The failure detector does not use it.
+    /// The position at which the replication stream of the sender's shard has ended. It is set only
+    /// in the ``GossipCore/deathNotice`` of a primary, and the failure detector does not use it.
     public var streamEnd: StreamPosition?
 
-    /// For the decoder of a transport. Set ``streamEnd`` afterwards, if the packet has one.
+    /// Creates a packet, for the decoder of a transport. Set ``streamEnd`` afterwards, if the
+    /// packet has one.
     public init(
         sender: NodeID, boot: Boot, topologyHint: TopologyHint, body: Body,
         rumors: [GossipRumor]
@@ -63,7 +66,7 @@ public struct GossipPacket: Hashable, Sendable {
     /// kind 1, sequence 8, target 20, count 2, and 85 for the envelope (magic, version, cluster id,
     /// checksum or AEAD overhead).
     public static let headerByteCountMax = 160
-    /// So that a count fits in one byte.
+    /// The most rumors in one packet, so that their count fits in one byte.
     public static let rumorCountLimit = 255
 
     /// An upper bound of the encoded size in bytes.

@@ -1,4 +1,5 @@
-/// Named settings for where the nodes are. Everything a profile sets can be set one by one.
+/// Presets of ``GossipSettings`` for different networks. Every value of a profile can also be set
+/// individually.
 public enum GossipProfile: String, CaseIterable, Sendable {
     /// One data centre: round trips of up to some 20 ms. The default.
     case lan
@@ -7,8 +8,8 @@ public enum GossipProfile: String, CaseIterable, Sendable {
     /// One machine, as in tests and on a developer's desk: no packet is lost on the way.
     case local
 
-    /// The differences between the profiles are those between memberlist's; its intervals are five
-    /// times as long throughout.
+    /// The settings of this profile. The profiles differ from each other as those of HashiCorp's
+    /// memberlist do, but memberlist's intervals are five times as long throughout.
     public var settings: GossipSettings {
         var settings = GossipSettings.lan
         switch self {

@@ -4,14 +4,15 @@ public import EmberCluster
 public struct GossipRumor: Hashable, Sendable {
     /// The content of a rumor. Its cases rank as ``MemberHealth`` does.
     public enum Claim: Hashable, Sendable {
-        /// Said by the subject itself, or by someone who has just heard from it.
+        /// The subject is alive at this address, according to itself or to a node that has just
+        /// heard from it.
         case alive(NodeAddress)
         /// `accuser` probed the subject in vain. Accusers are counted, so each is a rumor of its
         /// own.
         case suspect(accuser: NodeID)
-        /// The suspicion ran out at `accuser`.
+        /// The suspicion has timed out on the node `accuser`.
         case dead(accuser: NodeID)
-        /// Said by the subject on its way out.
+        /// The subject has announced that it leaves.
         case left
     }
 
@@ -19,12 +20,12 @@ public struct GossipRumor: Hashable, Sendable {
     public var subject: NodeID
     /// The process of the subject that is meant. Rumors about an earlier one are stale.
     public var boot: Boot
-    /// The subject refutes an accusation by announcing a higher one.
+    /// The subject's incarnation. The subject refutes an accusation by announcing a higher one.
     public var incarnation: Incarnation
     /// The state that the rumor asserts for its subject.
     public var claim: Claim
 
-    /// For the decoder of a transport.
+    /// Creates a rumor, for the decoder of a transport.
     public init(
         subject: NodeID, boot: Boot, incarnation: Incarnation, claim: Claim
     ) {

@@ -4,7 +4,7 @@
 /// up to five nodes (tested) and within 4 s among 1,000, for less than 3 kB/s sent by each idle
 /// node (`Tests/Benchmarks/run simulated detection` prints both).
 public struct GossipSettings: Hashable, Sendable {
-    /// Time between two probes of one node at local health 0. Default 200 ms. Lower: faster
+    /// Time between two probes by one node at local health 0. Default 200 ms. Lower: faster
     /// detection, more packets (each probe costs two). Higher: all suspicion times grow with it.
     public var probeInterval: Duration = .milliseconds(200)
 
@@ -22,8 +22,9 @@ public struct GossipSettings: Hashable, Sendable {
     /// probe.
     public var usesStreamPing = true
 
-    /// Suspicion lasts at least this many probe intervals times `max(1, log10 n)`. Default 4, which
-    /// makes two confirmations the number wanted. Lower: less time to refute. Higher: slower.
+    /// A suspicion lasts at least this many probe intervals times `max(1, log10 n)`. Default 4,
+    /// with which two confirmations shorten it to that minimum. Lower: less time to refute. Higher:
+    /// slower detection.
     public var suspicionMultiplier = 4
 
     /// An unconfirmed suspicion lasts this many times as long as a confirmed one. Default 4. At 1
@@ -31,10 +32,10 @@ public struct GossipSettings: Hashable, Sendable {
     /// lone survivor takes longer to see a death.
     public var suspicionMaxMultiplier = 4
 
-    /// How long a process may be stopped among a hundred members or more without being declared
-    /// dead, with the time that its refutation needs to reach everybody: a suspicion lasts at least
-    /// this long. Default 2.4 s. Fades out between a hundred members and ten, where fast detection
-    /// matters more. Lower: pauses of two seconds kill. Higher: the dead are missed later.
+    /// The shortest suspicion in a cluster of a hundred members or more. It covers a pause of a
+    /// process plus the time that its refutation needs to reach everybody. Default 2.4 s. It fades
+    /// out between a hundred members and ten, where fast detection matters more. Lower: a pause of
+    /// two seconds gets a node declared dead. Higher: deaths are detected later.
     public var stallTolerance: Duration = .milliseconds(2_400)
 
     /// Whether Lifeguard and what we add to it are on: local health, late ticks, dynamic suspicion,
@@ -54,8 +55,8 @@ public struct GossipSettings: Hashable, Sendable {
     /// transmissions are used up in fewer rounds.
     public var gossipFanout = 3
 
-    /// How long the dead still get gossip, so that they can refute. Default 30 s. Lower: a short
-    /// partition heals by reconnects only. Higher: packets into the void.
+    /// How long dead members still get gossip, so that they can refute. Default 30 s. Lower: a
+    /// short partition heals only by reconnects. Higher: more packets to nodes that are gone.
     public var gossipToDeadDuration: Duration = .seconds(30)
 
     /// A rumor is sent this many times `ceil(log10(n + 1))` by each node. Default 4. Lower: rumors
@@ -71,9 +72,10 @@ public struct GossipSettings: Hashable, Sendable {
     /// Lower: load on slow peers. Higher: a joiner stays ignorant longer when it asked a dead node.
     public var syncTimeout: Duration = .seconds(2)
 
-    /// Time between two attempts to reach one of the dead. Default 2 s. In each round a node tries
+    /// Time between two attempts to reach a dead member. Default 2 s. In each round a node tries
     /// with probability dead/present, so the cluster makes about one attempt per dead member and
-    /// round. Lower: halves of a partition merge sooner. Higher: fewer packets into the void.
+    /// round. Lower: halves of a partition merge sooner. Higher: fewer packets to nodes that are
+    /// gone.
     public var reconnectInterval: Duration = .seconds(2)
 
     /// How long a leaver stays to answer probes once its leave is announced. Default 1 s. Lower: it
@@ -83,18 +85,21 @@ public struct GossipSettings: Hashable, Sendable {
     /// A leaver goes after this time even if it could not announce its leave. Default 5 s.
     public var leaveTimeout: Duration = .seconds(5)
 
-    /// Largest datagram, header included, in bytes. Default 1,400: below every usual path MTU.
-    /// Lower: fewer rumors per packet. Higher: fragments, of which one lost loses all.
+    /// Largest datagram, header included, in bytes. Default 1,400, which is below every usual path
+    /// MTU. Lower: fewer rumors per packet. Higher: IP fragmentation, where one lost fragment loses
+    /// the whole packet.
     public var packetByteLimit = 1_400
 
-    /// Rumors waiting to be sent. Default 1,024; beyond it those sent most often are dropped, and
-    /// push/pull repairs what is missed.
+    /// The most rumors that wait to be sent. Default 1,024. Beyond that, those sent most often are
+    /// dropped, and push/pull repairs what is missed.
     public var rumorQueueLimit = 1_024
 
-    /// Probes under way for others. Default 256; beyond it requests are dropped.
+    /// The most indirect probes that this node makes for others at a time. Default 256. Further
+    /// requests are dropped.
     public var relayLimit = 256
 
-    /// Members heard of but not listed yet that are remembered. Default 256.
+    /// The most nodes that are remembered from rumors although they are not listed yet. Default
+    /// 256.
     public var candidateLimit = 256
 
     /// The defaults, which are those of ``GossipProfile/lan``.

@@ -12,7 +12,8 @@ public import EmberCluster
 public struct GossipSync: Hashable, Sendable {
     /// The steps of an exchange.
     public enum Body: Hashable, Sendable {
-        /// Of everything the sender believes, itself included.
+        /// Begins the exchange with a digest of the sender's beliefs about all members, including
+        /// itself.
         case digest(MembershipDigest)
         /// The sender's beliefs in these buckets, and its request for the receiver's.
         case request(MembershipDigest.Buckets, [Record])
@@ -26,10 +27,11 @@ public struct GossipSync: Hashable, Sendable {
         public var id: NodeID
         /// The address that the member announced, or else the listed one.
         public var address: NodeAddress
-        /// The receiver takes *dead* as an accusation only, so that the member can refute it.
+        /// The member's boot, incarnation and health. The receiver takes *dead* only as an
+        /// accusation, so that the member can refute it.
         public var standing: MemberStanding
 
-        /// For the decoder of a transport.
+        /// Creates a record, for the decoder of a transport.
         public init(id: NodeID, address: NodeAddress, standing: MemberStanding) {
             self.id = id
             self.address = address
@@ -37,16 +39,17 @@ public struct GossipSync: Hashable, Sendable {
         }
     }
 
-    /// The answer, if one is due, goes to this node.
+    /// The node that sent this message. The answer, if one is due, goes to that node.
     public var sender: NodeID
     /// The sender's process.
     public var boot: Boot
-    /// The sender's; see ``GossipCore/setTopologyHint(_:at:)``.
+    /// The sender's topology hint; see ``GossipCore/setTopologyHint(_:at:)``.
     public var topologyHint: TopologyHint
-    /// Its size grows with the number of members that differ, so it needs a stream.
+    /// The step of the exchange. Its size grows with the number of members that differ, so it needs
+    /// a stream.
     public var body: Body
 
-    /// For the decoder of a transport.
+    /// Creates a message, for the decoder of a transport.
     public init(
         sender: NodeID, boot: Boot, topologyHint: TopologyHint, body: Body
     ) {
@@ -56,7 +59,7 @@ public struct GossipSync: Hashable, Sendable {
         self.body = body
     }
 
-    /// The records of single members.
+    /// The member records in the body; empty for a digest.
     public var records: [Record] {
         switch body {
         case .digest: []

@@ -1,17 +1,17 @@
 import EmberCluster
 
-/// The settings' durations in nanoseconds, for the steps that every packet takes: a `Duration` has
-/// 128 bits, and to add one to an ``Instant`` takes a division.
+/// The settings' durations in nanoseconds, for the code that runs for every packet. A `Duration`
+/// has 128 bits, and adding one to an ``Instant`` takes a division.
 struct GossipTiming: Sendable {
     let probeInterval: Int64
     let probeTimeout: Int64
     let gossipInterval: Int64
     let gossipToDead: Int64
-    /// When a helper that has heard nothing says so: at 80 % of the probe timeout, so that the nack
-    /// arrives while the prober still waits (Lifeguard, section IV-A).
+    /// When a helper without an answer from the target sends its nack: at 80 % of the probe
+    /// timeout, so that the nack arrives while the prober still waits (Lifeguard, section IV-A).
     let nackDelay: Int64
-    /// How long a helper remembers whom it probes for. A prober in good health has given its
-    /// verdict long before.
+    /// How long a helper remembers an indirect probe. A healthy prober has ended the probe long
+    /// before that.
     let relayDuration: Int64
 
     init(_ settings: GossipSettings) {

@@ -3,19 +3,20 @@
 /// Only the subject raises it (SWIM, 4.2), so a statement with a higher incarnation is always
 /// newer. It restarts at zero with every boot epoch.
 public struct Incarnation: Hashable, Comparable, Sendable {
-    /// Has no meaning except for its order.
+    /// The raw number. Only its order has a meaning.
     public let value: UInt64
 
     /// A process has this incarnation until it refutes a suspicion.
     public static let zero = Incarnation(0)
 
-    /// For the decoder of a transport.
+    /// Creates an incarnation from its raw number, for the decoder of a transport.
     @inlinable
     public init(_ value: UInt64) {
         self.value = value
     }
 
-    /// The next one. Stays at the maximum, which only a forged rumor can reach.
+    /// The next higher incarnation. It saturates at the maximum, which only a forged rumor can
+    /// reach.
     public var next: Incarnation {
         Incarnation(value == .max ? .max : value + 1)
     }

@@ -1,24 +1,24 @@
 public import EmberCluster
 
-/// The present belief about one member. Forty bytes: a node among 10,000 keeps as many of them, and
-/// a simulation of such a cluster a hundred million.
+/// The present belief about one member. It takes only 40 bytes, because each node of a cluster of
+/// 10,000 keeps that many records, and a simulation of that cluster keeps 100 million.
 struct MemberRecord: Sendable {
     var boot: Boot = 0
     var incarnation = Incarnation.zero
     /// Since when it has this health in this boot.
     var since: Instant
     private var heardAt = Self.never
-    /// Smoothed, in units of 100 ns; 0 if none was measured.
+    /// The smoothed round-trip time, in units of 100 ns; 0 if none was measured.
     private var roundTripUnits: UInt32 = 0
     var health = MemberHealth.alive
-    /// How the last probe that was answered was answered.
+    /// The path by which the member has last answered a probe.
     var reachedBy: ProbePath?
     /// Whether it has announced its address in this boot.
     var hasSaidAddress = false
 
     private static let never = Instant(nanoseconds: .min)
 
-    /// Innocent until probed.
+    /// A new member counts as alive until a probe fails.
     init(since: Instant) {
         self.since = since
     }
@@ -42,7 +42,7 @@ struct MemberRecord: Sendable {
         roundTripUnits == 0 ? nil : .nanoseconds(Int64(roundTripUnits) * 100)
     }
 
-    /// Smooths as TCP does (RFC 6298, 2.3): an eighth of each new sample.
+    /// Adds a round-trip sample with a weight of one eighth, as TCP does (RFC 6298, 2.3).
     mutating func noteRoundTrip(nanoseconds: Int64) {
         let sample = max(1, min(nanoseconds / 100, Int64(UInt32.max)))
         let old = Int64(roundTripUnits)
@@ -54,34 +54,36 @@ struct MemberRecord: Sendable {
 public enum ProbePath: UInt8, Hashable, Sendable, CaseIterable {
     /// The member answered the ping itself.
     case direct
-    /// Only through a helper: between this node and the member packets are lost one way at least.
+    /// The member answered only through a helper, so packets between this node and the member are
+    /// lost in at least one direction.
     case helper
-    /// Only over a stream: datagrams are lost wherever they come from.
+    /// The member answered only over a stream, so datagrams are lost for the helpers too.
     case stream
 }
 
 /// A node's belief about one member, for readers.
 public struct MemberReport: Identifiable, Hashable, Sendable {
-    /// Another member; never the node that reports.
+    /// The member that the report is about; never the reporting node itself.
     public let id: NodeID
-    /// *Alive* also for a member that is listed and has not been probed yet.
+    /// The member's health. A listed member that has not been probed yet counts as *alive*.
     public var health: MemberHealth
-    /// 0 until the member has been heard of.
+    /// The member's newest known process; 0 until the member has been heard of.
     public var boot: Boot
-    /// The highest one heard in this boot.
+    /// The highest incarnation heard in this boot.
     public var incarnation: Incarnation
     /// Since when it has this health in this boot.
     public var since: Instant
     /// When a packet of its own last came in; nil if never.
     public var lastHeardAt: Instant?
-    /// Smoothed over the probes that it answered directly; nil if none.
+    /// The smoothed round-trip time of the probes that it answered directly; nil if there were
+    /// none.
     public var roundTrip: Duration?
-    /// How it answered the last probe that it answered; nil if none. A pair that reach each other
-    /// by helpers only has a link that is cut one way.
+    /// The path by which it has last answered a probe; nil if it never has. If two nodes reach each
+    /// other only through helpers, their link is cut in at least one direction.
     public var reachedBy: ProbePath?
-    /// Where it says it is; nil if it has not said so.
+    /// The address that the member has announced; nil if it has not announced one.
     public var heardAddress: NodeAddress?
-    /// The accusers, the first one first; for a dead member the one whose suspicion ran out.
+    /// The accusers, earliest first. For a dead member, the node on which the suspicion timed out.
     public var accusers: [NodeID]
     /// When it will be declared dead here; nil unless suspect.
     public var suspicionDeadline: Instant?
@@ -93,7 +95,8 @@ public struct MemberReport: Identifiable, Hashable, Sendable {
     /// Whether the member's process has ended for sure: it has said goodbye, or it has died.
     public var hasEnded: Bool { health == .left || hasDied }
 
-    /// By default the report of a member that is listed and not heard of yet.
+    /// Creates a report. The defaults describe a member that is listed but has not been heard of
+    /// yet.
     public init(
         id: NodeID, health: MemberHealth = .alive, boot: Boot = 0,
         incarnation: Incarnation = .zero, since: Instant, lastHeardAt: Instant? = nil,

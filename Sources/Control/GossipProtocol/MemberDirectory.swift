@@ -10,7 +10,8 @@ package struct MemberDirectory: Hashable, Sendable {
 
     static let empty = MemberDirectory([])
 
-    /// In any order; of two entries under one id the later counts.
+    /// Creates a directory from entries in any order. Of two entries with the same id, the later
+    /// one counts.
     package init(_ listed: [(id: NodeID, address: NodeAddress)]) {
         let isOrdered = zip(listed, listed.dropFirst()).allSatisfy { $0.id < $1.id }
         let entries = isOrdered ? listed : Self.ordered(listed)

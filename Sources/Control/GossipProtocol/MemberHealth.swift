@@ -11,12 +11,12 @@ public import EmberCluster
 public enum MemberHealth: UInt8, Hashable, Comparable, Sendable, CaseIterable {
     /// It answers, or nobody has found out otherwise.
     case alive = 0
-    /// Accused of not answering; still a member in every respect until its time runs out.
+    /// It is accused of not answering, but remains a full member until the suspicion times out.
     case suspect = 1
     /// It did not refute a suspicion in time. It may only be cut off, so it is still pinged now and
     /// then.
     case dead = 2
-    /// Said goodbye: neither probed nor reconnected to.
+    /// It has announced that it leaves, so it is neither probed nor reconnected to.
     case left = 3
 
     /// Whether the member still takes part: it is probed, and counts as somebody who could accuse.
@@ -33,14 +33,14 @@ public enum MemberHealth: UInt8, Hashable, Comparable, Sendable, CaseIterable {
 /// The boot epoch stands first so that a restart supersedes at once whatever was said about the
 /// previous process, without a round trip of refutation. Boot epoch 0 means *not heard of yet*.
 public struct MemberStanding: Hashable, Comparable, Sendable {
-    /// Compared first.
+    /// The member's process. It is compared first.
     public var boot: Boot
-    /// Compared if the boots are equal.
+    /// The member's incarnation. It is compared if the boots are equal.
     public var incarnation: Incarnation
-    /// Decides between statements about the same incarnation.
+    /// The member's health. It decides between statements about the same incarnation.
     public var health: MemberHealth
 
-    /// For the decoder of a transport.
+    /// Creates a standing, for the decoder of a transport.
     public init(boot: Boot, incarnation: Incarnation, health: MemberHealth) {
         self.boot = boot
         self.incarnation = incarnation

@@ -2,24 +2,24 @@ import EmberCluster
 
 /// The present beliefs about all listed members but this node, by position in the directory.
 ///
-/// Invariants: one record for each listed member; counts and digest are those of the records;
-/// nothing is kept aside of who is not listed. The position of this node itself, if it is listed,
-/// holds a record that nobody reads.
+/// Invariants: there is one record for each listed member; the counts and the digest match the
+/// records; the side tables hold only listed members. If this node is listed, its own position
+/// holds a record that is never read.
 struct MemberTable: Sendable {
     let selfID: NodeID
     private(set) var directory = MemberDirectory.empty
     private(set) var records: [MemberRecord] = []
     private(set) var selfPosition: Int?
-    /// Alive or suspect.
+    /// The number of other members that are alive or suspect.
     private(set) var presentCount = 0
     private(set) var deadCount = 0
-    /// Of the others.
+    /// The digest of the other members' records.
     private(set) var digest = MembershipDigest()
 
-    // The facts that few members have are kept aside.
-    /// Where those are who say that they are elsewhere than listed.
+    // Facts that apply to few members are kept in side tables, so that the records stay small.
+    /// The announced addresses of members that announce another address than the listed one.
     private var elsewhere = OrderedTable<Elsewhere>()
-    /// At whom the suspicion of the dead ran out.
+    /// For each dead member, the node that has declared it dead.
     private var deathAccusers = OrderedTable<DeathAccuser>()
 
     init(selfID: NodeID) {
@@ -38,11 +38,11 @@ struct MemberTable: Sendable {
 
     // MARK: Queries
 
-    /// Without this node.
+    /// The number of members, without this node.
     var count: Int { records.count - (selfPosition == nil ? 0 : 1) }
     var isEmpty: Bool { count == 0 }
 
-    /// nil for this node and for those not listed.
+    /// The member's position in the directory; nil for this node and for nodes that are not listed.
     func position(of id: NodeID) -> Int? {
         guard let position = directory.position(of: id), position != selfPosition else {
             return nil
@@ -90,7 +90,9 @@ struct MemberTable: Sendable {
         records[position].noteRoundTrip(nanoseconds: nanoseconds)
     }
 
-    /// - Parameter since: nil if it has had this health in this boot before.
+    /// Sets a member's standing, and keeps the counts and the digest up to date.
+    ///
+    /// - Parameter since: When its health or boot has changed; nil keeps the earlier time.
     mutating func set(
         _ standing: MemberStanding, at position: Int, since: Instant?, deathAccuser: NodeID?
     ) {
@@ -119,7 +121,7 @@ struct MemberTable: Sendable {
         }
     }
 
-    /// Lists other members. Records of those who stay are kept.
+    /// Replaces the list of members. The records of those who stay are kept.
     ///
     /// - Returns: For each old position the new one, nil for those who are gone.
     mutating func list(_ next: MemberDirectory, at now: Instant) -> [Int?] {

@@ -6,13 +6,13 @@ import EmberCluster
 /// Two nodes that agree exchange 256 bytes instead of everything they know, and two that differ in
 /// a few members exchange the buckets of those.
 public struct MembershipDigest: Hashable, Sendable {
-    /// Fixed by the protocol. A hash of a member's id chooses its bucket.
+    /// The number of buckets, which the protocol fixes. A hash of a member's id chooses its bucket.
     public static let bucketCount = 32
 
     /// A set of buckets, one bit each.
     public typealias Buckets = UInt32
 
-    /// ``bucketCount`` words.
+    /// The sum of hashes of each bucket; there are ``bucketCount`` of them.
     public private(set) var words: [UInt64]
 
     /// The digest of no members.
@@ -52,7 +52,8 @@ public struct MembershipDigest: Hashable, Sendable {
             Self.hash(of: standing, isAddressKnown, seed: hash)
     }
 
-    /// 0 for a member that has not been heard of, because there is no record of it to exchange.
+    /// The hash of one member's standing. It is 0 for a member that has not been heard of, because
+    /// there is no record of it to exchange.
     private static func hash(
         of standing: MemberStanding, _ isAddressKnown: Bool, seed: UInt64
     ) -> UInt64 {

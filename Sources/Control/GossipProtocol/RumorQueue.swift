@@ -29,15 +29,15 @@ struct RumorQueue: Sendable {
 
     var isEmpty: Bool { entries.isEmpty }
     var count: Int { entries.count }
-    /// Least sent first.
+    /// The queued rumors, least sent first.
     var rumors: [GossipRumor] { entries.map(\.rumor) }
 
     func contains(_ rumor: GossipRumor) -> Bool {
         entries.contains { $0.rumor == rumor }
     }
 
-    /// Adds news, in place of what it supersedes. Returns how many others had to go for want of
-    /// room.
+    /// Adds a rumor, replacing those that it supersedes. Returns how many rumors were dropped
+    /// because the queue was full.
     mutating func add(_ rumor: GossipRumor) -> Int {
         let standing = rumor.standing
         entries.removeAll {
@@ -51,14 +51,14 @@ struct RumorQueue: Sendable {
         return surplus
     }
 
-    /// Takes what fits into `byteBudget` and counts it as sent once; what reaches the limit is
-    /// done.
+    /// Returns the rumors that fit into `byteBudget`, and counts one transmission for each. A rumor
+    /// that reaches `transmissionLimit` leaves the queue.
     mutating func take(
         byteBudget: Int, countMax: Int, transmissionLimit: Int, except excluded: GossipRumor?
     ) -> [GossipRumor] {
         var taken: [Entry] = []
         var bytesLeft = byteBudget
-        // Before `kept` stand entries that were passed over, from there to `next` those taken.
+        // The entries before `kept` were skipped, and those in `kept..<next` were taken.
         var kept = 0
         var next = 0
         while next < entries.count, taken.count < countMax,

@@ -1,17 +1,18 @@
 @_spi(Mutants) import EmberCluster
 
-/// A member's time to refute (Lifeguard, IV-B): starts at the maximum and shrinks with each
-/// independent accuser, so that many accusers kill fast and one slow accuser kills slowly.
+/// The time that a suspect has to refute (Lifeguard, IV-B). It starts at the maximum and shrinks
+/// with each independent accuser. So a member with many accusers is declared dead quickly, and one
+/// with a single, possibly slow accuser only slowly.
 ///
-/// The bounds are frozen at the start: n may change while the time runs.
+/// The bounds are fixed at the start, because the number of members may change meanwhile.
 /// Invariant: accusers are distinct, and `confirmations <= min(wanted, accusers.count - 1)`.
 struct Suspicion: Identifiable, Sendable {
     enum Confirmation {
-        /// This accuser was counted before: an echo.
+        /// This accuser was counted before.
         case known
-        /// New, but no more confirmations are wanted.
+        /// The accuser is new, but no more confirmations are wanted.
         case noted
-        /// New, and the time is shorter for it.
+        /// The accuser is new, and has shortened the timeout.
         case counted
     }
 
@@ -20,13 +21,13 @@ struct Suspicion: Identifiable, Sendable {
     let maximum: Duration
     let confirmationsWanted: Int
     private(set) var confirmations = 0
-    /// The first accuser first.
+    /// The accusers, in the order in which they were heard.
     private(set) var accusers: [NodeID]
     private(set) var startedAt: Instant
     private(set) var deadline: Instant
 
-    /// Accusers beyond these are not remembered. More than any sensible number of confirmations;
-    /// the rest only serves those who ask who suspects.
+    /// The most accusers that are remembered. This is more than any sensible number of
+    /// confirmations; the surplus only appears in reports.
     static let accuserLimit = 16
 
     init(
@@ -57,13 +58,14 @@ struct Suspicion: Identifiable, Sendable {
         accusers.append(accuser)
         guard confirmations < confirmationsWanted else { return .noted }
         confirmations += 1
-        // Never in the past: a deadline that has gone by unseen is the mark of a stall.
+        // Never move the deadline into the past, because a missed deadline is taken for a stall of
+        // this process.
         deadline = max(now, startedAt.advanced(by: timeout))
         return .counted
     }
 
-    /// Gives the subject its whole time again: this node slept through refutations that may have
-    /// come.
+    /// Restarts the timeout after a stall of this node, during which it may have missed a
+    /// refutation.
     mutating func restart(at now: Instant) {
         startedAt = now
         deadline = now.advanced(by: timeout)

@@ -1,9 +1,10 @@
 import EmberCluster
 
-/// All suspicions, and when the first of them ends: asked after every packet, changed rarely.
+/// All suspicions, and the earliest of their deadlines. That deadline is cached, because it is read
+/// after every packet and rarely changes.
 struct SuspicionTable: Sendable {
     private var table = OrderedTable<Suspicion>()
-    /// ``Instant/distantFuture`` while nobody is suspected.
+    /// The earliest deadline; ``Instant/distantFuture`` while nobody is suspected.
     private(set) var nextDeadline = Instant.distantFuture
 
     var isEmpty: Bool { table.isEmpty }
@@ -19,7 +20,7 @@ struct SuspicionTable: Sendable {
         }
     }
 
-    /// Gives everybody their whole time again.
+    /// Restarts the timeouts of all suspicions.
     mutating func restart(at now: Instant) {
         for var suspicion in table.elements {
             suspicion.restart(at: now)

@@ -25,7 +25,7 @@ package struct LoadWindow: Sendable {
         }
     }
 
-    /// The number of intervals in a window, which so has 13 reports. All of them must show an
+    /// The number of intervals in a window, which gives 13 reports. All of them must show an
     /// overload before a slot moves. With noise of ±20 %, 13 reports agree by chance about once a
     /// year; 5 would do so every day.
     private static let intervalCount = 12

@@ -26,8 +26,8 @@ extension Planner {
     }
 
     /// The risks of a handover. If the primary is impaired and only its own clock is wrong, the
-    /// risk that keys expire early is ignored, so that the primary does not keep its shard for that
-    /// reason.
+    /// risk of key loss is ignored. Otherwise a primary whose clock is behind would keep its shard,
+    /// because keys would expire earlier on any successor.
     private func risks(
         ofHandingOver group: Layout.Group, to successor: NodeID, isUrgent: Bool
     ) -> [Risk] {
