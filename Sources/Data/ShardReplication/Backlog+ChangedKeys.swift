@@ -33,7 +33,7 @@ private struct ChangePosition {
         return numbers.map(String.init).joined(separator: "-")
     }
 
-    /// Whether the stream up to here is a part of that one.
+    /// Whether this position lies on `stream`, and is neither beyond a fork nor before a gap.
     func isPart(of stream: LedStream) -> Bool {
         guard history != stream.histories.current else { return gapCount == stream.gapCount }
         return stream.histories.commonEnd(with: history).map { cursor.offset <= $0 } ?? false
@@ -59,7 +59,7 @@ extension ChangePosition {
 }
 
 extension BacklogAccess {
-    /// Names the keys that have changed behind a position of an earlier result. Any other text
+    /// Lists the keys that have changed after a position from an earlier result. Any other text
     /// gives ``ChangedKeys/State/isLost``.
     ///
     /// - Returns: Nil unless the store is a primary's, and keeps its effects in the backlog.
@@ -68,8 +68,8 @@ extension BacklogAccess {
     }
 
     func changedKeys(after text: String, budget: ChangeReader.Budget) -> ChangedKeys? {
-        // A write appends its effects before it releases its partition. So this end is behind every
-        // write that anybody has seen.
+        // A write appends its effects before it releases its partition. So this end includes every
+        // write that any client has seen.
         let (led, end) = withBacklog { ($0.led, $0.end) }
         guard let stream = led else { return nil }
         var changes = ChangedKeys()
@@ -77,7 +77,7 @@ extension BacklogAccess {
         let position = ChangePosition(text, in: stream.histories.current.shard)
         if let position, position.isPart(of: stream) {
             var reader = ChangeReader(at: position.cursor, budget: budget) { offset in
-                // A store that follows another one by now has other bytes at these offsets.
+                // If the store has become a replica meanwhile, these offsets may hold other bytes.
                 self.withBacklog { $0.led == stream ? $0.read(from: offset) : nil }
             }
             if (try? reader.read(upTo: end)) != nil {

@@ -1,15 +1,16 @@
-// The last part of the stream, kept for replicas that were away for a moment, and for those that
-// are slower than the writers. It is the only copy: all links read from it.
+// The replication backlog: the last part of the stream, kept for replicas that were briefly
+// disconnected or are slower than the writers. All links read from this single buffer.
 //
-// The bytes are in blocks. A reader takes a reference to a block under the lock and copies the
-// bytes without it: what is written once never changes. A block that nobody reads is used again.
+// The bytes are stored in blocks. A reader takes a reference to a block under the lock, and copies
+// the bytes without the lock, because written bytes never change. A block that no reader references
+// is reused.
 
 package import EmberCluster
 package import Keyspace
 
 /// Memory of a part of the stream.
 ///
-/// `@unchecked`: the backlog alone writes, behind the bytes that it has handed out.
+/// `@unchecked`: only the backlog writes, and only after the bytes that it has given to readers.
 package final class BacklogBlock: @unchecked Sendable {
     fileprivate let bytes: UnsafeMutableRawBufferPointer
     /// Owns the bytes of large units; nil if this block owns its bytes.
@@ -61,7 +62,7 @@ package struct Backlog: Sendable {
         let start: UInt64
     }
 
-    /// Bytes that are kept at least, once so many have come.
+    /// The minimum number of bytes to keep, once the stream is that long.
     package let byteLimit: Int
     private var pieces: [Piece] = []
     /// A block of the usual size that is not in use.
@@ -87,7 +88,8 @@ package struct Backlog: Sendable {
     /// The records on their way to the disk; nil for a store in memory only.
     package var journal: StoreJournal?
     package internal(set) var marks = StreamMarks()
-    /// Nil unless the store is a primary's, and all its effects are kept here.
+    /// Identifies the stream for `CHANGEDKEYS`. Nil unless the store is a primary's, and all its
+    /// effects are kept here.
     var led: LedStream?
     /// ``LedStream/gapCount``.
     var gapCount = 0
@@ -115,7 +117,9 @@ package struct Backlog: Sendable {
 
     // MARK: Writing
 
-    /// - Returns: Whether somebody waits for these bytes.
+    /// Appends a unit of this store's own effects.
+    ///
+    /// - Returns: Whether a reader is waiting for new bytes and must be woken.
     package mutating func append(_ unit: EffectUnit) -> Bool {
         if let block = unit.block {
             share(block.takeUnretainedValue())
@@ -132,8 +136,8 @@ package struct Backlog: Sendable {
         return endWait()
     }
 
-    /// Appends a mark with this time, or just behind the last one. It wakes nobody: the caller is
-    /// the reader itself, or appends another unit next.
+    /// Appends a mark with this time, or just after the time of the last mark. No reader is woken,
+    /// because the caller is the reader itself, or appends another unit next.
     mutating func mark(_ kind: TimeMark.Kind, at time: Int64, revision: Revision) -> TimeMark {
         let mark = TimeMark(kind, at: marks.time(notBefore: time), revision: revision)
         mark.unit.withUnsafeBytes { appendUnits($0) }
@@ -155,7 +159,7 @@ package struct Backlog: Sendable {
         marks.note(units, at: nil)
     }
 
-    /// Journals the store's place, with the end of the stream as its offset.
+    /// Journals the store's position, with the end of the stream as its offset.
     mutating func note(
         _ kind: StoreJournal.Kind, _ position: JournalPosition, in cluster: EnteredCluster?
     ) {
@@ -164,7 +168,7 @@ package struct Backlog: Sendable {
         journal?.note(kind, position, in: cluster)
     }
 
-    /// Journals that the generations of all slots are of this cluster.
+    /// Journals that the generations of all slots refer to this cluster's log.
     package mutating func enter(_ cluster: EnteredCluster) {
         journal?.enter(cluster, offset: end)
     }
@@ -232,8 +236,8 @@ package struct Backlog: Sendable {
 
     // MARK: Reading
 
-    /// The bytes from `offset` on, as far as they are in one block; empty at the end of the stream,
-    /// and the next ``append(_:)-(EffectUnit)`` says that somebody waits.
+    /// Returns the bytes from `offset` to the end of their block. At the end of the stream the
+    /// slice is empty, and the next ``append(_:)-(EffectUnit)`` reports a waiting reader.
     ///
     /// - Returns: Nil when these bytes are gone, or were never there.
     package mutating func read(from offset: UInt64) -> BacklogSlice? {
@@ -264,15 +268,15 @@ package struct Backlog: Sendable {
 
 /// A backlog that the effects of a store go to, from several threads.
 ///
-/// The lock is here and not in the pure ring, as with `PartitionAccess`.
+/// The conforming type has the lock, so that ``Backlog`` needs none, as with `PartitionAccess`.
 package protocol BacklogAccess: EffectSink {
     func withBacklog<Result>(_ body: (inout Backlog) -> sending Result) -> sending Result
 
-    /// The feeds have a lock of their own, which is held during system calls. It is taken before
-    /// those of the partitions and the backlog.
+    /// Runs `body` under the lock of the feeds, which is held during system calls. Take this lock
+    /// before the locks of the partitions and the backlog.
     func withFeeds<Result>(_ body: (inout ReplicaFeeds) -> sending Result) -> sending Result
 
-    /// Wakes the data thread, as new bytes do that it waits for.
+    /// Wakes the data thread, in the same way as when new bytes are appended while it waits.
     func wakeReader()
 }
 
@@ -295,11 +299,11 @@ extension BacklogAccess {
 package final class UnguardedBacklog: BacklogAccess, @unchecked Sendable {
     private var backlog: Backlog
     private var feeds = ReplicaFeeds()
-    /// Gets ``effectsEnd`` whenever the stream has moved, and whether a reader waits for that.
+    /// Called whenever the stream has moved, with ``effectsEnd`` and whether a reader waits.
     package var onChange: (_ end: UInt64, _ isAwaited: Bool) -> Void = { _, _ in }
-    /// Gets each unit of a primary's store, with the offset behind it.
+    /// Called with each unit of a primary's store, and the offset after the unit.
     package var onAppend: (EffectUnit, _ end: UInt64) -> Void = { _, _ in }
-    /// Gets each mark that is appended alone, with the offset behind it.
+    /// Called with each mark that is appended alone, and the offset after the mark.
     package var onMark: (TimeMark, _ end: UInt64) -> Void = { _, _ in }
 
     package init(byteLimit: Int) { backlog = Backlog(byteLimit: byteLimit) }

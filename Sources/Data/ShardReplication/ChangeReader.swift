@@ -7,38 +7,39 @@
 import EmberCluster
 import Keyspace
 
-/// A place in a stream: before a unit, a command, or an argument.
+/// A position in a stream: before a unit, a command, or an argument.
 struct ChangeCursor: Hashable {
     /// Which arguments of a command are keys that it may change. An argument is identified by the
     /// number of arguments from it to the end of the command, so the last one is 1.
     struct Keys: Hashable {
-        /// 0 if no key follows.
+        /// The argument that is the next key; 0 if no key follows.
         var next = 0
         var last = 0
-        /// 0 for `SORT`, whose key follows the word `STORE`.
+        /// The distance between keys; 0 for `SORT`, whose key follows the word `STORE`.
         var step = 1
     }
 
     var offset: UInt64
     /// Bytes from ``offset`` to the end of the unit; 0 between units.
     var bytesLeft = 0
-    /// Of the unit's next commands; nil in the keyspace `slots`.
+    /// The database of the unit's next commands; nil in the keyspace `slots`.
     var database: Database?
-    /// 0 between commands.
+    /// The unread arguments of the current command; 0 between commands.
     var argumentsLeft = 0
     var keys = Keys()
 }
 
-/// Reads the changes behind a cursor. The cursor comes from a client, so nothing in it is trusted.
+/// Reads the changes after a cursor. The cursor comes from a client, so nothing in it is trusted.
 struct ChangeReader {
     /// The backlog does not have the bytes at the cursor, or they are not what the cursor says.
     struct Lost: Error {}
 
-    /// The work of one reply.
+    /// Limits the work done for one reply.
     struct Budget {
-        /// Units, commands and arguments. A `SET` takes four, and these take about a millisecond.
+        /// How many units, commands and arguments may be read. A `SET` takes four steps, and the
+        /// whole budget takes about a millisecond.
         var steps = 16_384
-        /// The last name may pass this limit.
+        /// How many bytes of key names may be collected. The last name may exceed the limit.
         var nameBytes = 256 << 10
     }
 
@@ -51,7 +52,8 @@ struct ChangeReader {
         case flushDatabase
     }
 
-    /// By the index of the command; nil for a command that propagates other commands, or none.
+    /// The rule of each command, by its index; nil for a command that never appears as an effect,
+    /// because it propagates other commands or nothing.
     private static let rules = CommandTable.standard.all.map(rule(of:))
     /// No command has a longer name.
     private static let wordByteLimit = 32
@@ -104,7 +106,7 @@ struct ChangeReader {
         case .commands: return
         case .slotEmptied: if let slot = head.slot { changes.emptied.insert(slot) }
         case .slotKept, .mark: break
-        // They stand in copies only.
+        // These kinds occur only in copies, never in the stream.
         case .copyPart, .copyEnd: throw Lost()
         }
         try skip(head.bodyByteCount)
@@ -130,13 +132,13 @@ struct ChangeReader {
         }
     }
 
-    /// The last word is the name of the command.
+    /// Finds the command whose name is in ``word``, and reads its subcommand if it has one.
     private mutating func readCommandID() throws(Lost) -> CommandID {
         let table = CommandTable.standard
         guard let id = word.withUnsafeBytes({ table.command(named: $0) }) else { throw Lost() }
         guard table.isContainer(id) else { return id }
         try readWord()
-        // The table searches all its rows for a subcommand.
+        // Charge more, because finding a subcommand scans the whole table.
         budget.steps -= 64
         guard let subcommand = word.withUnsafeBytes({ table.subcommand(named: $0, of: id) }) else {
             throw Lost()
@@ -164,7 +166,7 @@ struct ChangeReader {
         if mayBeStore, isWord("store") { cursor.keys.next = cursor.argumentsLeft }
     }
 
-    /// The last word is the name. Commands in a row often change the same key.
+    /// Adds the key in ``word`` to the changes, unless it repeats the previous key, as is common.
     private mutating func addName() {
         let database = cursor.database ?? .zero
         budget.nameBytes -= word.count
@@ -199,7 +201,8 @@ struct ChangeReader {
         try endArgument()
     }
 
-    /// Like the parser of requests, it does not check the two bytes behind an argument.
+    /// Skips the CRLF after an argument. Like the parser of requests, it does not check these
+    /// bytes.
     private mutating func endArgument() throws(Lost) {
         try skip(2)
         cursor.argumentsLeft -= 1

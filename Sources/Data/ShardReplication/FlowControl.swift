@@ -22,7 +22,7 @@ package struct FlowControl: Sendable {
         }
     }
 
-    /// Offsets of the stream; `max` means no limit.
+    /// The limits for the backlog and for writers, as offsets of the stream; `max` means no limit.
     package struct Limits: Hashable, Sendable {
         /// The backlog keeps the stream from here on, however large its units are.
         package var retainedFrom = UInt64.max
@@ -53,11 +53,12 @@ package struct FlowControl: Sendable {
 
     package init(backlogByteLimit: Int) { windowByteCount = UInt64(max(1, backlogByteLimit / 2)) }
 
-    /// Call this whenever a reader has sent more, and ten times a second while there is one.
+    /// Returns the current limits. Call this whenever a reader has sent more, and ten times a
+    /// second while there is a reader.
     ///
     /// - Parameters:
-    ///   - end: Of the stream.
-    ///   - delayLimit: For readers that are not awaited.
+    ///   - end: The end of the stream.
+    ///   - delayLimit: The lag beyond which writers stop waiting for a reader that is not awaited.
     package mutating func limits(
         for readers: [Reader], end: UInt64, delayLimit: Duration = delayLimit, at now: Instant
     ) -> Limits {
@@ -74,8 +75,9 @@ package struct FlowControl: Sendable {
         for reader in readers {
             let lag = clock.lag(of: reader.sent, at: now)
             guard reader.isAwaited || lag <= delayLimit else { continue }
-            // A copy continues only when the effects before its next part are sent, so its window
-            // is small. A stalled copy gains nothing from that.
+            // A copy continues only when the effects before its next part are sent, so a small
+            // window lets it progress. That would not help a stalled copy, which gets the full
+            // window.
             let isShort = reader.isCopying && lag <= Self.sampleInterval * 3
             let window = isShort ? max(1, windowByteCount / 16) : windowByteCount
             limits.retainedFrom = min(limits.retainedFrom, reader.sent)

@@ -1,6 +1,7 @@
-// Where a store stands in its shard's stream. The stream goes on over a failover, and each primary
-// writes a part of it, a history. A new primary begins its history at the offset that it had
-// reached: the fork. Whoever is beyond the fork has effects that the new history does not have.
+// The histories of a store, which are like the replication IDs of Redis. A shard's stream continues
+// across failovers, and the part that one primary writes is a history. A new primary begins its
+// history at the offset that it had reached: the fork. A node that is beyond the fork has effects
+// that the new history lacks.
 
 package import EmberCluster
 
@@ -52,7 +53,8 @@ package struct HistoryChain: Hashable, Sendable {
         other.commonEnd(by: commonEnd(with:))
     }
 
-    /// The same for another store, of which only its common end with single histories is known.
+    /// Up to which offset another store has the same effects as this one; nil if they share no
+    /// history. `endOfHistory` returns that store's common end with a single history.
     func commonEnd(by endOfHistory: (History) -> UInt64?) -> UInt64? {
         if let end = endOfHistory(current) { return end }
         for part in former.reversed() {

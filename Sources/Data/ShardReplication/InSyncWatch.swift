@@ -1,9 +1,10 @@
 // Which replicas a primary counts as in sync (see "Replicas and failover" in
 // ShardReplication/DESIGN.md), and which writes it may acknowledge.
 //
-// The set is in the log, and the primary proposes changes. Until it knows the result, it waits for
-// both sets: for a new member from before the proposal, and for a leaving one until the log has
-// removed it. So every acknowledged write is on every node that the log may list as in sync.
+// The in-sync set is in the log, and the primary proposes changes. Until it knows the result, it
+// waits for the members of both the old and the new set: for a joining member already before the
+// proposal, and for a leaving member until the log has removed it. So every acknowledged write is
+// on every node that the log may list as in sync.
 
 @_spi(Mutants) package import EmberCluster
 
@@ -24,19 +25,20 @@ package struct ReplicaProgress: Hashable, Sendable {
 
 /// When replicas join and leave the in-sync set. Each durability has its own values.
 package struct InSyncSettings: Hashable, Sendable {
-    /// A member that misses something for longer leaves the set. In `sync` writes wait for so long.
+    /// A member that lags by more than this leaves the set. In `sync`, writes wait that long for
+    /// it.
     package var lagLimit: Duration
-    /// A member without a link stays for so long. In `async` it may come back with all its data,
-    /// and the leader must ask it if the primary restarts meanwhile. In `sync` writes wait for it,
-    /// so it gets the time that a new link takes. For its first link it has ``lagLimit``, if that
-    /// is longer: it must hear of its new primary first.
+    /// How long a member without a link stays in the set. In `async` the member may come back with
+    /// all its data, and the leader must ask it if the primary restarts meanwhile. In `sync` writes
+    /// wait for the member, so it gets only the time needed to reconnect. For its first link it
+    /// gets ``lagLimit`` if that is longer, because it must first learn of its new primary.
     package var absenceLimit: Duration
-    /// A replica joins when its lag is below `joinLagLimit`. One that has just left must stay below
-    /// it for so long, so that a replica at the limit does not come and go with each report.
+    /// How long a replica that has recently left the set must keep its lag below ``joinLagLimit``
+    /// before it rejoins. Otherwise a replica near the limit would join and leave with each report.
     package var joinDelay: Duration
     package var joinLagLimit = Duration.milliseconds(500)
-    /// A member that goes on acknowledging stays up to this lag. During a burst its lag is the
-    /// queue that the writers have made, and they wait for it.
+    /// The lag that is allowed for a member whose acknowledgements keep advancing. During a burst
+    /// of writes the lag is only the queue that the writers have built up, and they wait for it.
     package var burstLagLimit = Duration.zero
 
     /// For `async`, where nothing waits and the set only says who may be promoted.
@@ -49,7 +51,10 @@ package struct InSyncSettings: Hashable, Sendable {
         burstLagLimit: .seconds(10))
 }
 
-/// Owner: the primary's member. Invariant: every member that the log may list is in ``awaited``.
+/// Decides which in-sync set a primary proposes, and up to which offset replies may leave.
+///
+/// Owner: the primary's `ShardMember`. Invariant: every member that the log may list is in
+/// ``awaited``.
 package struct InSyncWatch: Sendable {
     private struct Candidate {
         let member: InSyncMember
@@ -57,22 +62,22 @@ package struct InSyncWatch: Sendable {
         let since: Instant
         /// Whether writes wait for it.
         var isAwaited = false
-        /// The offset that it must reach before it is proposed. Writes up to there may be
-        /// acknowledged.
+        /// The offset that the candidate must reach before it is proposed, because writes up to
+        /// there may have been acknowledged without it.
         var needed: UInt64?
     }
 
     package private(set) var settings: InSyncSettings
-    /// By the applied log, without the primary. Ascending.
+    /// The in-sync set in the applied log, without the primary. Sorted.
     package private(set) var committed: [InSyncMember] = []
     /// Members that are expected to stop. When their link ends, they get no time for a new one.
     package var stopping: [InSyncMember] = []
     /// ``ClusterSettings/stallAllowance``. Members may lag by so much more, because in `sync` a
     /// shard whose replicas have left the set refuses writes, which is worse than a slow reply.
     package var stallAllowance = Duration.zero
-    /// The set that the log should have. Ascending.
+    /// The set that the log should have. Sorted.
     private var target: [InSyncMember] = []
-    /// The set that the log was asked for last, while nobody knows what became of that.
+    /// The last proposed set, while the outcome of the proposal is unknown.
     private var request: [InSyncMember]?
     /// Whether an earlier request may still be committed, although it was given up.
     private var isInDoubt = false
@@ -81,7 +86,7 @@ package struct InSyncWatch: Sendable {
     /// When the log may be asked again after a refusal. Nil until the next update.
     private var pauseEnd: Instant? = .zero
     private var isPaused = false
-    /// Members of sets that were asked for and may still be committed.
+    /// The members of all proposed sets that may still be committed.
     private var asked: [InSyncMember] = []
     private var candidates: [Candidate] = []
     /// Since when members of the committed set have had no link.
@@ -90,24 +95,27 @@ package struct InSyncWatch: Sendable {
     private var silences: [InSyncMember: Duration] = [:]
     /// The awaited members whose nodes have had a link to this primary.
     private var linked: [InSyncMember] = []
-    /// The last acknowledgement of each linked replica, and when it was first seen. Nil: it has not
-    /// grown on this link.
+    /// The last acknowledged offset of each linked replica, and when it was first seen. The time is
+    /// nil if the offset has not advanced on this link.
     private var advances: [InSyncMember: (offset: UInt64, at: Instant?)] = [:]
-    /// When members were last found unfit. Entries older than ``flapWindow`` are removed.
+    /// When each member last failed the conditions for staying in the set. Entries older than
+    /// ``flapWindow`` are removed.
     private var departures: [InSyncMember: Instant] = [:]
     /// All members that are in the set, or may be without this node's knowledge. No write is
     /// acknowledged that one of them lacks.
     package private(set) var awaited: [InSyncMember] = []
-    /// All that were awaited have the stream up to here. Never decreases under the same settings.
+    /// The offset up to which all awaited members have the stream, so that replies may leave. It
+    /// never decreases unless the settings change.
     package private(set) var released: UInt64 = 0
 
     /// A member that is not heard for so long leaves the set while a migration waits for it.
     private static let moveLimit = Duration.seconds(2)
 
-    /// A process that comes back to the set within this time flaps.
+    /// A process that returns to the set within this time is flapping, and must wait for
+    /// ``InSyncSettings/joinDelay``.
     private static let flapWindow = Duration.seconds(10)
 
-    /// The longest pause between two requests that are refused. Each is an entry of the log.
+    /// The longest backoff after a refused proposal. Each attempt costs an entry of the log.
     private static let pauseMax = Duration.seconds(10)
 
     package init(_ settings: InSyncSettings) { self.settings = settings }
@@ -135,8 +143,8 @@ package struct InSyncWatch: Sendable {
         listAwaited()
     }
 
-    /// The set to ask the log for now; nil when it has the right one, or has not answered yet. The
-    /// caller says by ``answered(isDecided:)`` what became of it.
+    /// Returns the set to propose now; nil if the log has the right set, or a proposal is pending
+    /// or backing off. The caller reports the outcome with ``answered(isDecided:)``.
     package mutating func takeRequest() -> [InSyncMember]? {
         guard request == nil, !isPaused, target != committed || isInDoubt else { return nil }
         request = target
@@ -145,10 +153,10 @@ package struct InSyncWatch: Sendable {
         return target
     }
 
-    /// The request has ended.
+    /// Reports the outcome of the last proposal.
     ///
-    /// - Parameter isDecided: The log has accepted or refused it, and ``apply(_:)`` was called with
-    ///   the result. What was asked before it cannot be committed any more.
+    /// - Parameter isDecided: Whether the log has accepted or refused the proposal, and
+    ///   ``apply(_:)`` was called with the result. Earlier proposals then cannot be committed.
     package mutating func answered(isDecided: Bool) {
         if isDecided, let request, request != committed {
             refusalCount += 1
@@ -163,9 +171,11 @@ package struct InSyncWatch: Sendable {
 
     // MARK: The links
 
+    /// Recomputes the set to propose, and ``released``, from the progress of the replicas.
+    ///
     /// - Parameters:
-    ///   - end: Of the stream. It must be read after everybody who lets replies go has heard of the
-    ///     last change of ``awaited``.
+    ///   - end: The end of the stream. It must be read after all threads that release replies have
+    ///     seen the last change of ``awaited``.
     ///   - isMoving: Whether a migration waits for the members. Silent ones then leave the set
     ///     after two seconds.
     package mutating func update(
@@ -191,12 +201,13 @@ package struct InSyncWatch: Sendable {
         let absenceLimit =
             isMoving ? min(settings.absenceLimit, Self.moveLimit) : settings.absenceLimit
         let staying = committed.filter { member in
-            // Another process of the node takes its place.
+            // A joining process of the same node replaces this member.
             if joining.contains(where: { $0.node == member.node }) { return false }
             if let since = absent[member] {
                 if stopping.contains(member), linked.contains(member) { return false }
                 let first = linked.contains(member) ? .zero : min(settings.lagLimit, Self.moveLimit)
-                // A link that has ended for its silence does not give the member its time anew.
+                // Silence before the link ended counts too. Otherwise a link that timed out would
+                // give the member a second full timeout.
                 let absence = since.duration(to: now)
                 return absence < max(absenceLimit, first)
                     && absence + (silences[member] ?? .zero) < max(absenceLimit, settings.lagLimit)
@@ -223,7 +234,7 @@ package struct InSyncWatch: Sendable {
         linked = awaited.filter { linked.contains($0) || nodes.contains($0.node) }
     }
 
-    /// Replicas have acknowledged more.
+    /// Advances ``released`` to the lowest offset that the awaited members have acknowledged.
     ///
     /// - Parameter acknowledged: Nil for a member without a link, or without a whole copy.
     package mutating func release(_ acknowledged: (InSyncMember) -> UInt64?) {
@@ -232,7 +243,7 @@ package struct InSyncWatch: Sendable {
         released = max(released, least)
     }
 
-    /// Twice as long after each refusal.
+    /// The backoff before the next proposal. It doubles with each refusal.
     private var pause: Duration {
         min(.milliseconds(100) * (1 << min(refusalCount, 7)), Self.pauseMax)
     }
@@ -268,9 +279,9 @@ package struct InSyncWatch: Sendable {
         return replica.isComplete && isRecent
     }
 
-    /// How long a member may need for the bytes that it misses, at 16 MiB a second. It acknowledges
-    /// a large value only when it has all of it, and is silent while it executes it. What was
-    /// written since it was last heard does not count: one that has stopped gets no time for that.
+    /// The extra time that a member gets for its unacknowledged bytes, at 16 MiB a second. A member
+    /// acknowledges a large value only when it has all of it, and is silent while it executes it.
+    /// Bytes written since its last message do not count, so that a stopped member gains no time.
     private static func transferTime(_ replica: ReplicaProgress) -> Duration {
         let end = max(replica.endWhenHeard, replica.acknowledged)
         return .milliseconds(Int64(clamping: (end - replica.acknowledged) / (16 << 10)))
@@ -286,7 +297,8 @@ package struct InSyncWatch: Sendable {
             var candidate =
                 candidates.first { $0.member == replica.member }
                 ?? Candidate(member: replica.member, since: now)
-            // Until the last update, replies may have left without waiting for it.
+            // Replies may have left without waiting for the candidate until the last update, so it
+            // must catch up to the present end of the stream.
             if candidate.isAwaited, candidate.needed == nil { candidate.needed = end }
             let delay = departures[replica.member] == nil ? .zero : settings.joinDelay
             if candidate.since.duration(to: now) >= delay { candidate.isAwaited = true }
@@ -309,7 +321,7 @@ package struct InSyncWatch: Sendable {
 }
 
 extension Replicator {
-    /// Nil for a member without a link, or without a whole copy.
+    /// The offset that a member has acknowledged; nil without a link, or without a complete copy.
     package func acknowledged(by member: InSyncMember) -> UInt64? {
         replicas.first { $0.isComplete && $0.member == member }?.acknowledged
     }

@@ -10,8 +10,8 @@ package enum LinkEnd: Error, Hashable, Sendable {
     case outrun(behind: UInt64, duringCopy: Bool)
     /// The node that was asked is not the primary of this history, or does not know yet.
     case notPrimary
-    /// The primary has come back without its keys, or with a damaged log. The replica keeps its
-    /// own: nobody else may have them.
+    /// The primary has restarted without its keys, or with a damaged log. The replica keeps its own
+    /// keys, because it may have the only copy.
     case primaryLostKeys
     /// The other side has refused, with this reason.
     case refused(String)
@@ -28,7 +28,7 @@ package enum LinkEnd: Error, Hashable, Sendable {
     case noRoom(for: UInt64)
     /// The target of a move has no room for the keys.
     case noMemory
-    /// One of the two has another role now.
+    /// The primary or the replica has another role now.
     case roleChanged
 }
 

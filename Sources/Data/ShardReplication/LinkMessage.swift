@@ -5,8 +5,8 @@
 //     4  UInt8   kind
 //     5  body
 //
-// A body may grow at its end: what a reader does not know there it skips, as it skips messages of
-// unknown kinds. Numbers are little-endian. A history is a shard's id (8, 8 and 4 bytes), a
+// A later version may add fields at the end of a body. A reader skips unknown fields and messages
+// of unknown kinds. Numbers are little-endian. A history is a shard's id (8, 8 and 4 bytes), a
 // revision and a boot (8 each). A chain of histories is the number of former histories (1), each
 // with its end (8), and the current history.
 
@@ -18,13 +18,12 @@ package struct ReplicaRequest: Hashable, Sendable {
     package let node: NodeID
     package let boot: Boot
     package let shard: ShardID
-    /// Revision at which the shard got the primary that the replica asks, by what it knows of the
-    /// log.
+    /// The revision at which the addressed node became the primary, as far as the replica knows.
     package let since: Revision
     /// The position of the replica's data in the stream; nil if it has none, or only a part of a
     /// copy.
     package let position: HistoryPosition?
-    /// Of the replica's cluster. It is the request's last byte, and left out for `slots`.
+    /// The keyspace of the replica's cluster. It is the request's last byte, omitted for `slots`.
     package var keyspace = KeyspaceKind.slots
 }
 
@@ -41,7 +40,7 @@ package enum LinkMessage {
     case flushed(UInt64)
 
     // From the primary.
-    /// The effects from the replica's offset on follow.
+    /// Accepts a partial resynchronisation: the stream continues at the replica's offset.
     case proceed(HistoryChain)
     /// The replica must empty its store. A copy follows, mixed with the effects from this offset
     /// on. `byteCount` is about the size of the copy; 0 if the primary does not say it.
@@ -52,14 +51,14 @@ package enum LinkMessage {
     case copy(UnsafeRawBufferPointer)
     /// The copy is whole.
     case complete
-    /// The end of the primary's stream.
+    /// A heartbeat with the end of the primary's stream.
     case alive(end: UInt64, wantsAnswer: Bool)
     /// Asks for the digest of a slot at this position of the stream.
     case compare(HashSlot)
     /// Asks for a flush of the stream up to this position. Older versions, and replicas without a
     /// disk, do not answer.
     case flush
-    /// The last message.
+    /// Says why the primary closes the link. It is the last message.
     case refusal(String)
 
     package enum Kind: UInt8 {
@@ -105,7 +104,7 @@ package enum LinkMessage {
 // MARK: Writing
 
 extension [UInt8] {
-    /// Cuts nothing: the body must be within the limit.
+    /// Appends one message. The body is not split, so it must fit ``LinkMessage/bodyByteLimit``.
     mutating func add(_ kind: LinkMessage.Kind, _ body: UnsafeRawBufferPointer) {
         add(kind: kind.rawValue, body)
     }
@@ -231,6 +230,8 @@ extension [UInt8] {
 // MARK: Reading
 
 extension LinkMessage {
+    /// Decodes the body of a message.
+    ///
     /// - Returns: Nil for a message of a later version.
     /// - Throws: ``LinkEnd/malformed(_:)``.
     static func read(
@@ -434,7 +435,7 @@ extension [UInt8] {
         let count = try withUnsafeBufferPointer { buffer throws(LinkEnd) in
             try apply(UnsafeRawBufferPointer(buffer))
         }
-        // The memory of a large unit is given back.
+        // After a large unit, replace the buffer to free its memory.
         if count >= EffectBlock.byteCountMin {
             self = Array(self[count...])
         } else {

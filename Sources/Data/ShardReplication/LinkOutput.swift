@@ -16,7 +16,7 @@ struct LinkOutput: Sendable {
     var sent: UInt64 = 0
     /// Whether the next write ends with a request for an acknowledgement.
     var isAsking = false
-    /// Whether the next write says how far the stream is.
+    /// Whether the next write ends with a heartbeat, which carries the end of the stream.
     var isHeartbeatDue = false
     private var inserts: [Insert] = []
 
@@ -36,7 +36,7 @@ struct LinkOutput: Sendable {
 
     /// Appends one message.
     ///
-    /// - Parameter end: Later effects are left, unless an insert needs them.
+    /// - Parameter end: Effects after this offset are not sent, unless they precede an insert.
     /// - Returns: False if nothing is left.
     mutating func writeNext(
         into output: inout [UInt8], from log: some BacklogAccess, upTo end: UInt64,

@@ -1,5 +1,6 @@
-// A primary's marks of time (see "The archive" in KeyArchive/DESIGN.md). Those before a flush are
-// not written here, but by the thread that flushes; see StreamMarks.swift.
+// Writes timestamps, called marks, into a primary's stream (see "The archive" in
+// KeyArchive/DESIGN.md). The mark before a `FLUSHALL` is written by the thread that executes the
+// command instead; see StreamMarks.swift.
 
 @_spi(Mutants) package import EmberCluster
 package import Keyspace
@@ -24,9 +25,9 @@ package struct StreamAssignment: Hashable, Sendable {
 ///
 /// Owner: the data thread.
 package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> {
-    /// The mark behind keys that have come from the other side of an open slot.
+    /// The result of writing a mark after keys that came from the other side of an open slot.
     package enum Arrival: Hashable, Sendable {
-        /// With its time; nil while the stream has no marks.
+        /// The mark is written, with this time; nil while the stream has no marks.
         case marked(Int64?)
         /// Ask again at ``deadline(at:)``.
         case postponed
@@ -37,15 +38,15 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
         let first: StreamCut
         var newest: (cut: StreamCut, at: Instant)
         var acknowledged: StreamCut?
-        /// The later ones, with the end of the journal behind each. Oldest first.
+        /// The marks after ``acknowledged``, each with the journal's size after it. Oldest first.
         var waiting: [(cut: StreamCut, journaled: UInt64)] = []
     }
 
-    /// Between two marks while there are writes, at most. A restore is so exact.
+    /// The longest time between two marks while there are writes. It is the precision of a restore.
     private static var intervalMax: Duration { .milliseconds(100) }
     private static var idleInterval: Duration { .seconds(1) }
-    /// Between two marks for arrivals that are ahead of the clock. Each takes one millisecond, so
-    /// the clock catches up.
+    /// The minimum time between two marks for arriving keys while marks are ahead of the clock.
+    /// Each mark is one millisecond later than the last, so at this rate the clock catches up.
     private static var arrivalInterval: Duration { .milliseconds(2) }
     /// Beyond so many unacknowledged marks, a new one replaces the newest.
     private static var waitingLimit: Int { 64 }
@@ -88,7 +89,8 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
         publish()
     }
 
-    /// The archive goes on from a fork, if that is before its end.
+    /// Passes to the backlog whether marks are on, and from which offset the append-only log is
+    /// kept for the archive: the archive's end, or the fork of the histories if that is earlier.
     private func publish() {
         let keptFrom = assignment.map { assignment -> UInt64 in
             guard let archived = assignment.archived else { return 0 }
@@ -103,7 +105,8 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: Time
 
-    /// Between two marks while there are writes. Each segment needs a mark to end with.
+    /// The time between two marks while there are writes. It is at most the archive's segment
+    /// interval, because each segment must end with a mark.
     private var interval: Duration {
         min(Self.intervalMax, assignment?.segmentInterval ?? Self.intervalMax)
     }
@@ -120,14 +123,15 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
         write(.periodic, at: now)
     }
 
-    /// When a primary has to call ``advance(isLeading:at:)`` again. No write wakes its thread.
+    /// When a primary has to call ``advance(isLeading:at:)`` again. A timer is needed because
+    /// writes do not wake the data thread.
     package func deadline(at now: Instant) -> Instant {
         let nextMark = (progress?.newest.at ?? now).advanced(by: interval)
         return (pauses.map(\.end) + [nextArrival, nextMark]).filter { $0 > now }
             .reduce(now.advanced(by: interval), min)
     }
 
-    /// Nil unless a mark may be written now.
+    /// The topology to write a mark for; nil if no mark may be written now.
     private func writableTopology() -> OwnedSlots? {
         guard isOn, !store.areKeysBusy, store.disk?.admission.isStalled == false,
             let (owned, holdsLease) = routing(), holdsLease
@@ -138,7 +142,7 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
     private func isDue(at now: Instant, _ owned: OwnedSlots) -> Bool {
         guard let (cut, time) = progress?.newest else { return true }
         let hasWrites = store.offset != cut.offset
-        // A full disk takes deletions, and each of them is worth a mark.
+        // A full disk gets no idle marks. It still accepts deletions, and those get a mark.
         guard hasWrites || store.hasRoom else { return false }
         return owned.revision != cut.mark.revision
             || time.duration(to: now) >= (hasWrites ? interval : Self.idleInterval)
@@ -151,7 +155,7 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
         guard let history = store.histories?.current else { return nil }
         if progress?.first.history != history { progress = nil }
         var refused: UInt64?
-        // A thread of clients may have followed a later topology meanwhile.
+        // Retry if an I/O thread has applied a later topology to the keyspace meanwhile.
         while let owned = routing()?.owned, owned.number != refused {
             refused = owned.number
             let written = store.keyspace.withMarkLock(
@@ -194,7 +198,9 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: Restore points
 
-    /// - Returns: False, and nothing waits, unless a mark could be written now.
+    /// Makes writes wait for a restore point, until ``markPoint(_:at:)`` or the time `end`.
+    ///
+    /// - Returns: False if no mark can be written now. Writes are then not paused.
     package func pause(_ token: UInt64, until end: Instant) -> Bool {
         guard writableTopology() != nil else { return false }
         pauses.append((token, end))
@@ -210,7 +216,7 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: Open slots
 
-    /// Writes a mark behind keys that have arrived. Their sender passes its time to
+    /// Writes a mark after keys that have arrived. Their sender passes the mark's time to
     /// ``markDeparture(after:at:)``.
     package func markArrival(at now: Instant) -> Arrival {
         guard isOn else { return .marked(nil) }
@@ -225,9 +231,10 @@ package final class MarkWriter<Partitions: PartitionAccess, Log: BacklogAccess> 
         return write(.point, at: now).map { .marked($0.mark.time) } ?? .postponed
     }
 
-    /// Call this before keys are removed that the other side has from this time on. All marks
-    /// behind the removal are later then, also those of the next primary. If this clock is too far
-    /// behind for that, the archive gets a gap instead.
+    /// Writes a mark no earlier than `time`, from which on the other side has the moved keys. Call
+    /// this before removing the keys. All marks after the removal are then later than `time`, also
+    /// those of the next primary, so one of the two streams has the keys at any time. If this
+    /// node's clock is too far behind for that, the archive gets a gap instead.
     package func markDeparture(after time: Int64?, at now: Instant) {
         guard isOn, let time, store.log.withBacklog({ $0.marks.last?.time }) ?? .min < time else {
             return

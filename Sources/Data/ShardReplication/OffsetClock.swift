@@ -14,7 +14,7 @@ package struct OffsetClock: Sendable {
 
     package init() {}
 
-    /// Time must not go back.
+    /// Records the stream's offset at this time. `now` must not decrease between calls.
     package mutating func note(_ offset: UInt64, at now: Instant) {
         // The first sample stays, because it bounds the lag of all earlier offsets.
         if samples.count > 1, samples.last?.offset == offset { samples.removeLast() }
@@ -22,7 +22,7 @@ package struct OffsetClock: Sendable {
         samples.removeFirst(max(0, samples.count - Self.sampleLimit))
     }
 
-    /// So much of the time since the last sample does not count as lag.
+    /// Moves all samples later by `time`, so that a stall of that length does not count as lag.
     package mutating func skip(_ time: Duration) {
         for index in samples.indices {
             samples[index].time = samples[index].time.advanced(by: time)

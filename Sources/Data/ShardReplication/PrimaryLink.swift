@@ -1,8 +1,8 @@
-// The primary's end of a link. A replica that the backlog reaches gets the rest of the stream. Any
-// other replica gets a copy of the store first: slot by slot, each part between the effects of its
-// moment, so that the primary neither stops nor forks nor keeps a second copy. The next part is
-// taken when the last one is on its way. So the copy needs little memory, and it ends as long as
-// the link carries more than the clients write.
+// The primary's end of a link. A replica whose position is still in the backlog gets the rest of
+// the stream. Any other replica first gets a copy of the store, slot by slot. Each part of the copy
+// is inserted into the stream at the offset at which it was read, so the primary neither pauses nor
+// forks nor keeps a snapshot. The next part is read only when the previous one has been sent. So
+// the copy needs little memory, and finishes if the link is faster than the clients' writes.
 
 @_spi(Mutants) package import EmberCluster
 import Keyspace
@@ -18,7 +18,7 @@ package struct PrimaryLink: Identifiable, Sendable {
         case greeting
         /// The next part of the copy begins here.
         case copying(slot: Int)
-        /// All parts are taken. The last ones may be on their way.
+        /// The replica gets only the stream. The last parts of a copy may still be in flight.
         case following
     }
 
@@ -26,11 +26,12 @@ package struct PrimaryLink: Identifiable, Sendable {
     /// When the connection was accepted.
     package let since: Instant
     package private(set) var phase = Phase.greeting
-    /// Nil until the replica's first message has come.
+    /// The replica's request; nil until its first message has arrived.
     package private(set) var replica: ReplicaRequest?
     /// Whether the replica needed a copy.
     package private(set) var isFull = false
-    /// While the link is lent, a copy of its feed's; see `Replicator.withLinks`.
+    /// The unsent output. While the link is lent, this is only a copy of the feed's output; see
+    /// `Replicator.withLinks`.
     var output = LinkOutput()
     /// Whether the replica keeps up, so that ``ReplicaFeeds`` has the link.
     package internal(set) var isLent = false
@@ -43,9 +44,9 @@ package struct PrimaryLink: Identifiable, Sendable {
     package private(set) var isComplete = false
     /// Whether the replica's disk would take the writes of clients.
     package private(set) var hasRoom = false
-    /// When bytes came last. A stall of this node moves it forward.
+    /// When bytes were last received. A stall of this node moves the time forward.
     package private(set) var heard: Instant
-    /// The stream's end at that time.
+    /// The end of the stream at the time ``heard``.
     package private(set) var endWhenHeard: UInt64 = 0
     private var input = LinkInput()
     /// Where the next part of the copy begins in its slot.
@@ -143,13 +144,13 @@ package struct PrimaryLink: Identifiable, Sendable {
             }
             var common = histories.commonEnd(with: position.history)
             // This primary may have started without the keys of its shard. The replica may have the
-            // only copy of them, and must keep it.
+            // only copy of them, so refuse it instead of overwriting its keys.
             if common == nil, position.history.shard == request.shard,
                 histories.mayLackKeys(of: position.history)
             {
                 throw .primaryLostKeys
             }
-            // The same if damage has cut this primary's log, and the replica has more of it.
+            // Also refuse if damage has truncated this primary's log, and the replica has more.
             if position.history.shard == request.shard, position.history.since < store.cutBefore,
                 position.offset > common ?? 0
             {
@@ -183,8 +184,8 @@ package struct PrimaryLink: Identifiable, Sendable {
 
     // MARK: What the replica gets
 
-    /// Appends what the replica shall get next, until `bytes` has `limit` bytes or more, or there
-    /// is nothing left. In the latter case the log will say when there is more.
+    /// Appends the next messages for the replica, until `bytes` has at least `limit` bytes or
+    /// nothing is left. In the latter case the backlog wakes its reader when there is more.
     ///
     /// - Parameter wantsAnswer: A client waits until replicas have acknowledged its writes.
     mutating func write<Partitions, Log>(
@@ -241,12 +242,14 @@ package struct PrimaryLink: Identifiable, Sendable {
         if !part.isEmpty { output.insert(.copy, part, at: copied) }
     }
 
-    /// Keeps the memory of a copy small while the replica takes no parts.
+    /// Spills the effects that wait for the copy of a large slot to the disk, so that they do not
+    /// fill the memory while the replica reads nothing.
     mutating func spill<Partitions, Log>(from store: ReplicatedStore<Partitions, Log>) {
         if !store.areKeysBusy { store.keyspace.spill(&cursor, to: store.disk?.spillDisk) }
     }
 
-    /// - Parameter end: Of the stream.
+    /// Stops the process if the link's offsets or phase are inconsistent. `end` is the stream's
+    /// end.
     func checkInvariants(end: UInt64) {
         precondition(acknowledged <= sent, "\(acknowledged) acknowledged of \(sent) bytes")
         precondition(sent <= end, "\(sent) sent of \(end) bytes")

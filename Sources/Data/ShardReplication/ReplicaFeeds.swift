@@ -24,16 +24,17 @@ package struct ReplicaFeeds: Sendable {
         var isStopped = false
     }
 
-    /// Bytes of one system call, about.
+    /// The approximate number of bytes to send in one system call.
     private static let chunkByteCount = LinkMessage.bodyByteLimit
 
     private var feeds: [Feed] = []
     private var chunk: [UInt8] = []
     /// Whether clients wait until replicas have acknowledged their writes.
     var wantsAnswer = false
-    /// The data thread is woken when the feeds pass this offset, to move the limits of writers.
+    /// The data thread is woken when the feeds pass this offset, so that it can raise the limits of
+    /// flow control.
     var wakeOffset = UInt64.max
-    /// Gets the offset up to which all feeds have sent the stream; `max` without a feed.
+    /// Called with the offset up to which all feeds have sent the stream; `max` without a feed.
     package var onProgress: @Sendable (UInt64) -> Void = { _ in }
 
     package init() {}
@@ -71,7 +72,8 @@ package struct ReplicaFeeds: Sendable {
                         into: &chunk, from: log, upTo: end, duringCopy: false)
                 }
             } catch {
-                // The data thread finds the same, and ends the link.
+                // The backlog no longer has the bytes. The data thread will get the same error, and
+                // end the link.
                 hasMore = false
                 isOutrun = true
             }
@@ -85,7 +87,7 @@ package struct ReplicaFeeds: Sendable {
 
     mutating func add(_ link: PrimaryLink, through outlet: any LinkOutlet) {
         feeds.append(Feed(id: link.id, outlet: outlet, output: link.output))
-        // From now on the threads of clients ask for the lock before they reply.
+        // Report no progress, so that the I/O threads send through the feeds before they reply.
         onProgress(0)
     }
 
@@ -96,7 +98,7 @@ package struct ReplicaFeeds: Sendable {
 
     func isStopped(_ id: LinkID) -> Bool { feeds.contains { $0.id == id && $0.isStopped } }
 
-    /// Nil for a link that is not lent.
+    /// The unsent output of a lent link; nil for a link that is not lent.
     subscript(output id: LinkID) -> LinkOutput? {
         get { feeds.first { $0.id == id }?.output }
         set {

@@ -14,7 +14,7 @@ package struct ReplicaLink: Identifiable, Sendable {
     package let id: LinkID
     package let primary: NodeID
     package private(set) var phase = Phase.asking
-    /// When bytes came last.
+    /// When bytes were last received.
     package private(set) var heard: Instant
     /// The last end of the primary's stream that is known.
     package private(set) var primaryOffset: UInt64 = 0
@@ -31,11 +31,11 @@ package struct ReplicaLink: Identifiable, Sendable {
     private var input = LinkInput()
     /// The beginning of a unit whose rest has not come.
     private var unit: [UInt8] = []
-    /// Of the copy that is being taken.
+    /// The primary's histories, which the store adopts when the copy is complete.
     private var histories: HistoryChain?
     private var output: [UInt8] = []
-    /// The journal must be kept up to here before the request leaves. Its position says what this
-    /// node has, and the primary counts on that.
+    /// The journal bytes that the disk must have before the request is sent. The request names this
+    /// node's position, and the primary relies on that position being persisted.
     private let requestNeeds: UInt64
     private var progress = KeptProgress()
     /// When the last acknowledgement was sent.
@@ -59,7 +59,7 @@ package struct ReplicaLink: Identifiable, Sendable {
         output.add(.request(request))
     }
 
-    /// Takes what the primary shall get.
+    /// Removes and returns the bytes to send to the primary.
     ///
     /// - Parameter kept: ``StoreDisk/kept``.
     mutating func takeOutput(kept: UInt64) -> [UInt8] {
@@ -67,8 +67,8 @@ package struct ReplicaLink: Identifiable, Sendable {
         return exchange(&output, with: [])
     }
 
-    /// Whether effects may be on their way that continue the store. The primary sends them from its
-    /// answer on, which may not have arrived.
+    /// Whether effects that continue this store's stream may be in flight. That is possible as soon
+    /// as the request is sent, because the primary's answer may not have arrived yet.
     var mayBringEffects: Bool { phase == .following || phase == .asking && output.isEmpty }
 
     /// Whether only a part of a unit has come.
@@ -157,8 +157,7 @@ package struct ReplicaLink: Identifiable, Sendable {
     ) {
         primaryOffset = max(primaryOffset, end)
         checkGoal(store)
-        // An earlier goal stays. Under load the store would never reach the latest end of the
-        // stream.
+        // Keep an earlier goal, because under load the store never reaches the latest end.
         if goal == nil { goal = (end, now) }
         checkGoal(store)
     }
@@ -174,7 +173,8 @@ package struct ReplicaLink: Identifiable, Sendable {
 
     var hasPendingDigest: Bool { !digests.isEmpty }
 
-    /// Answers the questions up to the first large slot, and hashes one piece of that.
+    /// Sends the requested digests in order. At the first large slot, it hashes one piece and
+    /// stops.
     mutating func continueDigests<Partitions>(in keyspace: EmbeddedKeyspace<Partitions>) {
         while let pending = digests.first, let digest = keyspace.advance(pending) {
             output.add(.digest(pending.slot, digest))
@@ -184,7 +184,8 @@ package struct ReplicaLink: Identifiable, Sendable {
 
     // MARK: Flushing
 
-    /// The primary waits until the device has so many bytes of the journal.
+    /// How many bytes of the journal must be flushed to answer the primary; nil if it has not
+    /// asked.
     package var awaitedFlush: UInt64? { flush?.journaled }
 
     /// Answers the primary if the device has enough of the journal.
@@ -196,7 +197,7 @@ package struct ReplicaLink: Identifiable, Sendable {
 
     // MARK: Acknowledging
 
-    /// Says how far the store is, if that was not said for `interval`.
+    /// Sends an acknowledgement if none was sent for `interval`.
     mutating func acknowledge<Partitions, Log>(
         _ store: ReplicatedStore<Partitions, Log>, every interval: Duration, at now: Instant
     ) {
@@ -256,7 +257,9 @@ private struct KeptProgress: Sendable {
         steps.append(Step(offset: offset, isComplete: isComplete, needed: needed))
     }
 
-    /// - Returns: Whether there is anything new to say.
+    /// Advances ``offset`` over the steps that the first `kept` bytes of the journal cover.
+    ///
+    /// - Returns: Whether to acknowledge now: a step was completed, or none is pending.
     @discardableResult
     mutating func keep(through kept: UInt64) -> Bool {
         let count = steps.firstIndex { $0.needed > kept } ?? steps.count

@@ -5,16 +5,16 @@
 //     whole → copying     the primary sends a copy; also from emptied
 //     copying → whole     the copy is whole, or its link has ended and the files are read again
 //
-// Meanwhile the store stands for what its files hold. Writes that the primary lacks are set aside.
-// If the store cannot name these writes, or their keys do not fit, the files themselves are set
-// aside. That takes no time and no room.
+// Meanwhile the store reports the position of its files. Writes that the primary lacks are set
+// aside. If the store cannot identify these writes, or their keys do not fit, the files themselves
+// are set aside, which takes neither time nor disk space.
 
 @_spi(Mutants) package import EmberCluster
 import Keyspace
 
 /// The state of a store when its memory was emptied.
 struct Fallback {
-    /// Nil if there are no files, or they are of no history.
+    /// The histories of the files; nil if there are no files, or they have no history.
     var histories: HistoryChain?
     let offset: UInt64
     /// ``BacklogAccess/effectsEnd``.
@@ -39,7 +39,7 @@ struct Fallback {
         if keyCount > 0, !store.isConfirmed { setAsideNumber = number }
     }
 
-    /// The same data has the same number.
+    /// A nonzero number to name set-aside files. The same data always gets the same number.
     var number: UInt64 {
         let history = histories?.current
         let parts = [history?.boot.rawValue ?? 0, history?.since ?? 0, offset, UInt64(keyCount)]
@@ -60,7 +60,7 @@ package struct CompleteData: Hashable, Sendable {
 }
 
 extension ReplicatedStore {
-    /// What this member would have as the primary of the shard; nil: nothing.
+    /// The data that this member would serve if it became the shard's primary; nil if it has none.
     package func completeData(of shard: ShardID) -> CompleteData? {
         if let position, position.history.shard == shard {
             return CompleteData(position: position, isRecovered: isRecovered, keptBoot: keptBoot)
@@ -74,25 +74,28 @@ extension ReplicatedStore {
             isRecovered: fallback.isRecovered, keptBoot: fallback.keptBoot)
     }
 
-    /// The position that a replica names to its primary. Offset 0 asks for a copy, because each
-    /// stream begins at 1. The history still keeps an empty primary from sending one.
+    /// The position that a replica sends to its primary. Offset 0 asks for a copy, because every
+    /// stream begins at 1. The history is sent even then, so that a primary that has lost its keys
+    /// refuses instead of overwriting the replica's.
     func positionToContinue(in shard: ShardID) -> HistoryPosition? {
         guard let position = completeData(of: shard)?.position else { return nil }
-        // The stream may overflow the disk before its deletions arrive, while a copy fits.
+        // The stream may fill the disk before its deletions arrive, whereas a copy would fit.
         let wantsCopy = needsCopy || histories == nil || refusedByteCount.map(isOutgrown) == true
         return wantsCopy ? HistoryPosition(history: position.history, offset: 0) : position
     }
 
-    /// Whether a replica must not take so many bytes of the stream. A log that fills the disk could
-    /// never be replaced, so the replica stops while a copy of fewer keys still fits beside it.
+    /// Whether `byteCount` more bytes of the stream would leave too little disk space. A log that
+    /// fills the disk could never be replaced, so the replica stops following while a copy of fewer
+    /// keys still fits beside the log.
     func isOutgrown(by byteCount: Int) -> Bool {
         guard let disk else { return false }
         let admission = disk.admission
-        // A stall holds the link up by itself.
+        // A stalled disk already stops the link from being read.
         guard byteCount > admission.requestByteLimit, !admission.isStalled else { return false }
         // The rewrite is about to free space, unless a large value stalls the disk first.
         if admission.isRewriting { return byteCount > 1 << 20 && !disk.hasRoom(for: byteCount) }
-        // A primary with an equal disk refuses writes an eighth earlier, so its deletions arrive.
+        // Ask for only 7/8 of the copy's size. A primary with a disk of the same size then refuses
+        // writes before this replica stops, so the deletions that free space arrive.
         return !disk.hasRoom(for: max(byteCount, (keyspace.copyByteCount + byteCount) / 8 * 7))
     }
 
@@ -104,7 +107,8 @@ extension ReplicatedStore {
     /// Empties the memory, and sets aside what the cluster is not known to hold. Call this before
     /// the store takes its role in another shard.
     package func leaveShard(after departure: Departure) {
-        // A primary that was frozen still takes writes, and none may follow those that are judged.
+        // A primary that was frozen still accepts writes. Refuse them first, so that no write
+        // follows the decision about what to set aside.
         keyspace.take(.loading)
         var files = fallback ?? Fallback(self)
         if let own = files.histories {
@@ -179,7 +183,7 @@ extension ReplicatedStore {
     /// Keeps the writes that others lack: in files of their own, or else with the whole log.
     ///
     /// - Parameters:
-    ///   - common: Others have the stream up to this offset; nil if that is not known.
+    ///   - common: The offset up to which other nodes have the stream; nil if that is not known.
     ///   - byteCount: The room that a copy needs afterwards.
     private func setAside(_ files: inout Fallback, after common: UInt64?, leaving byteCount: UInt64)
     {
@@ -203,7 +207,7 @@ extension ReplicatedStore {
         return disk.setAside(writes: writes.text, commands: commands, as: number) && isWhole
     }
 
-    /// The stream behind this offset; nil if the backlog lacks some of it.
+    /// The stream after this offset; nil if the backlog lacks some of it.
     private func units(after start: UInt64) -> [UInt8]? {
         if Mutant.divergedWritesDropped.isPlanted { return [] }
         guard histories != nil else { return nil }
@@ -218,8 +222,8 @@ extension ReplicatedStore {
 
     // MARK: After a copy that did not reach its end
 
-    /// A replica has no link. If that was bringing a copy, the replica goes back to its files.
-    /// It also does so if a stalled disk waits for a base, and the store has no keys for one.
+    /// Reloads the replica's files if its link has ended during a copy. It also reloads them if a
+    /// stalled disk waits for a base, and the emptied store has no keys to write one from.
     func abandonCopy(in shard: ShardID) {
         guard let disk else { return }
         let owesBase = histories == nil && disk.admission.isStalled && disk.mayRewrite
@@ -228,7 +232,8 @@ extension ReplicatedStore {
         follow(primaryOf: shard)
     }
 
-    /// Gives a new primary whole data: that of its files if they are of this shard, or else none.
+    /// Makes sure that a new primary does not serve a partial copy. The store reloads its files if
+    /// they belong to this shard, and otherwise begins empty.
     ///
     /// - Returns: Whether the store is empty, and its journal has begun anew.
     func replacePartialCopy(in shard: ShardID) -> Bool {

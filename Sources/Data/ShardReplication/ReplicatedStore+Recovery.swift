@@ -6,13 +6,13 @@ package import Keyspace
 
 /// What the records of a journal say, as far as they are read.
 struct Recovery {
-    /// The last one; nil before the first.
+    /// The last position that was read; nil before the first.
     var position: JournalPosition?
     /// The slot of the last copy of keys. The slots before it are complete.
     var copiedSlot = 0
     /// Whether a base has begun that is not whole. Its copies only repeat earlier records.
     var skipsCopies = false
-    /// Bytes that the journal of this process has had before.
+    /// The size that this process's journal had before the recovery; 0 at the process's start.
     var journaled: UInt64 = 0
 }
 
@@ -97,11 +97,12 @@ extension ReplicatedStore {
         }
     }
 
-    /// From now on everything goes to the disk. Clients and timers change nothing before the log
-    /// says what this node is, unless the store is new.
+    /// Ends the recovery, and journals all changes from now on. Unless the store is new, clients
+    /// and timers change nothing until the cluster's log has given this node a role.
     ///
     /// - Parameters:
-    ///   - writer: This process, as the next one will judge it. Nil: nobody does.
+    ///   - writer: Describes this process, so that the next one can find out whether records are
+    ///     missing. Nil if that is not needed.
     ///   - acceptsLoss: Whether an operator wants damaged keys to be served as they are.
     package func endRecovery(
         as writer: JournalWriter? = nil, lacking loss: JournalLoss = .nothing,
@@ -128,7 +129,7 @@ extension ReplicatedStore {
         if loss == .slots {
             endBase(before: found.copiedSlot)
         } else if loss != .nothing || isAccepted {
-            // The next process finds no trace of the cut in the files.
+            // Journal the loss, because the next process could not detect it from the files.
             note(.position)
         }
         keyspace.setSink(log)
@@ -151,12 +152,13 @@ extension ReplicatedStore {
             return
         }
         guard histories != nil, !isDamaged, let writer, let former = last?.writer else { return }
-        // The kernel has not kept what it had taken, so only a flush counts.
+        // A torn end shows that unflushed data was lost. So treat the files as after a reboot, when
+        // only flushed effects count.
         keptBoot = former.boot(keptAt: loss == .unflushed ? .unknown : writer.place)
     }
 
-    /// Makes a base whole that damage has cut. The slots from this one on would have only parts of
-    /// their keys and values, so they are emptied.
+    /// Completes a base that damage has truncated. The slots from `first` on would have only parts
+    /// of their keys and values, so they are emptied.
     private func endBase(before first: Int) {
         let units = (first..<HashSlot.count).compactMap { HashSlot($0) }
             .flatMap(EffectHead.unit(emptying:))

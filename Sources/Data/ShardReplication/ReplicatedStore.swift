@@ -13,20 +13,21 @@ package enum BacklogReader: Sendable {
 /// Owner: the ``Replicator``. Threads of clients use the keyspace and the log meanwhile, which have
 /// their own locks.
 package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAccess> {
-    /// Memory for what a full disk does not take.
+    /// How many journal bytes may wait in memory for a slow or full disk before links are not read.
     private static var waitingByteLimit: Int { 64 << 20 }
     /// More than the largest value of a client.
     private static var valueByteLimit: Int { 600 << 20 }
 
     package let keyspace: EmbeddedKeyspace<Partitions>
     package let log: Log
-    /// Nil when the keys are of no history: there are none, or a part of a copy.
+    /// The histories that the keys have gone through; nil if the store is empty or has only a part
+    /// of a copy.
     package internal(set) var histories: HistoryChain?
     /// Whether the keys are from this node's disk, and have not caught up with a primary since.
     /// Other members may have more.
     package internal(set) var isRecovered = false
-    /// The newest process of this node that has lost nothing it acknowledged. ``Boot/none``: each
-    /// may have lost something.
+    /// The latest process of this node whose acknowledged effects are all in the store.
+    /// ``Boot/none`` if every process may have lost some.
     package internal(set) var keptBoot = Boot.none
     /// The process that has the store. Its ``Replicator`` sets this.
     package var boot = Boot.none
@@ -34,27 +35,28 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     package var keyspaceKind = KeyspaceKind.slots
     /// The only nodes that may follow this store; nil: any node may.
     package var followers: [NodeID]?
-    /// Clients of a partition wait while about so many bytes of its keys are copied: for a replica,
-    /// another shard or the disk.
+    /// The approximate size of one step of a copy for a replica, another shard or the disk. Clients
+    /// of the partition wait during the step.
     package var partByteLimit = LinkMessage.bodyByteLimit
     /// Set while a slow script may hold a partition. Work that would lock one is left for later.
     package var areKeysBusy = false
-    /// Nil when the keys are in memory only.
+    /// The disk that persists the store; nil when the keys are in memory only.
     package var disk: (any StoreDisk)? {
         didSet { keyspace.setSavesOrphans(disk != nil) }
     }
     /// Whether damage has cut the log, and neither a primary nor an operator has confirmed the
     /// keys since. Such a store does not lead unless an operator wants it to.
     package internal(set) var isDamaged = false
-    /// Whether the process has found no keys of any history on its disk, and no operator has
-    /// accepted that. For a primary that comes back, its files are missing then.
+    /// Whether recovery found no history on the disk, and no operator has accepted that. For a
+    /// restarted primary, this means that its files are missing.
     package internal(set) var hasFoundNothing = false
-    /// Damage may have cut histories that began before this revision; 0 without damage. A replica
-    /// that has more of one keeps its keys.
+    /// Damage to the files may have truncated the histories that began before this revision; 0
+    /// without damage. A replica that has more of such a history keeps its keys.
     package internal(set) var cutBefore: Revision = 0
-    /// This process, as the next one will judge it; nil: nobody does.
+    /// Describes this process in the journal, so that the next process can find out whether records
+    /// are missing. Nil if that is not needed.
     var writer: JournalWriter?
-    /// What the records that were read so far say; nil outside of a recovery.
+    /// The state of the recovery from disk; nil outside of a recovery.
     var recovery: Recovery? = Recovery()
     /// What the files hold, while the memory is emptied for a copy; nil otherwise.
     var fallback: Fallback?
@@ -63,7 +65,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// The slot that a copy or a base has reached, while one fills the store. The slots before it
     /// are whole.
     var incompleteSlot: Int?
-    /// Copies of another store that have begun.
+    /// How many copies from another store have begun.
     package private(set) var copyCount = 0
     /// Whether an effect of the primary could not be executed, so that only a copy helps.
     var needsCopy = false
@@ -75,11 +77,11 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     var hasOrphanedFiles = false
     /// Whether the keys may have changed without an effect in the log.
     var hasUnloggedChanges = true
-    /// The role of the last call of ``lead(_:isFollowed:)``; nil while the store follows.
+    /// The `isFollowed` argument of the last ``lead(_:isFollowed:)``; nil on a replica.
     private var isFollowed: Bool?
     private var backlogReaders: Set<BacklogReader> = []
     private var reader = EffectReader()
-    /// Whose generations the slots have, by the records of a former process.
+    /// The cluster that the slots' generations refer to, according to the recovered journal.
     package internal(set) var cluster: ClusterID?
     /// Where the next copy for the disk begins; nil when none is being made.
     var nextCopy: (slot: Int, cursor: SlotCursor)?
@@ -89,10 +91,10 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         self.log = log
     }
 
-    /// Up to where the keys contain the stream. On a replica this changes by whole units.
+    /// The offset of the stream that the keys reflect. On a replica it advances by whole units.
     package var offset: UInt64 { log.offset }
 
-    /// Nil while the keys are of no history.
+    /// The current history and offset; nil while the store has no history.
     package var position: HistoryPosition? {
         histories.map { HistoryPosition(history: $0.current, offset: offset) }
     }
@@ -118,9 +120,11 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         }
         let wasIntact = !isDamaged && completeData(of: history.shard) != nil
         let isEmptied = replacePartialCopy(in: history.shard)
-        // The node was chosen for whole files. The next process reports what is left of them.
+        // The node was promoted because its files seemed intact, but reloading them has found
+        // damage. Stop, so that the next process reports what is really left.
         if wasIntact, isDamaged, let disk { return disk.fail(Self.lateDamageMessage) }
-        // The log lacks some changes. No replica can continue from here if one offset is skipped.
+        // If the log lacks some changes, skip one offset, so that no replica can continue from its
+        // old position and miss them.
         if hasUnloggedChanges || histories == nil { log.withBacklog { $0.restart(at: $0.end + 1) } }
         // Later writes belong to the new history, so the fork comes first.
         if histories == nil { histories = HistoryChain(history) }
@@ -138,6 +142,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         journalCluster()
     }
 
+    /// Sends the keyspace's effects to the log if a replica, a reader or the disk needs them.
+    ///
     /// - Returns: Whether the log gets all effects from now on.
     private func attachLog() -> Bool {
         let isKept = isFollowed == true || !backlogReaders.isEmpty
@@ -147,7 +153,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
             return isKept || backlog.journal != nil
         }
         keyspace.setSink(isAttached ? log : nil)
-        // Clients get positions only when every partition has the sink.
+        // `CHANGEDKEYS` may hand out positions only now that every partition has the sink.
         log.withBacklog { [histories, cutBefore] backlog in
             if !isAttached { backlog.gapCount += 1 }
             guard isKept, let histories else { return }
@@ -157,15 +163,15 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         return isAttached
     }
 
-    /// A primary keeps its effects for this reader from now on, or does not any more.
+    /// Sets whether a primary keeps its effects in the backlog for this reader.
     package func keepBacklog(for reader: BacklogReader, _ isNeeded: Bool) {
         guard isNeeded != backlogReaders.contains(reader) else { return }
         backlogReaders.formSymmetricDifference([reader])
         if isFollowed != nil, !attachLog() { hasUnloggedChanges = true }
     }
 
-    /// The store follows a primary from now on. What it has of the same shard stays until the
-    /// primary has judged it.
+    /// Makes this a replica's store. Keys of the same shard stay until the primary has decided
+    /// between continuing the stream and sending a copy.
     package func follow(primaryOf shard: ShardID) {
         isFollowed = nil
         refusedByteCount = nil
@@ -198,14 +204,14 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         log.withBacklog { $0.isKept = true }
     }
 
-    /// Journals which cluster the slots' generations are of. A replica's keyspace has no sink, so
-    /// it does not do that itself.
+    /// Journals the cluster that the slots' generations refer to. A replica's keyspace has no sink,
+    /// so the keyspace cannot journal that itself.
     package func journalCluster() {
         guard let cluster = keyspace.entered else { return }
         log.withBacklog { $0.enter(cluster) }
     }
 
-    /// Journals the store's place.
+    /// Journals the store's position.
     func note(_ kind: StoreJournal.Kind, settingAside number: UInt64? = nil) {
         var position = journalPosition
         position.setAsideNumber = number
@@ -235,7 +241,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
 
     // MARK: What the primary says
 
-    /// The primary has what this store has, and goes on from there.
+    /// Continues the stream without a copy, because the primary has everything that this store has.
     func proceed(_ histories: HistoryChain) {
         self.histories = histories
         isDamaged = false
@@ -243,7 +249,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         note(.position)
     }
 
-    /// The store has had everything that the primary had.
+    /// Records that the store has caught up with its primary.
     func noteCaughtUp() {
         isConfirmed = true
         guard keptBoot != boot else { return }
@@ -254,7 +260,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// Whether the disk would take the writes of clients.
     var hasRoom: Bool { disk?.admission.refusesWrites != true }
 
-    /// Memory of what the disk has not taken.
+    /// The journal bytes that wait in memory for the disk.
     var waitingByteCount: Int { log.withBacklog { $0.journal?.waitingByteCount ?? 0 } }
 
     /// Empties the store. Clients read nothing until ``endCopy(_:)``.
@@ -275,7 +281,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         noteEndOfCopy()
     }
 
-    /// The former files are given up with this record.
+    /// Journals that the copy is complete. This record makes the earlier files obsolete.
     private func noteEndOfCopy() {
         note(.whole, settingAside: fallback?.setAsideNumber)
         fallback = nil
@@ -336,8 +342,9 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         waitingByteCount >= Self.waitingByteLimit || disk?.admission.delaysWrites == true
     }
 
-    /// A replica cannot refuse writes, so it stops to follow when too much waits for its disk. A
-    /// value can be larger than all that may wait, and what follows it may be there already.
+    /// Ends the link when too much waits for the disk, because a replica cannot refuse single
+    /// writes. The limit has room for one huge value, which can exceed ``waitingByteLimit`` alone
+    /// and may arrive together with later effects.
     private func checkRoom() throws(LinkEnd) {
         let count = waitingByteCount
         guard count < Self.waitingByteLimit + Self.valueByteLimit else {
@@ -353,7 +360,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         do throws(EffectError) {
             return try reader.apply(units, to: keyspace, ignoring: failures)
         } catch {
-            // Some units may be executed, and nobody knows which.
+            // Some units may have been executed, but we cannot know which, so a copy is needed.
             forget()
             needsCopy = true
             throw .storesDiffer("\(error)")
@@ -362,8 +369,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
 
     // MARK: The disk
 
-    /// The process ends in order: no effect follows, and it waits until the disk has all of them.
-    /// So the next process has everything, whatever happens to the machine meanwhile.
+    /// Journals a clean shutdown. No effect follows, and the process waits until the disk has all
+    /// effects. So the next process has everything, even if the machine restarts meanwhile.
     package func noteStop() {
         // Without a history there is a part of a copy, or nothing.
         guard histories != nil else { return }
@@ -371,13 +378,14 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         note(.position)
     }
 
-    /// Whether a base has begun, in this process or a former one, and is not whole.
+    /// Whether a rewrite of the append-only log is unfinished. An earlier process may have begun
+    /// it.
     package var isRewriting: Bool { nextCopy != nil }
 
-    /// Begins to copy all keys into the journal, between the effects of clients. What is older is
-    /// not needed when the copy is whole.
+    /// Begins a base: a copy of all keys in the journal, interleaved with the effects of clients.
+    /// Older records are not needed once the base is complete.
     ///
-    /// - Returns: False when the keys are not whole now.
+    /// - Returns: False if the store has no history, or a base is already being written.
     package func beginBase() -> Bool {
         guard histories != nil, nextCopy == nil else { return false }
         note(.base)

@@ -1,7 +1,7 @@
 /// Times and sizes of the links of a shard.
 package struct ReplicationSettings: Sendable {
-    /// How often both ends say how far they are. The lag that others see is off by so much, and a
-    /// smaller value costs two packets a link each time.
+    /// How often both ends report their offsets. The reported lag is only this precise. Each
+    /// heartbeat costs two packets for each link.
     package var heartbeatInterval = Duration.milliseconds(100)
     /// After so much silence, a link is closed and opened again. A replica that executes a
     /// huge unit is silent meanwhile, so this is far above the interval.
@@ -11,8 +11,8 @@ package struct ReplicationSettings: Sendable {
     /// clients may wait for these links.
     package var retryDelay = Duration.milliseconds(10)
     package var retryDelayMax = Duration.seconds(2)
-    /// The longest pause after a copy that did not reach its end. Each costs the primary the work
-    /// of a whole one, and without a pause there would be no end of them.
+    /// The longest backoff after a failed copy. Each attempt costs the primary as much as a whole
+    /// copy, and without a backoff the attempts would never stop.
     package var copyRetryDelayMax = Duration.seconds(60)
 
     /// A replica that is quiesced for a failover resumes after this time, if the leader has not
@@ -21,7 +21,8 @@ package struct ReplicationSettings: Sendable {
     /// How long a replica waits for the next effects that a dead primary has sent. Lower: effects
     /// on their way may be lost. Higher: a failover waits longer when the primary is only cut off.
     package var drainLimit = Duration.milliseconds(50)
-    /// How long it takes them in all. The leader waits a second for its report.
+    /// The total time for which a replica accepts such effects. It must be below the second that
+    /// the leader waits for the replica's report.
     package var drainLimitMax = Duration.milliseconds(800)
 
     package init() {}

@@ -11,13 +11,14 @@ extension Replicator {
 
     /// Sends what is left for the replicas that keep up.
     ///
-    /// - Parameter byteCount: The log wakes its reader when the feeds have sent so much more.
+    /// - Parameter byteCount: The data thread is woken again after this many more bytes are sent.
     /// - Returns: The links that are not lent any more, because their connections are full.
     package func feed(wakingAfter byteCount: UInt64) -> [LinkID] {
         guard replicas.contains(where: \.isLent) else { return [] }
         return store.log.withFeeds { feeds in
             for link in replicas where hasWaitingWrites && !feeds.wantsAnswer {
-                // Their effects may have left without a request for an acknowledgement.
+                // The effects of the waiting clients may have been sent without asking for an
+                // acknowledgement, so ask now.
                 feeds[output: link.id]?.isAsking = true
             }
             feeds.wantsAnswer = hasWaitingWrites

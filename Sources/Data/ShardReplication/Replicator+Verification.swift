@@ -16,14 +16,15 @@ extension Replicator {
         verification?.pending != nil || primary?.hasPendingDigest == true
     }
 
-    /// Takes the next step of such a digest.
+    /// Hashes the next piece of a large slot.
     package func continueDigests(at now: Instant) {
         guard !store.areKeysBusy else { return }
         primary?.continueDigests(in: store.keyspace)
         continueVerification(at: now)
     }
 
-    /// Answers wait in their links until the primary has its own digest.
+    /// Compares the digests that replicas have sent, and asks for more. Their answers stay in the
+    /// links until the primary has its own digest.
     func continueVerification(at now: Instant) {
         guard !store.areKeysBusy else { return }
         repeat {
@@ -41,12 +42,14 @@ extension Replicator {
         } while askForNextDigest(at: now)
     }
 
-    /// Each digest is asked for at the offset that the primary's own has.
+    /// Begins the primary's digest of the next slot, and asks the replicas for theirs at the same
+    /// offset of the stream.
     ///
     /// - Returns: False if no slot is due.
     private func askForNextDigest(at now: Instant) -> Bool {
         guard let slot = verification?.nextSlot else { return false }
-        // Replies wait for the lock of the feeds. So a script in the way is waited for before it.
+        // Wait for a script that holds the slot's partition before taking the lock of the feeds,
+        // because all replies would be stuck behind that lock meanwhile.
         _ = store.keyspace.generation(of: slot)
         withLinks { links in
             let digest = store.keyspace.beginDigest(of: slot)

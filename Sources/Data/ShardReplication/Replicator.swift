@@ -1,7 +1,7 @@
 // The replication of one node: it leads its shard or follows the shard's primary, as the log says.
 //
-// No I/O in here. Whoever owns a replicator opens and closes connections as it asks, hands in what
-// comes, and sends what `write` gives as fast as the connection takes it.
+// The replicator does no I/O. Its owner opens and closes connections as the actions ask, passes in
+// the received bytes, and sends the output of `write` as fast as the connection accepts it.
 
 @_spi(Mutants) package import EmberCluster
 package import Keyspace
@@ -43,7 +43,7 @@ package enum ReplicatorAction: Hashable, Sendable {
     case close(LinkID, farewell: [UInt8])
 }
 
-/// A link that has ended, for operators.
+/// A record of why a link has ended, shown to operators.
 package struct EndedLink: Hashable, Sendable {
     /// The other end; nil when it has not said who it is.
     package let node: NodeID?
@@ -51,6 +51,8 @@ package struct EndedLink: Hashable, Sendable {
     package let time: Instant
 }
 
+/// The state machine for one node's replication links, as a primary or as a replica.
+///
 /// Owner: the data thread. Call ``takeActions()`` after each input.
 package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> {
     package let store: ReplicatedStore<Partitions, Log>
@@ -58,7 +60,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// The boot of the last assignment.
     package var boot: Boot { store.boot }
     package let settings: ReplicationSettings
-    /// Nil until the log has given this process a role.
+    /// This node's role in its shard; nil until the log has given this process a role.
     package private(set) var assignment: ReplicationAssignment?
     /// The links to replicas. They are few, so a linear search is fast.
     package internal(set) var replicas: [PrimaryLink] = []
@@ -76,7 +78,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package private(set) var hasPrimaryLostKeys = false
     /// A comparison of the stores that is under way, or the last one.
     package var verification: Verification?
-    /// Clients wait until replicas have acknowledged their writes.
+    /// Whether clients are waiting for replicas to acknowledge their writes.
     package var hasWaitingWrites = false
 
     private static var endedLimit: Int { 16 }
@@ -87,11 +89,11 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     private var nextAttempt = Instant.zero
     private var ticked = Instant.zero
     private struct Pause {
-        /// The effects up to here are still taken.
+        /// The offset up to which effects are still accepted; 0 if the primary has named none.
         let target: UInt64
-        /// Without a target, what is on its way is taken until then.
+        /// Without a target, effects that are in flight are accepted until this time.
         var drainEnd: Instant
-        /// Effects that go on arriving move ``drainEnd`` up to here.
+        /// The latest time to which ``drainEnd`` is extended while effects keep arriving.
         var drainEndMax: Instant
         /// Whether effects have arrived since ``drainEnd`` was set.
         var hasProgress = false
@@ -150,7 +152,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         else { return }
         store.abandonCopy(in: assignment.shard)
         guard now >= nextAttempt else { return }
-        // Otherwise the request would wait for the disk, and the primary for the request.
+        // Do not connect while the disk is stalled. The request is sent only when the disk has the
+        // journal, so the primary would wait for it in vain.
         if store.disk?.admission.isStalled == true {
             return noteFullDisk(linkingTo: target, at: now)
         }
@@ -163,7 +166,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         actions.append(.connect(lastLink, to: target))
     }
 
-    /// Operators want to know why there is no link. Once is enough.
+    /// Records a full disk as the reason for the missing link, unless it is the latest reason.
     private func noteFullDisk(linkingTo target: NodeID, at now: Instant) {
         if case .diskFull? = ended.last?.end { return }
         note(
@@ -173,8 +176,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: Quiescing
 
-    /// Takes the effects up to `target`, and then nothing more from the primary, until the leader
-    /// says so or has not been heard for a while.
+    /// Pauses replication for a failover. A replica accepts effects up to `target` and no more,
+    /// until the leader ends the pause or has been silent for ``ReplicationSettings/pauseLimit``.
     ///
     /// - Parameter target: Zero if the primary did not say where its stream ends. The last effects
     ///   of a process that has died are still on their way then, and the connection ends behind
@@ -184,19 +187,21 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
             target: target, drainEnd: pause?.drainEnd ?? now.advanced(by: settings.drainLimit),
             drainEndMax: pause?.drainEndMax ?? now.advanced(by: settings.drainLimitMax),
             hasProgress: pause?.hasProgress ?? false, end: now.advanced(by: settings.pauseLimit))
-        // A thread may still execute a batch of commands. Writes are refused from now on, so that
-        // none follows the end that is reported.
+        // An I/O thread may still be executing a batch of commands. Refuse writes from now on, so
+        // that no write follows the offset that is reported to the leader.
         if case .primary? = assignment?.role { store.keyspace.take(.quiesced) }
         endTaking(at: now)
     }
 
-    /// Whether the next primary is being chosen. What the last one has sent must be taken then.
+    /// Whether the next primary is being chosen. Meanwhile, the effects that the old primary has
+    /// already sent must still be read.
     package var isPaused: Bool { pause != nil }
 
     /// Until when a paused replica waits for more effects of a primary that named no target.
     package var drainEnd: Instant? { pause?.target == 0 && primary != nil ? pause?.drainEnd : nil }
 
-    /// ``drainEnd`` has passed with bytes of the primary unread. The time since does not count.
+    /// Extends the drain, because ``drainEnd`` has passed while bytes from the primary were still
+    /// unread. The time since then does not count against the limit.
     package func noteUnreadInput(at now: Instant) {
         guard var moved = pause else { return }
         moved.drainEndMax = moved.drainEndMax.advanced(by: moved.drainEnd.duration(to: now))
@@ -205,8 +210,9 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         pause = moved
     }
 
-    /// Whether the primary hands over, and this replica's disk would refuse the clients' writes.
-    /// Only a graceful failover has a target. In any other one the keys count more than the room.
+    /// Whether this replica declines a handover because its disk would refuse clients' writes. Only
+    /// a handover has a target offset. In other failovers, keeping the keys matters more than free
+    /// disk space.
     package var declinesHandover: Bool {
         pause?.target ?? 0 > 0 && assignment?.isPrimary == false && !store.hasRoom
     }
@@ -250,11 +256,13 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         return lastLink
     }
 
-    /// Takes the next bytes of a link, cut anywhere. A fault ends the link; see ``ended``.
+    /// Processes bytes received on a link, which may be split at any point. An error ends the link;
+    /// see ``ended``.
     package func receive(_ bytes: ArraySlice<UInt8>, on id: LinkID, at now: Instant) {
         do throws(LinkEnd) {
             if primary?.id == id {
-                // This process was stopped, and old heartbeats would make its data seem new.
+                // After such a long gap, this process has probably been suspended. Heartbeats that
+                // were buffered meanwhile would make its data seem up to date.
                 if let heard = primary?.heard, heard.duration(to: now) > settings.silenceLimit {
                     throw .silent(settings.silenceLimit)
                 }
@@ -267,15 +275,16 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
                 if primary?.phase == .following { backoff = LinkBackoff() }
                 current = primary?.current ?? current
                 primaryOffset = primary?.primaryOffset ?? primaryOffset
-                // The kernels may hold megabytes of a dead primary. `now` is from before these
-                // effects were executed, so the next wait is counted later.
+                // Socket buffers may still hold megabytes from a dead primary. `now` was read
+                // before these effects were executed, so only note the progress here, and extend
+                // the drain at the next call of `endTaking`.
                 if pause?.target == 0, store.offset != offset || primary?.isWithinUnit == true {
                     pause?.hasProgress = true
                 } else {
                     endTaking(at: now)
                 }
             } else if let index = replicas.firstIndex(where: { $0.id == id }) {
-                // A replica acknowledges what its feed has sent.
+                // The replica may acknowledge bytes that the feed has sent, so update `sent` first.
                 if let sent = store.log.fedOffset(of: id) { replicas[index].output.sent = sent }
                 let wasKnown = replicas[index].replica != nil
                 let wasCopying = replicas[index].isFull && !replicas[index].isComplete
@@ -295,8 +304,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     private func noteSynchronisation(on new: PrimaryLink) {
         guard let replica = new.replica else { return }
         if new.isFull { totals.fullCount += 1 } else { totals.partialCount += 1 }
-        // A replica has one link. The old one does not know yet that it is lost, and its request
-        // may even be the later one.
+        // Keep only the replica's most recently accepted link. An older connection may not have
+        // been noticed as broken yet, and its request may even arrive last.
         for link in replicas.filter({ $0.replica?.node == replica.node }).dropLast() {
             end(
                 link.id,
@@ -310,8 +319,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         end(id, .disconnected(reason), at: now)
     }
 
-    /// Appends what the link shall carry next. Call it when the connection takes more, until it
-    /// appends nothing; then again after each input and when the log says that somebody waits.
+    /// Appends the next bytes to send on a link. Call it whenever the connection is writable, until
+    /// it appends nothing. Call it again after each input, and when the backlog wakes its reader.
     package func write(
         _ id: LinkID, into output: inout [UInt8], limit: Int, at now: Instant
     ) {
@@ -388,8 +397,9 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         connect(at: now)
     }
 
-    /// This node hears nobody while its machine stalls, or a huge value keeps it busy. That time
-    /// counts neither as silence of its replicas nor as their lag. Call this before judging them.
+    /// Discounts a stall of this node, for example of its machine or over a huge value. The node
+    /// reads nothing during a stall, so that time counts neither as silence of its replicas nor as
+    /// their lag. Call this before checking either.
     package func excuseReplicas(at now: Instant) {
         let last = exchange(&ticked, with: now)
         let stall = last.duration(to: now) - settings.heartbeatInterval
@@ -415,7 +425,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
     }
 
-    /// The device has so many bytes of the journal. The primary may wait for that.
+    /// Reports that `byteCount` bytes of the journal are flushed to the device. The primary may be
+    /// waiting for that.
     package func noteFlushed(_ byteCount: UInt64) { primary?.noteFlushed(byteCount) }
 
     // MARK: Invariants

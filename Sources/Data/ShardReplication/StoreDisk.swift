@@ -7,8 +7,8 @@ package import Keyspace
 
 /// The disk that keeps a store. The owner of the store implements it.
 package protocol StoreDisk {
-    /// The first bytes of the journal that are as safe as the node's persistence promises: with the
-    /// kernel, or flushed.
+    /// How many bytes of the journal are as safe as the node's persistence setting promises:
+    /// written to the kernel, or flushed.
     var kept: UInt64 { get }
     /// The writes that the disk has room for.
     var admission: DiskAdmission { get }
@@ -21,8 +21,8 @@ package protocol StoreDisk {
     /// Keeps writes that the shard's primary lacks in files of their own.
     ///
     /// - Parameters:
-    ///   - writes: Text for people.
-    ///   - commands: They create the keys of the writes where these are absent. May be empty.
+    ///   - writes: A description of the writes for operators.
+    ///   - commands: Commands that create the written keys where they are absent. May be empty.
     /// - Returns: Whether the files are durable.
     func setAside(writes: [UInt8], commands: [UInt8], as number: UInt64) -> Bool
     /// Removes an unfinished copy from the files, and reads them into the store again. That begins
@@ -37,7 +37,8 @@ package enum JournalLoss: Hashable, Sendable {
     case nothing
     /// Its end is torn, behind the last flush.
     case unflushed
-    /// It seems whole, and its checkpoint is lost. So it may have been cut between two records.
+    /// The journal seems complete, but its checkpoint is lost. So it may have been truncated
+    /// between two records.
     case unknown
     /// Damage has cut it before the last flush.
     case flushed
@@ -61,8 +62,9 @@ package struct JournalWriter: Hashable, Sendable {
         self.flushesFirst = flushesFirst
     }
 
-    /// ``boot``, as a later process finds the files at `place`. Another kernel has only what was
-    /// flushed, and a copy of the directory may be old.
+    /// Returns ``boot`` if a later process at `place` can trust the files to have every
+    /// acknowledged effect, and otherwise ``Boot/none``. After a reboot only flushed effects are
+    /// left, and a copy of the directory may be old.
     package func boot(keptAt place: BootPlace) -> Boot {
         flushesFirst || place == self.place && place != .unknown ? boot : .none
     }

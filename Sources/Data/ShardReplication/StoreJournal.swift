@@ -2,11 +2,10 @@
 // KeyStorage/DESIGN.md). It is a sequence of records:
 //
 //   effects   units of the stream, which grows by them
-//   place     the store's place: its cluster, the histories of its keys, and the stream's offset
+//   position  the store's cluster, the histories of its keys, and the stream's offset
 //   restart   a position. The store is empty, and the keys of another store follow. Once `whole`
-//   has
-//             come, all earlier records are void. Until then this one and all later ones are void.
-//             A base behind records that did not fit the disk is written in this way too.
+//             has come, all earlier records are void. Until then this record and all later ones
+//             are void. A base after records that did not fit the disk is written in this way too.
 //   base      a position. Copies of all keys follow. Once `whole` has come, earlier records are not
 //             needed any more. Until then the copies are not needed, and the next process goes on
 //             with the slot of the last one.
@@ -22,7 +21,7 @@
 package import EmberCluster
 import Keyspace
 
-/// Gathers the records that are not written yet.
+/// Buffers the records that are not written to the disk yet.
 package struct StoreJournal: Sendable {
     /// The raw values are stored in the append-only log.
     package enum Kind: UInt8, Sendable {
@@ -43,7 +42,7 @@ package struct StoreJournal: Sendable {
             var isShared = false
         }
 
-        /// A buffer that a huge value has made larger is not kept.
+        /// A buffer that has grown beyond this size, because of a huge value, is not reused.
         private static let capacityLimit = 1 << 20
 
         private var bytes: [UInt8] = []
@@ -51,7 +50,7 @@ package struct StoreJournal: Sendable {
         /// Large units, which are not copied.
         private var blocks: [EffectBlock] = []
         private var sharedByteCount = 0
-        /// The stream's offset behind the last record.
+        /// The stream's offset after the last record.
         package fileprivate(set) var end: UInt64 = 0
 
         /// Whether the shard has other members; nil while the store has no role.
@@ -70,8 +69,9 @@ package struct StoreJournal: Sendable {
 
         package func contains(_ kind: Kind) -> Bool { records.contains { $0.kind == kind } }
 
-        /// Drops the records before the first base, or all. The base becomes a `restart`, because
-        /// the log has a gap before it, and is void until it is whole.
+        /// Drops the records before the first base, or all records if there is no base. The base
+        /// becomes a `restart`, because the log now has a gap before it, so the base is valid only
+        /// once it is complete.
         package mutating func skipToBase() {
             guard let first = records.firstIndex(where: { $0.kind == .base }) else {
                 return removeAll()
@@ -85,8 +85,8 @@ package struct StoreJournal: Sendable {
             if let first = voidingRestart { removeRecords(before: first) }
         }
 
-        /// The index of the first `restart`; nil if a `whole` comes before it. That one needs all
-        /// records of its base or copy, and may say that files are set aside.
+        /// The index of the first `restart`; nil if a `whole` comes before it. Such a `whole` must
+        /// not be dropped: it needs all records of its base or copy, and may set files aside.
         fileprivate var voidingRestart: Int? {
             let first = records.firstIndex { $0.kind == .restart || $0.kind == .whole }
             guard let first, records[first].kind == .restart else { return nil }
@@ -120,7 +120,7 @@ package struct StoreJournal: Sendable {
             }
         }
 
-        /// Keeps the memory for the next records.
+        /// Removes all records, and keeps the capacity for the next ones.
         package mutating func removeAll() {
             bytes.removeAll(keepingCapacity: bytes.capacity <= Self.capacityLimit)
             records.removeAll(keepingCapacity: true)
@@ -154,7 +154,7 @@ package struct StoreJournal: Sendable {
     private var batch = Batch()
     /// The last position that was journaled. Its offset is not kept current.
     private var position: JournalPosition
-    /// ``EnteredCluster/number`` of its cluster.
+    /// The ``EnteredCluster/number`` of the cluster in ``position``.
     private var clusterNumber: UInt64 = 0
     /// ``Batch/hasPeers``.
     var hasPeers: Bool?
@@ -163,8 +163,8 @@ package struct StoreJournal: Sendable {
     package private(set) var byteCount: UInt64
 
     /// - Parameters:
-    ///   - position: Where the store stands, by the records on the disk.
-    ///   - byteCount: Of the journal that this one replaces.
+    ///   - position: The store's position according to the records on the disk.
+    ///   - byteCount: The ``byteCount`` of the journal that this one replaces.
     package init(at position: JournalPosition = JournalPosition(), byteCount: UInt64 = 0) {
         self.position = position
         self.byteCount = byteCount
@@ -173,7 +173,7 @@ package struct StoreJournal: Sendable {
     /// Whether the last position says that damage has cut the log.
     package var isDamaged: Bool { position.isDamaged }
 
-    /// Memory of the records that nobody has taken.
+    /// The size of the records that the disk's writer has not taken yet.
     package var waitingByteCount: Int { batch.byteCount }
 
     /// Whether these records say that the store was emptied, and need no earlier record.
@@ -199,13 +199,13 @@ package struct StoreJournal: Sendable {
         byteCount &+= UInt64(units.bytes.count)
     }
 
-    /// Units of the stream, or of a copy.
+    /// Journals units of the stream, or of a copy.
     mutating func append(_ kind: Kind, _ units: UnsafeRawBufferPointer) {
         batch.add(kind, units)
         byteCount &+= UInt64(units.count)
     }
 
-    /// The store has another position. Its cluster is the last one that the store has entered.
+    /// Journals a new position of the store, with the last cluster that the store has entered.
     mutating func note(_ kind: Kind, _ position: JournalPosition, in entered: EnteredCluster?) {
         let cluster = self.position.cluster
         self.position = position
@@ -219,7 +219,7 @@ package struct StoreJournal: Sendable {
         self.position.isOrphaned = false
     }
 
-    /// The generations of all slots are of this cluster from now on.
+    /// Journals that the generations of all slots refer to this cluster from now on.
     mutating func enter(_ entered: EnteredCluster, offset: UInt64) {
         guard entered.number > clusterNumber else { return }
         let isOther = position.cluster != entered.id
@@ -235,9 +235,9 @@ package struct StoreJournal: Sendable {
     }
 }
 
-/// Where a store stands, as its journal says.
+/// A store's cluster, histories and offset, as recorded in its journal.
 package struct JournalPosition: Hashable, Sendable {
-    /// Whose generations the slots have.
+    /// The cluster whose log the slots' generations refer to.
     package var cluster: ClusterID?
     package var histories: HistoryChain?
     package var offset: UInt64
@@ -247,9 +247,11 @@ package struct JournalPosition: Hashable, Sendable {
     package var isDamaged = false
     /// ``ReplicatedStore/cutBefore``.
     package var cutBefore: Revision = 0
-    /// Of a `whole`: the files before the copy are set aside under this number. Never 0.
+    /// Only in a `whole` record: the number under which the files from before the copy are set
+    /// aside. Never 0.
     package var setAsideNumber: UInt64?
-    /// Whether they are set aside because of their slots, and not because of their last writes.
+    /// Whether the files are set aside because no other node is known to hold some of their slots,
+    /// and not merely because of their last writes.
     package var isOrphaned = false
 
     package init(

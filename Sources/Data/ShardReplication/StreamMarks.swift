@@ -13,16 +13,17 @@ package struct StreamMarks: Sendable {
     /// The stream's last mark. A base and a copy for a replica begin with it, so that each later
     /// primary has it.
     package private(set) var last: TimeMark?
-    /// The offsets around the last marks that follow each other directly.
+    /// The start and end offsets of the latest run of consecutive marks.
     private var run: (start: UInt64, end: UInt64) = (0, 0)
 
-    /// The offset before the marks that end at this one. Earlier runs of marks are not known.
+    /// Moves an offset back over the marks directly before it. Only the latest run of marks is
+    /// known.
     @inline(__always)
     package func offsetBeforeMarks(endingAt offset: UInt64) -> UInt64 {
         offset <= run.end ? min(offset, run.start) : offset
     }
 
-    /// Takes whole units that begin at this offset of the stream; nil for units of a copy.
+    /// Records the marks among whole units. `start` is their offset in the stream; nil for a copy.
     mutating func note(_ units: UnsafeRawBufferPointer, at start: UInt64?) {
         var offset = start ?? 0
         EffectHead.forEachUnit(in: units) { head, body in
@@ -34,13 +35,14 @@ package struct StreamMarks: Sendable {
         }
     }
 
-    /// Another stream begins.
+    /// Forgets all marks, because another stream begins.
     mutating func restart() {
         last = nil
         run = (0, 0)
     }
 
-    /// The time for the next mark, if the clock shows this one.
+    /// The time for the next mark: the clock's `time`, but later than the last mark, unless the
+    /// clock has been set back far.
     func time(notBefore time: Int64) -> Int64 {
         guard let last, !TimeMark.isSetback(from: last.time, to: time) else { return time }
         return max(time, min(last.time, .max - 1) + 1)
@@ -55,7 +57,8 @@ extension BacklogAccess {
     package func flushMarkTime(at now: Int64) -> Int64? {
         let marks = withBacklog { $0.marks }
         guard marks.isOn else { return nil }
-        // Each mark takes a millisecond. Flushes in a row share one, or they outrun the clock.
+        // Each mark is at least a millisecond later than the last. Consecutive flushes share one
+        // mark, because their marks would otherwise run ahead of the clock.
         let time = marks.time(notBefore: now)
         return marks.last?.kind == .flush && time > now ? time - 1 : time
     }

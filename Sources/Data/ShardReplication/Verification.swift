@@ -16,22 +16,22 @@ package struct Verification: Sendable {
         package fileprivate(set) var failure: LinkEnd?
     }
 
-    /// Questions on the way. Each costs the primary a walk over a slot, so they do not all come at
-    /// once.
+    /// The maximum number of unanswered digest requests. Each costs the primary a walk over a slot,
+    /// so they are not all sent at once.
     private static let windowLimit = 64
     /// How long an answer may take. A replica may have the effects of seconds to execute first.
     static let timeout = Duration.seconds(5)
 
     package let begun: Instant
     package private(set) var findings: [Finding]
-    /// Silence counts from here on.
+    /// The time from which ``timeout`` is measured.
     private var heard: Instant
-    /// The primary's, by slot.
+    /// The primary's own digests, by slot.
     private var digests: [SlotDigest] = []
     /// The primary's next digest, and when the replicas were asked for theirs.
     var pending: (digest: PendingDigest, since: Instant)?
     package private(set) var keyCount = 0
-    /// Of the last slot.
+    /// The offset of the stream at which the primary computed its latest digest.
     package private(set) var offset: UInt64 = 0
 
     init(of replicas: [NodeID], at now: Instant) {
@@ -40,7 +40,7 @@ package struct Verification: Sendable {
         findings = replicas.map { Finding(node: $0) }
     }
 
-    /// Also when no replica is left to compare with.
+    /// Whether the comparison has finished or failed for every replica.
     package var isDone: Bool { !findings.contains { isOpen($0) } }
 
     func isOpen(for node: NodeID) -> Bool { findings.contains { $0.node == node && isOpen($0) } }
@@ -57,8 +57,8 @@ package struct Verification: Sendable {
         return HashSlot(digests.count)
     }
 
-    /// Takes the result of ``pending``. A replica gets as much time for a large slot again as the
-    /// primary has needed.
+    /// Records the primary's finished ``pending`` digest. The timeout is extended by the time that
+    /// the primary needed, because a large slot takes a replica just as long.
     mutating func expect(_ digest: SlotDigest, at now: Instant) {
         guard let pending = pending.take() else { return }
         digests.append(digest)
@@ -68,7 +68,7 @@ package struct Verification: Sendable {
         if time > .zero { heard = max(heard, now.advanced(by: time)) }
     }
 
-    /// Answers come in the order of the slots.
+    /// Compares a replica's digest with the primary's. Answers come in the order of the slots.
     mutating func receive(
         _ digest: SlotDigest, of slot: HashSlot, from node: NodeID, at now: Instant
     ) {
@@ -85,7 +85,8 @@ package struct Verification: Sendable {
         }
     }
 
-    /// Gives up the replicas that all others wait for, when no answer has come for too long.
+    /// Fails the slowest replicas, which hold up the others, if no answer has come within the
+    /// timeout.
     mutating func loseSilent(at now: Instant) {
         let open = findings.filter(isOpen)
         guard pending == nil, let slowest = open.map(\.comparedCount).min(),
