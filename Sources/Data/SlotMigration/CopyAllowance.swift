@@ -1,6 +1,6 @@
 import EmberCluster
 
-/// The bytes that may be copied now, so that a copy keeps to a rate.
+/// A token bucket that limits the rate of a copy.
 struct CopyAllowance: Sendable {
     /// Unused allowance is kept for so many seconds. Its owner must refill it more often than that.
     private static let memory = 0.2

@@ -9,7 +9,7 @@ struct CopyRate: Sendable {
 
     init(at now: Instant) { since = now }
 
-    /// - Parameter count: Bytes that are copied in all.
+    /// - Parameter count: The total number of bytes copied so far.
     mutating func note(_ count: Int, at now: Instant) {
         let time = since.duration(to: now)
         guard time >= .seconds(1) else { return }

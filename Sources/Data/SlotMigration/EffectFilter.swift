@@ -11,7 +11,8 @@ struct EffectFilter: Sendable {
     }
 
     private var slots: SlotSet
-    /// Those whose copy is whole. The copy of another slot contains its effects.
+    /// The slots whose copy is complete. Only their effects are forwarded, because the copy of an
+    /// unfinished slot includes its effects.
     private var copied = SlotSet()
     /// The beginning of a head whose rest has not come.
     private var head: [UInt8] = []
@@ -30,7 +31,7 @@ struct EffectFilter: Sendable {
         copied = copied.subtracting(slots)
     }
 
-    /// The last part of the slot's copy stands at this position of the stream.
+    /// Records that the slot's copy is complete, so that its effects are forwarded from here on.
     mutating func noteCopied(_ slot: HashSlot) { copied.insert(slot) }
 
     func checkInvariants() {
@@ -79,7 +80,7 @@ struct EffectFilter: Sendable {
     private mutating func treatment(of unit: EffectHead) -> Treatment {
         guard let slot = unit.slot else { return unit.kind == .mark ? .skip : .gather }
         guard slots.contains(slot) else { return .skip }
-        // The generation of a slot changes when the slot changes hands.
+        // Other units empty the slot or change its generation, which makes the copy invalid.
         guard unit.kind == .commands else {
             isVoid = true
             return .skip

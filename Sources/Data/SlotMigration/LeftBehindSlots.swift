@@ -1,7 +1,7 @@
 import EmberCluster
 import Keyspace
 
-/// Slots that a shard has lost or not got, until their keys are dropped.
+/// Slots that have moved away or failed to arrive, and whose keys are still to be dropped.
 struct LeftBehindSlots: Sendable {
     private var parts: [(slots: SlotSet, since: Instant)] = []
 
@@ -20,7 +20,8 @@ struct LeftBehindSlots: Sendable {
         for index in parts.indices where parts[index].since.duration(to: now) >= time {
             parts[index].slots = keyspace.dropOutdated(in: parts[index].slots)
         }
-        // By then the store knows the present owner of each slot. It drops or serves the rest.
+        // Stop after ten times the delay. By then the store knows the owner of each slot, and drops
+        // or serves the remaining keys itself.
         parts.removeAll { $0.slots.isEmpty || $0.since.duration(to: now) >= time * 10 }
     }
 }

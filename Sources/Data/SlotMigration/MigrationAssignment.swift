@@ -14,7 +14,7 @@ package struct MigrationAssignment: Hashable, Sendable {
         package let node: NodeID
         package let address: String
         package let options: MigrationOptions
-        /// Whether the job's record says that something is in the way.
+        /// Whether the job's record lists a blocker.
         package let isObstructed: Bool
     }
 
@@ -23,7 +23,7 @@ package struct MigrationAssignment: Hashable, Sendable {
     package let since: Revision
     /// All slots of the shard.
     package let slots: SlotSet
-    /// In the order in which they are made.
+    /// The moves from this shard, in the order in which they run.
     package let moves: [Move]
     /// The slots of this shard that are changing hands.
     package let pauses: [SlotPause]
@@ -33,7 +33,7 @@ package struct MigrationAssignment: Hashable, Sendable {
     /// The open slots of which this shard is the source or the target, ascending.
     package let openSlots: [OpenSlotAssignment]
 
-    /// The last entry that the threads of clients must have seen before keys may leave or come.
+    /// The last entry that all I/O threads must have seen before keys may leave or arrive.
     package var barrier: Revision? { (pauses.map(\.id) + openSlots.map(\.entry.opening)).max() }
 
     /// Derives the assignment of a node from the applied state. Nil while it leads no shard, and
@@ -57,8 +57,8 @@ package struct MigrationAssignment: Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// The slots that migrations on record take from the shard, and those that aborted ones were to
-    /// bring.
+    /// The slots that recorded migrations take from the shard, and those that aborted migrations
+    /// would have brought to it.
     fileprivate func migratedSlots(of shard: ShardID) -> SlotSet {
         var slots = SlotSet()
         for job in jobs {
@@ -92,10 +92,10 @@ extension MigrationAssignment.Move {
 
 /// Timeouts and limits of the moves of whole slots.
 package struct MigrationSettings: Sendable {
-    /// How long clients may wait for slots that change hands. After that the source goes on with
-    /// them and tries again.
+    /// How long clients may wait for slots that change owner. After that the source asks the log to
+    /// resume the slots, and tries again later.
     package var pauseLimit = Duration.seconds(1)
-    /// How often an unanswered question to the log is repeated.
+    /// How often the proposal to resume paused slots is repeated.
     package var repetitionInterval = Duration.milliseconds(500)
     /// The slots are paused when the target lacks at most so many bytes. Lower: more rounds under
     /// load. Higher: clients wait longer.
@@ -106,22 +106,22 @@ package struct MigrationSettings: Sendable {
     /// The first pause before a link is opened again; doubled with each failure in a row.
     package var retryDelay = Duration.milliseconds(20)
     package var retryDelayMax = Duration.seconds(5)
-    /// After so many failures in a row the job's record says what is in the way.
+    /// After this many consecutive failures, the job's record gets a blocker with the reason.
     package var reportedFailureCount = 4
-    /// The record also says it when the target has the keys, and its replicas or its disk have not
-    /// taken them for so long.
+    /// The job's record also gets a blocker if the target has received the keys, but has not
+    /// replicated or persisted them within this time.
     package var reportedWait = Duration.seconds(5)
     package var heartbeatInterval = Duration.seconds(1)
     package var silenceLimit = Duration.seconds(10)
-    /// The source keeps moved keys for so long, because its replicas hear of the move a little
-    /// later and may be read meanwhile.
+    /// How long the source keeps moved keys. Its replicas learn of the move a little later, and
+    /// clients may read the keys there meanwhile.
     package var keepTime = Duration.seconds(1)
     /// A job fails when its target has had no room for so long. It is longer than ``keepTime``,
     /// because the target may be about to drop keys that it has given away.
     package var memoryTimeout = Duration.seconds(2)
-    /// More than ``SlotPause/slotLimit`` slots change hands together, up to so many, while their
-    /// keys take at most ``lightByteLimit`` bytes. Lower: more entries in the log. Higher: clients
-    /// of more slots wait at the same time.
+    /// The maximum number of slots that change owner together if their keys take at most
+    /// ``lightByteLimit`` bytes; otherwise ``SlotPause/slotLimit`` applies. Lower: more entries in
+    /// the log. Higher: clients of more slots wait at the same time.
     package var lightSlotLimit = 1_024
     package var lightByteLimit: UInt64 = 256 << 10
 

@@ -44,9 +44,9 @@ public final class MigrationNode {
         case wait
     }
 
-    /// Writes of clients that a target may be behind, in bytes. Beyond it the copy begins again.
+    /// How many bytes of writes a target may lag behind. Beyond that, the copy begins again.
     private static let backlogByteLimit = 64 << 20
-    /// Keys that one tick expires, and that it frees. This bounds the duration of a tick.
+    /// The maximum number of keys that one tick expires, and that it frees, to bound its duration.
     private static let upkeepKeyLimit = 10_000
     /// Keys of slots that were lost in another way than by a migration are dropped after this time.
     private static let outdatedKeyDelay = Duration.seconds(60)
@@ -110,7 +110,7 @@ public final class MigrationNode {
     /// Reports the end of an ``Action/propose(_:)``.
     ///
     /// - Parameters:
-    ///   - command: As it was proposed.
+    ///   - command: The command as it was proposed.
     ///   - isDecided: True if the log has applied or refused it, and ``follow(_:at:)`` has had the
     ///     resulting state. False if its outcome is unknown.
     ///   - now: The present time.
@@ -172,13 +172,14 @@ public final class MigrationNode {
     /// The node trusts the peer: the owner must authenticate it.
     public func accept(at now: Instant) -> Link { mover.accept(at: now) }
 
-    /// Takes the next bytes of a link, cut anywhere. The node closes a link that sends bad bytes.
+    /// Processes bytes received on a link, which may be split at any point. The node closes a link
+    /// that violates the protocol.
     public func receive(_ bytes: some Collection<UInt8>, on link: Link, at now: Instant) {
         mover.receive(bytes, on: link, at: now)
         acknowledgeArrivals(at: now)
     }
 
-    /// Appends what the link must carry next, until `output` has `limit` bytes or somewhat more.
+    /// Appends the next bytes to send on a link, until `output` has `limit` bytes or somewhat more.
     ///
     /// Call it whenever the connection has room, until it appends nothing. A link that is not
     /// written to for ten seconds is given up by the other side.
@@ -192,7 +193,7 @@ public final class MigrationNode {
         mover.closed(link, reason, at: now)
     }
 
-    /// Keys in memory are as safe as they get here, so the target never waits for a disk.
+    /// Confirms arrived keys at once, because this node has no disk or replicas to wait for.
     private func acknowledgeArrivals(at now: Instant) {
         if mover.awaitedOffset != nil { mover.secured(replicated: .max, flushed: .max, at: now) }
     }

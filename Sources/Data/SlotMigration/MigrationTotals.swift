@@ -4,7 +4,7 @@ package struct MigrationTotals: Hashable, Sendable {
     package internal(set) var slotCount = 0
     /// Keys of these slots.
     package internal(set) var keyCount = 0
-    /// Bytes that this node has sent to targets, also in vain.
+    /// Bytes that this node has sent to targets, including failed attempts.
     package internal(set) var byteCount = 0
     /// Links to targets that have ended for another reason than a change of role or plan.
     package internal(set) var failureCount = 0

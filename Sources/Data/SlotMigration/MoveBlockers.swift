@@ -3,11 +3,11 @@ import EmberCluster
 /// The blockers that the records of migration jobs show. Each blocker is proposed once.
 struct MoveBlockers: Sendable {
     private var reported: Set<JobID> = []
-    /// The batch that a target has to make safe, and the time of the question.
+    /// The batch that the target was asked to replicate and persist, and when it was asked.
     private var awaited: (phase: SlotSender.Phase, batch: SlotSet, since: Instant)?
 
-    /// - Parameter assignment: That of a new primary. The former one may have reported some
-    ///   blockers.
+    /// - Parameter assignment: A new primary's assignment, which shows the blockers that the former
+    ///   primary has reported.
     init(reportedBefore assignment: MigrationAssignment?) {
         reported = Set((assignment?.moves ?? []).filter(\.isObstructed).map(\.job))
     }
@@ -18,12 +18,13 @@ struct MoveBlockers: Sendable {
         return [.propose(.blockJob(move.job, [blocker]))]
     }
 
-    /// The job goes on.
+    /// Clears the job's blocker, if one was reported.
     mutating func end(of job: JobID) -> [MoverAction] {
         reported.remove(job) == nil ? [] : [.propose(.blockJob(job, []))]
     }
 
-    /// A target that cannot make keys safe keeps the link open, so nothing fails.
+    /// Reports a blocker if the target takes too long to replicate or persist the keys. The link
+    /// stays open meanwhile, so no failure would show the problem.
     mutating func watch(
         _ sender: SlotSender?, timeout: Duration, at now: Instant
     ) -> [MoverAction] {

@@ -16,11 +16,11 @@ struct MoveOffer: Hashable, Sendable {
     let targetSince: Revision
 }
 
-/// Slots that the source has stopped to serve.
+/// Slots that the source has stopped serving.
 struct FinishedSlots: Hashable, Sendable {
-    /// The log has paused them at this index.
+    /// The index of the log entry that paused the slots.
     let pause: Revision
-    /// So many keys must be at the target.
+    /// The number of keys that the target must have in the slots.
     let keyCount: Int
     let slots: SlotSet
 }
@@ -28,16 +28,16 @@ struct FinishedSlots: Hashable, Sendable {
 enum MoveMessage {
     // From the source.
     case offer(MoveOffer)
-    /// Keys of these slots follow. What has come of them before is void.
+    /// The keys of these slots follow. The target drops any that it has received before.
     case begin(SlotSet)
-    /// The keys of the slots that have begun take so many bytes of the source's memory.
+    /// How many bytes of the source's memory the keys of the last `begin` take.
     case size(UInt64)
-    /// Bytes of units of effects, which may be cut anywhere. Many take several messages.
+    /// Bytes of units of effects. A unit may be split over several messages at any point.
     case units(UnsafeRawBufferPointer)
-    /// The replicas and the disk of the target should have everything up to here. `secured` with
-    /// the same number answers.
+    /// Asks the target to replicate and persist everything so far. It answers with `secured` and
+    /// the same number.
     case secure(UInt64)
-    /// The keys of this slot, which is about to be complete.
+    /// The digest of one slot, for the target to compare with its own. It precedes `complete`.
     case sample(SlotSample)
     /// Nothing changes these slots any more, and the target has been sent everything.
     case complete(FinishedSlots)
@@ -48,7 +48,7 @@ enum MoveMessage {
     case secured(UInt64)
     /// The target has no memory for more keys. A refusal follows.
     case noMemory
-    /// The last message.
+    /// Says why the link is closed. It is the last message.
     case refusal(String)
 
     static let unitsKind: UInt8 = 66
@@ -144,7 +144,7 @@ extension [UInt8] {
 }
 
 extension BodyReader {
-    /// The rest of the message.
+    /// Reads the rest of the message as slot numbers.
     fileprivate mutating func slots() throws(LinkEnd) -> SlotSet {
         var slots = SlotSet()
         while !rest.isEmpty { slots.insert(try slot()) }

@@ -32,7 +32,7 @@ struct MoveRecords: Sendable {
         }
     }
 
-    /// Clients of some slots of the move have waited.
+    /// Records a pause, during which clients of some slots of the move have waited.
     mutating func note(pause: Duration, for job: JobID, to target: ShardID) {
         self[job, target].pauseCount += 1
         self[job, target].pauseTime += pause
@@ -45,8 +45,10 @@ struct MoveRecords: Sendable {
         if hasFailed { self[move.job, move.target].retryCount += 1 }
     }
 
+    /// The progress of each move of the assignment.
+    ///
     /// - Parameters:
-    ///   - end: Of the stream of this node's shard.
+    ///   - end: The end of this shard's stream.
     ///   - weigh: Returns the memory of slots.
     func statuses(
         for assignment: MigrationAssignment, _ sender: SlotSender?, end: UInt64,
@@ -67,7 +69,7 @@ struct MoveRecords: Sendable {
             status.copiedBytes += UInt64(sender.copiedByteCount)
             status.bytesPerSecond = sender.rate.bytesPerSecond
             status.backlogBytes = sender.lag(behind: end)
-            // An estimate: keys take other room in memory than on their way.
+            // An estimate, because keys have a different size in memory than on the wire.
             let weight = weigh(sender.uncopied)
             status.remainingBytes = weight - min(weight, UInt64(sender.slotByteCount))
             return status

@@ -9,8 +9,8 @@ package enum MoverAction: Sendable {
     case close(LinkID, farewell: [UInt8])
     /// From now on commands for exactly these slots wait, and are not redirected to their source.
     case claim(SlotSet)
-    /// Hand the change in, and report ``SlotMover/proposalEnded(_:isDecided:at:)``.
+    /// Propose the command to the log, and then call ``SlotMover/proposalEnded(_:isDecided:at:)``.
     case propose(ClusterCommand)
-    /// Propose that the job has failed for this reason, with the time of day.
+    /// Propose that the job has failed for this reason. The owner adds the wall-clock time.
     case fail(JobID, ClusterError)
 }

@@ -15,7 +15,7 @@ extension SlotMover {
                         for: $0, sender, end: store.offset, weigh: store.keyspace.memory)
                 } ?? [])
         case .room: .rooms(assignment.map { [MemoryRoom(of: $0.shard, byteCount: room)] } ?? [])
-        // Other machines answer these, and may take time for it.
+        // Other state machines answer these questions, possibly later.
         case .drain, .preview: PrimaryAnswer(to: question)
         }
     }
@@ -23,8 +23,8 @@ extension SlotMover {
     /// Bytes of the stream that the present target has not been sent.
     package var backlogByteCount: UInt64 { sender?.lag(behind: store.offset) ?? 0 }
 
-    /// Keys that are arriving count as free: their sources still weigh them. A cache takes any
-    /// number of keys, because it evicts the earlier ones for the later ones.
+    /// The memory that is free for keys from other shards. Arriving keys are not deducted, because
+    /// their sources still count them. Nil without a limit, which includes a node that evicts keys.
     private var room: UInt64? {
         guard !store.keyspace.eviction.policy.evicts else { return nil }
         return store.keyspace.roomForArrivals().map { room in

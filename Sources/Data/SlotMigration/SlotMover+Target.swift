@@ -1,5 +1,5 @@
-// The target's part of a move: it stages the keys that arrive, makes them safe, and asks the log
-// for their slots.
+// The target's part of a move: it stages the keys that arrive, waits until they are replicated and
+// persisted, and then asks the log for their slots.
 
 @_spi(Mutants) package import EmberCluster
 import Keyspace
@@ -20,7 +20,7 @@ extension SlotMover {
         case .begin(let slots):
             try begin(slots, from: index)
         case .size(let byteCount):
-            // Keys that cannot fit are not copied in vain.
+            // Refuse before the copy if the keys cannot fit.
             if byteCount > 0, byteCount > max(0, store.keyspace.roomForArrivals() ?? .max) {
                 throw .noMemory
             }
@@ -28,7 +28,7 @@ extension SlotMover {
         case .units(let bytes):
             try makeRoom(for: receivers.reduce(bytes.count) { $0 + $1.bufferedByteCount })
             try receivers[index].execute(bytes, in: store)
-            // Keys can take more memory in the store than on their way.
+            // Check again, because keys can take more memory in the store than on the wire.
             try makeRoom(for: 0)
         case .secure(let number):
             try checkMemory()
@@ -75,7 +75,9 @@ extension SlotMover {
         takeovers.add(finished, at: store.offset)
     }
 
-    /// `FLUSHALL` at this node ends all arrivals, so their keys may be missing.
+    /// Returns the error for keys that differ from the source's. It counts as a mismatch only if
+    /// the slot is still arriving, because a `FLUSHALL` here cancels arrivals and removes their
+    /// keys.
     private func mismatch(_ reason: String, in slot: HashSlot) -> LinkEnd {
         if store.keyspace.isArriving(slot) { totals.mismatchCount += 1 }
         return .refused(reason)
@@ -86,12 +88,12 @@ extension SlotMover {
             throw .malformed("the source sent data before the migration handshake")
         }
         try checkMemory()
-        // A former primary of the source may not know that the slots have moved. The store hears of
-        // that from the threads of clients, which can be late.
+        // A former primary of the source may not know that the slots have moved here. Check the
+        // assignment, because the store learns of that from the I/O threads, which can be late.
         guard assignment?.slots.intersection(slots).isEmpty == true else {
             throw .refused("the target shard already owns some of these slots")
         }
-        // Only the log knows whether these are this shard's by now.
+        // An earlier takeover is undecided, so this shard may already own these slots.
         guard !takeovers.overlap(slots) else {
             throw .refused(
                 """
@@ -101,7 +103,7 @@ extension SlotMover {
         }
         for other in receivers.indices
         where other != index && !receivers[other].batch.intersection(slots).isEmpty {
-            // The other link is lost, or that of a former primary of the source.
+            // Replace the other link if it is a broken one, or from a former primary of the source.
             guard let last = receivers[other].offer, last.source == offer.source,
                 last.sourceSince <= offer.sourceSince
             else {
@@ -122,7 +124,7 @@ extension SlotMover {
         }
     }
 
-    /// Clients' writes would be refused as soon as this node serves the slots.
+    /// Refuses the move if the memory is full, because this node would refuse writes to the slots.
     private func checkMemory() throws(LinkEnd) {
         guard store.keyspace.makeRoom(for: 0) != .exhausted else { throw .noMemory }
     }
@@ -140,7 +142,7 @@ extension SlotMover {
         }
     }
 
-    /// Arriving keys leave a part of the memory to this node's own clients.
+    /// Makes room for arriving keys, and keeps a part of the memory free for this node's clients.
     private func makeRoom(for byteCount: Int) throws(LinkEnd) {
         guard store.keyspace.makeRoom(forArrivalOf: byteCount, in: evictionScope()) else {
             throw .noMemory
@@ -154,8 +156,8 @@ extension SlotMover {
         }
     }
 
-    /// Up to where the owner should make the stream safe, on the replicas that could take over and
-    /// on the disk; nil when nobody waits for that.
+    /// The offset up to which the mover waits for the disk and for the replicas that could take
+    /// over; nil if it does not wait.
     package var awaitedOffset: UInt64? {
         guard isMoving else { return nil }
         let secureRequests = receivers.flatMap { $0.secureRequests.map { $0.offset } }

@@ -2,28 +2,28 @@
 // SlotMigration/DESIGN.md).
 //
 //   source ──▶ target   the keys of a batch of slots, and the effects on them meanwhile
-//   source ──▶ log      pause these slots: all threads stop to execute commands in them
+//   source ──▶ log      pause these slots: all threads stop executing commands in them
 //   source ──▶ target   the rest
 //   target ──▶ log      the slots are mine
 //
-// The log decides: if the source goes on with the slots first, or one of the shards gets another
-// primary, the target's entry does nothing. So the source goes on only after an entry, never
-// because time has passed.
+// The log decides who owns paused slots. The target's entry has no effect if the source's entry
+// resumes the slots first, or if one of the shards gets another primary. So the source serves
+// paused slots again only after an entry of the log, never after a mere timeout.
 //
-// No I/O in here. Whoever owns a mover opens and closes connections as it asks, hands in what
-// comes, and sends what `write` gives as fast as the connection takes it.
+// The mover does no I/O. Its owner opens and closes connections as the actions ask, passes in the
+// received bytes, and sends the output of `write` as fast as the connection accepts it.
 
 @_spi(Mutants) package import EmberCluster
 package import Keyspace
 package import ShardReplication
 
-/// Both ends of the moves of one primary. Owner: the data thread.
+/// Sends and receives whole slots for one primary. Owner: the data thread.
 package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Slots of this shard that the log has paused.
     private struct OpenPause {
         let entry: SlotPause
         let since: Instant
-        /// Whether the target may have everything, and ask the log for the slots.
+        /// Whether the target may have received everything, and so may ask the log for the slots.
         var isComplete = false
         /// When the log was asked to end the pause.
         var askedAt: Instant?
@@ -35,7 +35,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Returns where this node may evict now, to make room for arriving keys.
     package var evictionScope: () -> EvictionScope? = { nil }
     package private(set) var assignment: MigrationAssignment?
-    /// A node sends to one target at a time; nil between two links.
+    /// The link that sends slots; nil between two links. A node sends to one target at a time.
     package private(set) var sender: SlotSender?
     package internal(set) var receivers: [SlotReceiver] = []
     package internal(set) var takeovers = Takeovers()
@@ -46,7 +46,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     private(set) var records = MoveRecords()
     var actions: [MoverAction] = []
     private var lastLink: LinkID = 0
-    /// Failures in a row, and when the next link may be opened. Other targets need not wait.
+    /// The backoff of each target: its consecutive failures, and when its next link may be opened.
     private var delays: [ShardID: (since: Revision, failures: Int, next: Instant)] = [:]
     private var blockers = MoveBlockers(reportedBefore: nil)
     /// Since when each attempt has failed for lack of memory at a target.
@@ -104,7 +104,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     // MARK: The log
 
-    /// - Parameter assignment: Nil for a node that is no primary.
+    /// Applies the moves and pauses that the log asks for; nil if this node is not a primary.
     package func follow(_ assignment: MigrationAssignment?, at now: Instant) {
         guard assignment != self.assignment else { return }
         var known = self.assignment?.abandoned ?? SlotSet()
@@ -115,7 +115,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             blockers = MoveBlockers(reportedBefore: assignment)
             known = SlotSet()
         }
-        // The former primary may have died before it dropped their keys.
+        // Drop the keys of abandoned slots. A former primary may have died before it did so.
         if let slots = assignment?.abandoned.subtracting(known), !slots.isEmpty {
             leftBehind.add(slots, at: now)
         }
@@ -152,7 +152,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         pause = open.map { OpenPause(entry: $0, since: now) }
     }
 
-    /// The move may have ended, or changed; or the log has decided about the batch.
+    /// Updates the sender after the move has ended or changed, or the log has decided on a pause.
     private func followSender(at now: Instant) {
         guard let sender else { return }
         let move = assignment?.moves.first {
@@ -161,7 +161,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         if let last = sender.pause, last != pause?.entry.id {
             return portionDecided(sender.portion, rest: move, at: now)
         }
-        // The pause of an earlier link may have come first. Both are ended then.
+        // Accept only a pause of this portion. If that of an earlier link came first, both are
+        // ended.
         if case .pausing = sender.phase, let open = pause?.entry, open.move.slots == sender.portion
         {
             self.sender?.paused(at: open.id)
@@ -174,8 +175,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         giveWay(at: now)
     }
 
-    /// Ends the copy for a move of higher priority. One that waits for its cut-over gives way to
-    /// every move before it. What was copied is copied again later.
+    /// Stops the copy in favour of a move of higher priority or, if it only waits for its cut-over,
+    /// of any move before it in the queue. The copied keys are copied again later.
     private func giveWay(at now: Instant) {
         guard let sender, sender.pause == nil, let next = dueMove(at: now),
             next.job != sender.move.job,
@@ -190,7 +191,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         _ portion: SlotSet, rest move: MigrationAssignment.Move?, at now: Instant
     ) {
         guard assignment?.slots.intersection(portion).isEmpty ?? true else {
-            // Without a move, an operator has stopped it.
+            // The slots stay here. If the move is gone, an operator has stopped it.
             return endSender(
                 move == nil ? .roleChanged : .refused("the transfer of slot ownership timed out"),
                 at: now)
@@ -213,16 +214,16 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     private func beginBatch(of move: MigrationAssignment.Move) {
-        // Everything, if the cut-over has to wait.
+        // If the cut-over has to wait, the batch is all slots of the move.
         let batch = move.options.allowsCutOver ? portion(of: move.slots, move.options) : move.slots
         sender?.begin(batch, byteCount: store.keyspace.memory(of: batch), at: store.offset)
         if !move.options.allowsCutOver { reportPhase("copying", of: move) }
     }
 
-    /// The first slots, which change hands together. Each handover costs two entries of the log,
-    /// so slots with few keys go in larger numbers.
+    /// Chooses the slots that change owner together next. Each change costs two entries of the log,
+    /// so more slots are taken at once if they have few keys.
     private func portion(of slots: SlotSet, _ options: MigrationOptions) -> SlotSet {
-        // A slow copy still shows its progress ten times a second.
+        // Under a rate limit, keep portions small enough to show progress ten times a second.
         let byteLimit = min(
             settings.lightByteLimit, options.rateLimit > 0 ? options.rateLimit / 10 : .max)
         var count = 0
@@ -239,7 +240,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         actions.append(.propose(.advanceJob(move.job, phase: phase)))
     }
 
-    /// No thread executes commands any more in slots that the log has paused up to this index.
+    /// Reports that all I/O threads have stopped serving the slots paused up to this revision.
     package func barrierPassed(through revision: Revision, at now: Instant) {
         guard let sender, case .draining(let pause) = sender.phase, pause <= revision else {
             return
@@ -268,7 +269,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     package func proposalEnded(_ command: ClusterCommand, isDecided: Bool, at now: Instant) {
         switch command {
         case .pauseSlots:
-            // The pause may still be committed. It is ended then, because it has no sender.
+            // If the pause is still committed later, `endLatePause` ends it, as it has no sender.
             if case .pausing = sender?.phase {
                 endSender(
                     .refused(
@@ -311,12 +312,12 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         assignment?.moves.first { delay(of: $0).map { $0.next <= now } ?? true }
     }
 
-    /// Another primary of the target may answer at once.
+    /// The backoff for a move's target; nil if the target has had a failover since the failures.
     private func delay(of move: MigrationAssignment.Move) -> (failures: Int, next: Instant)? {
         delays[move.target].flatMap { $0.since == move.targetSince ? ($0.failures, $0.next) : nil }
     }
 
-    /// The target has made safe what it had.
+    /// Takes the next step after the target has replicated and persisted the keys sent so far.
     private func secured(at now: Instant) {
         guard let sender, let assignment, case .securing(let round) = sender.phase else { return }
         guard sender.lag(behind: store.offset) <= settings.lagLimit || round >= settings.roundLimit
@@ -363,8 +364,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         return lastLink
     }
 
-    /// Takes the next bytes of a link, cut anywhere. A fault ends the link, and the source tries
-    /// again.
+    /// Processes received bytes, split at any point. An error ends the link, and the source
+    /// retries.
     package func receive(_ bytes: some Collection<UInt8>, on id: LinkID, at now: Instant) {
         do throws(LinkEnd) {
             if sender?.id == id {
@@ -390,8 +391,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         end(id, .disconnected(reason), at: now)
     }
 
-    /// Appends what the link shall carry next. Call it when the connection takes more, until it
-    /// appends nothing; then again after each input and when the log says that somebody waits.
+    /// Appends the next bytes to send on a link. Call it whenever the connection is writable, until
+    /// it appends nothing. Call it again after each input, and when the backlog wakes its reader.
     package func write(_ id: LinkID, into output: inout [UInt8], limit: Int, at now: Instant) {
         if sender?.id == id {
             let start = output.count
@@ -414,7 +415,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         close(id, reason)
     }
 
-    /// A pause stays until the log ends it: the target may have everything.
+    /// Ends the link to the target. A pause stays until the log ends it, because the target may
+    /// have received everything and asked for the slots.
     private func endSender(_ reason: LinkEnd, at now: Instant) {
         guard let sender else { return }
         let move = sender.move
@@ -442,8 +444,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         delays[move.target] = (move.targetSince, failures + 1, now.advanced(by: time))
         // One failure is usual when a shard gets another primary.
         guard failures + 1 >= settings.reportedFailureCount else { return }
-        // Keys that have not fitted for some time will hardly fit later. An operator has
-        // to decide, also about the other slots of the job.
+        // Keys that have not fitted for some time will hardly fit later. Fail the whole job, so
+        // that an operator decides, also about its other slots.
         if let since = fullSince[move.target], since.duration(to: now) >= settings.memoryTimeout {
             delays[move.target] = nil
             fullSince[move.target] = nil

@@ -4,10 +4,10 @@ package import ShardReplication
 
 /// The target's end of a move: keeps the keys that come where no client sees them.
 package struct SlotReceiver: Identifiable, Sendable {
-    /// The source's request to make a batch safe at the target.
+    /// The source's request that the target replicate and persist what it has received.
     struct SecureRequest: Sendable {
         let number: UInt64
-        /// Of the target's stream.
+        /// The end of the target's stream when the request arrived.
         let offset: UInt64
     }
 
@@ -34,7 +34,7 @@ package struct SlotReceiver: Identifiable, Sendable {
         secureRequests = []
     }
 
-    /// These slots are whole.
+    /// Removes slots from the batch, because all their keys have arrived.
     mutating func finish(_ slots: SlotSet) { batch = batch.subtracting(slots) }
 
     /// Executes whole units and keeps the rest.

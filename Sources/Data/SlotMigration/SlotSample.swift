@@ -1,10 +1,10 @@
 import EmberCluster
 import Keyspace
 
-/// The digest of one of the slots that change hands, so that the target can compare its keys.
-/// Clients of the slots wait meanwhile, so it is a small one.
+/// The digest of one of the slots that change owner, so that the target can verify its keys. A
+/// small slot is chosen, because clients wait while the digest is computed.
 struct SlotSample: Hashable, Sendable {
-    /// In bytes. The digest of such a slot takes about 0.1 ms.
+    /// The size in bytes of the largest slot that is sampled. Its digest takes about 0.1 ms.
     static let memoryLimit = 64 << 10
 
     let slot: HashSlot

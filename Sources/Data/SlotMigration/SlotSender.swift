@@ -1,8 +1,9 @@
-// The source's end of a move. It sends slots in batches. Each batch is copied between the effects
-// of its moment, as for a new replica; after that the effects on its slots follow. When little is
-// left, the log pauses the slots, the rest is sent, and the log gives them to the target.
+// The source's end of a move. It sends slots in batches. A batch is copied interleaved with the
+// stream's effects, as for a new replica, and later effects on its slots are forwarded. When little
+// is left, the log pauses the slots, the rest is sent, and the log gives them to the target.
 //
-// If the cut-over has to wait, the batch is all there is to move, and it changes hands in portions.
+// If the cut-over has to wait, the batch is all slots of the move. They later change owner in
+// smaller groups, called portions.
 
 @_spi(Mutants) package import EmberCluster
 import Keyspace
@@ -15,14 +16,14 @@ package struct SlotSender: Identifiable, Sendable {
     package enum Phase: Hashable, Sendable {
         /// The next part of the copy begins here.
         case copying(slot: Int)
-        /// The target makes what it has safe on its replicas and its disk. So little is left to do
-        /// while clients wait.
+        /// The target replicates and persists what it has received, so that little is left to do
+        /// during the pause, when clients wait.
         case securing(round: Int)
-        /// The target has the keys, and gets what changes. The cut-over has to wait.
+        /// The target has the keys and receives further changes, while the cut-over has to wait.
         case ready
         /// The log is asked to pause the slots.
         case pausing
-        /// The log has paused them. Some thread may still execute a command.
+        /// The log has paused the slots, but an I/O thread may still be executing a command.
         case draining(Revision)
         /// Nothing changes the slots any more. The rest, up to `end`, is on its way.
         case finishing(Revision, end: UInt64)
@@ -31,7 +32,7 @@ package struct SlotSender: Identifiable, Sendable {
     }
 
     private struct Part {
-        /// It contains the stream up to here.
+        /// The part reflects the stream up to this offset.
         let offset: UInt64
         let bytes: [UInt8]
         /// The slot whose copy ends with this part.
@@ -44,7 +45,7 @@ package struct SlotSender: Identifiable, Sendable {
     package private(set) var phase = Phase.copying(slot: 0)
     /// Slots whose keys are at the target, or on their way there.
     package private(set) var batch = SlotSet()
-    /// Those of the batch that the log pauses.
+    /// The slots of the batch that are paused and handed over together.
     package private(set) var portion = SlotSet()
     package private(set) var heard: Instant
     /// Copied since the link was opened, in bytes of effects.
@@ -60,7 +61,7 @@ package struct SlotSender: Identifiable, Sendable {
     private var part: Part?
     private var allowance: CopyAllowance
     private(set) var rate: CopyRate
-    /// Of the portion, when nothing changes it any more.
+    /// The number of keys in the portion, counted once nothing changes it any more.
     private(set) var keyCount = 0
     private var sample: SlotSample?
     /// These bytes are sent first.
@@ -91,7 +92,8 @@ package struct SlotSender: Identifiable, Sendable {
         return slots[min(position, slots.count)...].reduce(into: rest) { $0.insert($1) }
     }
 
-    /// - Parameter end: Of the stream.
+    /// Stops the process if the batch, phase or offsets are inconsistent. `end` is the stream's
+    /// end.
     func checkInvariants(streamEnd end: UInt64) {
         precondition(!batch.isEmpty, "link \(id) has no batch")
         precondition(batch.subtracting(move.slots).isEmpty, "\(batch) are not of \(move.slots)")
@@ -111,9 +113,11 @@ package struct SlotSender: Identifiable, Sendable {
 
     // MARK: Steps
 
+    /// Begins to copy a batch.
+    ///
     /// - Parameters:
     ///   - byteCount: Memory of the batch's keys.
-    ///   - end: Of the stream.
+    ///   - end: The end of the stream, from which effects are forwarded.
     mutating func begin(_ batch: SlotSet, byteCount: UInt64, at end: UInt64) {
         self.batch = batch
         portion = SlotSet()
@@ -138,7 +142,7 @@ package struct SlotSender: Identifiable, Sendable {
 
     mutating func paused(at pause: Revision) { phase = .draining(pause) }
 
-    /// Nothing changes the portion any more.
+    /// Begins to send the rest of the portion, which nothing changes any more.
     mutating func finish(
         _ pause: Revision, keyCount: Int, sample: SlotSample?, at end: UInt64
     ) {
@@ -147,7 +151,7 @@ package struct SlotSender: Identifiable, Sendable {
         phase = .finishing(pause, end: end)
     }
 
-    /// The target has the portion now.
+    /// Removes the portion from the batch, because the target owns it now.
     ///
     /// - Returns: Whether the batch has more slots.
     mutating func finishPortion() -> Bool {
@@ -157,7 +161,7 @@ package struct SlotSender: Identifiable, Sendable {
         return true
     }
 
-    /// The job has other options now.
+    /// Applies the move's current slots and options, which may allow a waiting cut-over.
     mutating func follow(_ move: MigrationAssignment.Move) {
         self.move = move
         if case .ready = phase, move.options.allowsCutOver { secure(inRound: 0) }
@@ -165,7 +169,9 @@ package struct SlotSender: Identifiable, Sendable {
 
     // MARK: What the target says
 
-    /// - Returns: Whether the target has made safe what it had, and the next step is due.
+    /// Processes bytes from the target.
+    ///
+    /// - Returns: Whether the target has confirmed the current `secure` request.
     mutating func receive(
         _ bytes: some Collection<UInt8>, at now: Instant
     ) throws(LinkEnd) -> Bool {
@@ -200,8 +206,8 @@ package struct SlotSender: Identifiable, Sendable {
     /// Says that the link is alive.
     mutating func heartbeat() { output.add(.heartbeat) }
 
-    /// Appends what the target shall get next, until `output` has `limit` bytes or more, or there
-    /// is nothing left.
+    /// Appends the next messages for the target, until `output` has at least `limit` bytes or
+    /// nothing is left.
     mutating func write<Partitions, Log>(
         into output: inout [UInt8], limit: Int, from store: ReplicatedStore<Partitions, Log>,
         at now: Instant
@@ -220,7 +226,7 @@ package struct SlotSender: Identifiable, Sendable {
             return true
         }
         if let part {
-            // The effects before it come first.
+            // Send the effects that precede the part first.
             guard sent >= part.offset else {
                 return try forward(into: &output, upTo: part.offset, from: store)
             }
@@ -287,7 +293,7 @@ package struct SlotSender: Identifiable, Sendable {
 
     private mutating func writePart(into output: inout [UInt8]) {
         guard var part else { return }
-        // A large value does not go out at once, so that the connection can say that it is full.
+        // Send a large value in pieces, so that a full connection can stop the writing.
         let count = min(part.bytes.count - part.position, LinkMessage.bodyByteLimit)
         part.bytes.withUnsafeBytes {
             guard count > 0 else { return }

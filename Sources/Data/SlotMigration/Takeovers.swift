@@ -1,16 +1,17 @@
 package import EmberCluster
 
-/// Slots whose keys are whole at the target, until the log has decided whose they are.
+/// Slots whose keys have all arrived at the target, while the log has not decided who owns them.
 package struct Takeovers: Sendable {
     package struct Takeover: Identifiable, Sendable {
-        /// Of the pause.
+        /// The revision of the entry that paused the slots.
         package let id: Revision
         package let slots: SlotSet
         /// Replicas and disk must have the stream up to here before the log is asked.
         package let offset: UInt64
-        /// Whether a question to the log is under way.
+        /// Whether the proposal to take over the slots is in flight.
         fileprivate var isProposed = false
-        /// Until then clients wait here for the log's answer; nil before the first question.
+        /// Until when clients wait at this node for the log's decision; nil before the first
+        /// proposal.
         fileprivate var claimedUntil: Instant?
     }
 
@@ -42,7 +43,8 @@ package struct Takeovers: Sendable {
         open[finished.pause] = Takeover(id: finished.pause, slots: finished.slots, offset: offset)
     }
 
-    /// Asks the log for the slots whose keys are safe. Their claim comes first.
+    /// Proposes to take over the slots whose keys are replicated and persisted. The claim precedes
+    /// the proposal, so that clients whom the source redirects early wait here.
     ///
     /// - Parameter timeout: How long clients may wait for the answer.
     mutating func secured(
@@ -58,7 +60,9 @@ package struct Takeovers: Sendable {
         return updateClaim(at: now) + due.map { .propose(.moveSlots($0)) }
     }
 
-    /// - Returns: The slots, if the log has decided. Otherwise the question is repeated.
+    /// Records the outcome of a proposal.
+    ///
+    /// - Returns: The slots if the log has decided; otherwise nil, and the proposal is repeated.
     mutating func proposalEnded(_ pause: Revision, isDecided: Bool) -> SlotSet? {
         open.update(pause) { $0.isProposed = false }
         guard isDecided else { return nil }

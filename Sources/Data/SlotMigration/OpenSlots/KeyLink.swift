@@ -41,11 +41,12 @@ enum KeyRequest: Hashable, Sendable {
     case store([DumpedKey], replaces: Bool)
     /// The source has these keys, so copies at the target are void.
     case discard([[UInt8]])
-    /// The target stops serving the slot, and sends these keys and some others.
+    /// The target stops serving the slot, and sends back these keys and a batch of others.
     case fetch([[UInt8]])
     /// The source has no key left.
     case drained
-    /// No key is on both sides now. `store` says the same about all earlier keys.
+    /// No key is on both sides now, so the target can unpin its keys. A `store` request implies the
+    /// same for all earlier keys.
     case release
 }
 
@@ -53,7 +54,8 @@ enum KeyRequest: Hashable, Sendable {
 enum KeyReply: Hashable, Sendable {
     case stored(errors: [String])
     case discarded
-    /// - Parameter answered: So many of the first wanted keys are among `keys`, or do not exist.
+    /// - Parameter answered: How many of the requested keys, counted from the first, are either in
+    ///   the reply or do not exist.
     case fetched([DumpedKey], answered: Int, isEmpty: Bool)
 }
 
@@ -68,11 +70,11 @@ enum KeyMessage: Hashable, Sendable {
 
 /// One end of a link: its bytes in both directions.
 struct KeyLink: Sendable {
-    /// A key and a value of 512 MiB each, behind a batch of small ones.
+    /// Enough for a key and a value of 512 MiB each, after a batch of small keys.
     private static let bodyByteLimit = 1_100 << 20
     private static let partKind: UInt8 = 97
 
-    /// When bytes came last.
+    /// When bytes were last received.
     private(set) var heard: Instant
     private var input = LinkInput()
     private var parts: [UInt8] = []
@@ -276,7 +278,7 @@ extension BodyReader {
     private mutating func markTime() throws(LinkEnd) -> Int64? {
         guard !rest.isEmpty else { return nil }
         let time = Int64(bitPattern: try next())
-        // Manifests take no larger ones.
+        // The manifests of the archive cannot store larger times.
         guard time.magnitude < 1 << 48 else { throw .malformed("invalid timestamp") }
         return time
     }

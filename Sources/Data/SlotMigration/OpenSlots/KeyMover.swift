@@ -2,8 +2,8 @@
 // SlotMigration/DESIGN.md). ``KeySender`` has the steps and the reason why they are safe. This file
 // has the links, and follows the log.
 //
-// No I/O in here. Whoever owns a mover opens and closes connections as it asks, hands in what
-// comes, and sends what `write` gives.
+// The mover does no I/O. Its owner opens and closes connections as the actions ask, passes in the
+// received bytes, and sends the output of `write`.
 
 @_spi(Mutants) package import EmberCluster
 package import Keyspace
@@ -18,7 +18,7 @@ package enum KeyMoverAction: Sendable {
     case connect(LinkID, to: NodeID)
     /// Send these last bytes if the connection takes them at once, and close it.
     case close(LinkID, farewell: [UInt8])
-    /// Hand the change in, and report ``KeyMover/proposalEnded(_:at:)``.
+    /// Propose the command to the log, and then call ``KeyMover/proposalEnded(_:at:)``.
     case propose(ClusterCommand)
     /// The answer to ``KeyMover/transfer(_:for:at:)``.
     case finish(KeyTicket, KeyTransfer.Outcome)
@@ -41,7 +41,7 @@ private struct Query {
     let slot: HashSlot
     let opening: Revision
     let deadline: Instant
-    /// False until this node has heard of the opening.
+    /// Whether the slot's sender has the query. False until this node has learned of the opening.
     var isPassedOn = false
 }
 
@@ -56,21 +56,23 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Returns where this node may evict now, to make room for arriving keys.
     package var evictionScope: () -> EvictionScope? = { nil }
     private var assignment: MigrationAssignment?
-    /// All threads of clients know the openings up to this revision.
+    /// All I/O threads have seen the slots that were opened up to this revision.
     private var barrier: Revision = 0
-    /// By ascending slot.
+    /// One sender for each open slot of which this node is the source, sorted by slot.
     private var senders: [Sender] = [] { didSet { hasSenders = !senders.isEmpty } }
-    /// Each step of the data thread asks, and the generic array would look up its type each time.
+    /// Caches `!senders.isEmpty`. The data thread checks that in every step, and each access to the
+    /// generic array would cost a lookup of type metadata.
     private var hasSenders = false
     private var imports = OrderedTable<OpenSlotAssignment>()
     private var outbound = OrderedTable<Outbound>()
     private var receivers = OrderedTable<KeyReceiver>()
-    /// The newest offer of each source. Requests of older links must not overtake its requests.
+    /// The newest offer of each source. Older links are refused, so that their stale requests
+    /// cannot run after those of the newest link.
     private var offers: [ShardID: KeyOffer] = [:]
     private var nextConnect: [ShardID: Instant] = [:]
     private var queries: [Query] = []
-    /// Messages wait here during the pause for a restore point. Otherwise a key could arrive behind
-    /// the point of one shard, and leave before that of the other.
+    /// Messages wait here during the pause for a restore point. Otherwise a key could arrive after
+    /// the point of one shard and leave before the point of the other, and a restore would lose it.
     private var inbox: [(link: LinkID, message: KeyMessage)] = []
     private var lastLink: LinkID = 0
     private var lastHeartbeat = Instant.zero
@@ -104,7 +106,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     // MARK: The log
 
-    /// - Parameter assignment: Nil for a node that is no primary.
+    /// Applies the open slots that the log lists; nil if this node is not a primary.
     package func follow(_ assignment: MigrationAssignment?, at now: Instant) {
         let isSamePrimary =
             assignment?.shard == self.assignment?.shard
@@ -160,7 +162,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         }
     }
 
-    /// All threads of clients know the slots that were opened up to this index.
+    /// Reports that all I/O threads have seen the slots that were opened up to this revision.
     package func barrierPassed(through revision: Revision, at now: Instant) {
         barrier = max(barrier, revision)
         advance(at: now)
@@ -207,9 +209,10 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     // MARK: Safety
 
-    /// Up to where the owner should make the stream safe; nil when nobody waits for that.
+    /// The offset up to which the mover waits for the disk and the in-sync replicas; nil if it does
+    /// not wait. The owner answers with ``secured(through:at:)``.
     package var awaitedOffset: UInt64? {
-        // Steps ask often. A key path of a generic type would be built anew each time.
+        // This is a hot path. It uses closures, because a generic key path is rebuilt each time.
         guard hasSenders || !receivers.isEmpty else { return nil }
         return (senders.compactMap { $0.awaitedOffset } + receivers.compactMap { $0.awaitedOffset })
             .max()
@@ -234,7 +237,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         return lastLink
     }
 
-    /// Takes the next bytes of a link, cut anywhere. A fault ends the link.
+    /// Processes bytes received on a link, which may be split at any point. An error ends the link.
     package func receive(_ bytes: some Collection<UInt8>, on id: LinkID, at now: Instant) {
         do throws(LinkEnd) {
             inbox += try read(bytes, on: id, at: now).map { (id, $0) }
@@ -244,7 +247,8 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         advance(at: now)
     }
 
-    /// Messages of a link that has ended meanwhile are dropped.
+    /// Handles the queued messages, except during the pause for a restore point. Messages of a link
+    /// that has ended meanwhile are dropped.
     private func takeInbox(at now: Instant) {
         guard !marks.isPaused else { return }
         for (id, message) in exchange(&inbox, with: []) {
@@ -325,8 +329,8 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         advance(at: now)
     }
 
-    /// Appends what the link shall carry next. Call it after each input, and when the connection
-    /// takes more, until it appends nothing.
+    /// Appends the next bytes to send on a link. Call it after each input and whenever the
+    /// connection is writable, until it appends nothing.
     package func write(_ id: LinkID, into output: inout [UInt8], limit: Int) {
         withLink(id) { $0.write(into: &output, limit: limit) }
     }

@@ -4,7 +4,7 @@ import ShardReplication
 
 /// The target's end of a link: executes the requests of one source.
 struct KeyReceiver: Identifiable, Sendable {
-    /// The source has one request at a time for each slot.
+    /// A request that is not executed yet. The source sends one at a time for each slot.
     private struct Pending: Identifiable, Sendable {
         let id: HashSlot
         let opening: Revision
@@ -20,7 +20,7 @@ struct KeyReceiver: Identifiable, Sendable {
     private var pending = OrderedTable<Pending>()
     /// Replies that leave when the stream is secured up to their offset.
     private var held: [(offset: UInt64, message: KeyMessage)] = []
-    /// Replies about stored keys that have no mark behind them yet.
+    /// Replies about stored keys, which wait until a mark of time follows the keys in the stream.
     private var unmarked: [(reply: KeyReply, slot: HashSlot, opening: Revision)] = []
 
     init(id: LinkID, at now: Instant) {
@@ -44,7 +44,7 @@ struct KeyReceiver: Identifiable, Sendable {
     /// Executes the requests for slots that are ready.
     ///
     /// - Parameters:
-    ///   - imports: The open slots of this target that all threads of clients know.
+    ///   - imports: Returns an open slot of this target, if all I/O threads have seen its opening.
     ///   - wallClock: In Unix milliseconds.
     mutating func advance<Partitions, Log>(
         _ imports: (HashSlot) -> OpenSlotAssignment?, in store: ReplicatedStore<Partitions, Log>,
@@ -60,7 +60,8 @@ struct KeyReceiver: Identifiable, Sendable {
             else { continue }
             // Keys wait for a rewrite that is about to free space, as the writes of clients do.
             if case .store(let keys, _) = entry.request, store.awaitsRewrite(for: keys) { continue }
-            // The next primary decides which keys are duplicates.
+            // Refuse a former primary of the source. Its successor decides which keys are
+            // duplicates.
             guard open.peer.since == offer.sourceSince else {
                 throw .refused("the primary of the source shard has changed")
             }
@@ -83,7 +84,7 @@ struct KeyReceiver: Identifiable, Sendable {
         }
     }
 
-    /// The mark is secured together with the keys.
+    /// Writes a mark after the stored keys, and holds their replies until keys and mark are secure.
     private mutating func markArrivals<Partitions, Log>(
         in store: ReplicatedStore<Partitions, Log>, by marks: MarkWriter<Partitions, Log>,
         at now: Instant
@@ -141,8 +142,8 @@ struct KeyReceiver: Identifiable, Sendable {
 }
 
 extension KeyReply {
-    /// Whether the target has taken none of the keys. Such a reply does not wait for its disk or
-    /// its replicas: they may be the reason, and the keys stay pinned at the source until it comes.
+    /// Whether the target has stored none of the keys. Such a reply is sent at once, because the
+    /// disk or the replicas may be the cause, and the source keeps the keys pinned until the reply.
     fileprivate var isRefusal: Bool {
         guard case .stored(let errors) = self else { return false }
         return !errors.contains("")
@@ -161,7 +162,8 @@ extension OpenSlotRules {
         isStalled = false
     }
 
-    /// Clients of the target do not wait without end for a source that is gone.
+    /// Marks the slot as stalled if keys stay pinned for `timeout`, so that the target's clients do
+    /// not wait forever for a source that is gone.
     mutating func checkPins(timeout: Duration, at now: Instant) {
         guard pinsAll || !pinned.isEmpty else { return }
         let since = pinnedSince ?? now

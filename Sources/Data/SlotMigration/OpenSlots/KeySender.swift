@@ -5,9 +5,9 @@
 //   STABLE   fetch keys ▶ pin and restore them ▶ secure ▶ discard at the target ▶ unpin
 //   NODE     no key is left ▶ secure ▶ report
 //
-// No client is sent to the target for a pinned key. So a key that a failure leaves on both sides
-// has not been written there, and the source's counts. Its copy is discarded before a client may
-// change the key: otherwise a `DEL` would uncover the copy. A new primary does that for all keys.
+// No client is redirected for a pinned key, so the source's copy counts if a failure leaves the key
+// on both sides. The target's copy is discarded before a client may change the key, because a `DEL`
+// would otherwise uncover it. A new primary does that for all keys.
 
 @_spi(Mutants) import EmberCluster
 import Keyspace
@@ -16,12 +16,12 @@ import ShardReplication
 final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     private enum Step {
         case idle
-        /// The keys of ``duplicates`` are here up to this offset.
+        /// Waits until the stream is secure up to this offset, which covers ``duplicates``.
         case securingDuplicates(UInt64)
-        /// The target removes the last so many keys of ``duplicates``.
+        /// The target removes its copies of the last `count` keys of ``duplicates``.
         case discarding(count: Int)
         case storing(Batch)
-        /// - Parameter isLast: Whether the slot was empty behind the removal.
+        /// - Parameter isLast: Whether the slot was empty after the removal.
         case securingRemoval(Batch, UInt64, isLast: Bool)
         case securingDrain(UInt64)
         case fetching(wanted: [[UInt8]])
@@ -30,9 +30,9 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     private struct Batch {
-        /// Nil for keys that a migration asks for.
+        /// The `MIGRATE` that waits; nil if the keys are sent to finish a migration job.
         let ticket: KeyTicket?
-        /// Of the transfer's keys, also those that do not exist.
+        /// How many of the transfer's keys the batch covers, including those that do not exist.
         let count: Int
         let keys: [[UInt8]]
         let copies: Bool
@@ -64,7 +64,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Whether all keys may be duplicates, and are not listed yet.
     private var mustListKeys: Bool
     private var areDuplicatesSecured = true
-    /// The time of a mark behind the duplicates.
+    /// The time of the mark that follows the duplicates in the stream.
     private var markTime: Int64?
     /// Whether the target knows the opening, and has no copy from a former primary.
     private var isConfirmed = false
@@ -72,7 +72,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     private var mustRelease = true
     private var isDrained = false
     private var isReturned = false
-    /// Since when the work has not got further; nil without work.
+    /// Since when there has been no progress; nil while there is no work.
     private var waitsSince: Instant?
     private var isStalled = false
     private var nextAttempt = Instant.zero
@@ -98,7 +98,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         var rules = OpenSlotRules(opening: assignment.entry.opening, mode: mode)
         rules.pinsAll = mustListKeys
         keyspace.setRules(rules, of: slot)
-        // The blocker is that of a former primary.
+        // Clear the blocker that a former primary has reported.
         if assignment.isObstructed { propose(.blockJob(assignment.entry.job, [])) }
     }
 
@@ -129,7 +129,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         }
     }
 
-    /// The slot is closed, or this node is no primary any more.
+    /// Stops the sender, because the slot is closed or this node is no longer a primary.
     func end() {
         keyspace.setRules(nil, of: slot)
         dismissCallers("the slot's migration has ended, or a failover has interrupted it")
@@ -150,7 +150,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         drainQueries.append(ticket)
     }
 
-    /// The caller does not wait any longer.
+    /// Drops the query of a caller that has stopped waiting.
     func withdraw(_ ticket: KeyTicket) { drainQueries.removeAll { $0 == ticket } }
 
     func receive(_ reply: KeyReply, at now: Instant) throws(LinkEnd) {
@@ -166,7 +166,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         finishStep(at: now)
     }
 
-    /// The last request may have been executed, or not. Its step begins again.
+    /// Restarts the current step, because the last request may or may not have been executed.
     func linkEnded(_ reason: LinkEnd) {
         requests = []
         mustRelease = true
@@ -192,7 +192,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         guard let awaitedOffset, awaitedOffset <= offset else { return }
         switch step {
         case .securingDuplicates:
-            // The work has not got further until the target has answered.
+            // This counts as progress only when the target has answered.
             areDuplicatesSecured = true
             step = .idle
             return
@@ -204,7 +204,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         finishStep(at: now)
     }
 
-    /// The slot is still open, so the question is repeated.
+    /// Retries the proposal to close the slot, which has ended with the slot still open.
     func closingEnded(at now: Instant) {
         guard case .closing = step else { return }
         retry(because: "waiting for the cluster leader to confirm the finished migration", at: now)
@@ -224,7 +224,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     ///
     /// - Parameters:
     ///   - isLinked: Whether the target has accepted a link.
-    ///   - isBehindBarrier: Whether all threads of clients know that the slot is open.
+    ///   - isBehindBarrier: Whether all I/O threads know that the slot is open.
     func advance(isLinked: Bool, isBehindBarrier: Bool, at now: Instant) {
         guard case .idle = step else { return }
         if mustRelease, isLinked, isConfirmed, duplicates.isEmpty {
@@ -279,7 +279,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     // MARK: Duplicates
 
-    /// Keys that have expired are left out: clients may have made them anew at the target.
+    /// Marks all keys as duplicates, except expired ones, which clients may have set at the target.
     private func listKeys() {
         let time = wallClock()
         mustListKeys = false
@@ -331,7 +331,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         }
     }
 
-    /// - Parameter queued: Nil for keys that a migration asks for.
+    /// Pins a batch of keys and sends it. `queued` is nil for keys that finish a migration job.
     private func send(_ keys: ArraySlice<[UInt8]>, for queued: QueuedTransfer?, at now: Instant) {
         let keys = keys.prefix(settings.batchKeyLimit)
         keyspace.updateRules(of: slot) { $0.pinned.formUnion(keys) }
@@ -373,7 +373,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
             }
             return retry(because: reason, at: now)
         }
-        // The count comes first, so that the offset covers the removal of the last key.
+        // Count before reading the offset, so that the offset covers the last key's removal.
         let isLast = !hasKeys
         step = .securingRemoval(batch, store.offset, isLast: isLast)
     }
@@ -388,7 +388,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         actions.append(.finish(queued.ticket, queued.outcome))
     }
 
-    /// Clients make no key here any more. So a slot that is empty stays so.
+    /// Reports whether keys are left, and finishes a migration. No client can create a key here.
     private func drain(isLinked: Bool, at now: Instant) {
         if hasKeys {
             report(.hasKeys)
@@ -414,7 +414,8 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         requests.append(.fetch(wanted))
     }
 
-    /// - Returns: Whether all keys are here now.
+    /// Stores and pins keys that the target has sent back. Returns false if one could not be
+    /// stored.
     private func restore(
         _ dumps: [DumpedKey], answering wanted: ArraySlice<[UInt8]>, at now: Instant
     ) -> Bool {

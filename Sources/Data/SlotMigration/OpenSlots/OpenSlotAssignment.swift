@@ -17,7 +17,7 @@ package struct OpenSlotAssignment: Identifiable, Hashable, Sendable {
     /// The migration that wants the slot at the target. The source then sends the remaining keys
     /// and closes the slot by itself.
     package let finishingJob: JobID?
-    /// Whether the job's record says that something is in the way.
+    /// Whether the job's record lists a blocker.
     package let isObstructed: Bool
 
     package var id: HashSlot { entry.slot }
@@ -54,12 +54,12 @@ package struct KeyMoverSettings: Sendable {
     package var batchByteLimit = 1 << 20
     /// A batch also ends after so many keys.
     package var batchKeyLimit = 1_024
-    /// Clients wait for one step so long, and get `TRYAGAIN` after that. It outlasts the two
+    /// How long clients wait for one step before they get `TRYAGAIN`. It is longer than the two
     /// seconds after which a silent replica leaves the in-sync set.
     package var stallTimeout = Duration.milliseconds(2_500)
     /// The pause before a link is opened again, or a refused step is repeated.
     package var retryDelay = Duration.milliseconds(100)
-    /// A link without an open slot stays so long, because scripts open the next slot at once.
+    /// How long a link stays open without an open slot. Tools usually open the next slot at once.
     package var idleTimeout = Duration.seconds(2)
     package var heartbeatInterval = Duration.seconds(1)
     package var silenceTimeout = Duration.seconds(10)
